@@ -27,7 +27,8 @@ struct ApplyRun {
     private static let entriesPerCommit = 512
     /// The capabilities involved in writing a secret.
     private static let schema = Schema([
-        KMSState.description, SecretsState.description(observers: [RotationSecretObserver(), ReplicasFollower()]),
+        KMSState.description,
+        SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
         RotationState.description,
         ReplicasState.description,
     ])

@@ -50,7 +50,7 @@ struct RequestRun {
         }
         attempts.add(inbox.take().proposals)
         var ticket = first
-        let proposals = attempts.next(
+        let proposals = attempts.nextBatch(
             ticket: {
                 ticket += 1
                 return Ticket(ticket)
@@ -58,19 +58,19 @@ struct RequestRun {
         for (offset, proposal) in proposals.enumerated() {
             let entry = EntryID(term: Term(1), index: LogIndex(first + UInt64(offset) + 1))
             let result = ProposalResult(ticket: proposal.ticket, outcome: .committed(entry))
-            if case .mayBeInLog(let id)? = attempts.conclude(result, applied: .zero) {
+            if case .mayBeInLog(let id)? = attempts.handleResult(result, applied: .zero) {
                 openProposals.markMayBeInLog(id)
             }
         }
         for number in first + 1...count {
-            guard openProposals.applied(ProposalID(high: 0, low: number)) != nil else {
+            guard openProposals.removeApplied(ProposalID(high: 0, low: number)) != nil else {
                 preconditionFailure("every proposal has a client")
             }
         }
-        attempts.applied(LogIndex(count))
+        attempts.recordApplied(LogIndex(count))
         // A node does this housekeeping periodically.
-        _ = attempts.takeOverdue(at: Instant(nanoseconds: count))
-        attempts.retryParked()
+        _ = attempts.takeExpired(at: Instant(nanoseconds: count))
+        attempts.requeueRetries()
     }
 }
 

@@ -92,7 +92,7 @@ public struct ByteReader {
     }
 
     /// Reads a varint of up to 56 bits.
-    @inlinable public mutating func longCount() throws(DecodingFailure) -> Int { try readVarint(bits: 56) }
+    @inlinable public mutating func longVarint() throws(DecodingFailure) -> Int { try readVarint(bits: 56) }
 
     /// - Parameter bits: The maximum width, a multiple of seven. The default exceeds nearly every limit in use.
     @inlinable
@@ -148,20 +148,22 @@ public struct ByteReader {
         return String(copying: text)
     }
 
-    /// Reads text, and avoids an allocation if it equals `known`.
+    /// Reads text, and avoids an allocation if it equals `likelyText`.
     @inlinable
-    public mutating func text(max: Int, expecting known: String) throws(DecodingFailure) -> String {
-        var ahead = self
-        guard try ahead.take(try ahead.count(max: max)).elementsEqual(known.utf8) else { return try text(max: max) }
-        self = ahead
-        return known
+    public mutating func text(max: Int, expecting likelyText: String) throws(DecodingFailure) -> String {
+        var lookahead = self
+        guard try lookahead.take(try lookahead.count(max: max)).elementsEqual(likelyText.utf8) else {
+            return try text(max: max)
+        }
+        self = lookahead
+        return likelyText
     }
 
     // MARK: Nested values
 
     /// Reads a value prefixed with its length in bytes. The value must use exactly that length.
     @inlinable
-    public mutating func sized<Value>(
+    public mutating func lengthPrefixed<Value>(
         max: Int, _ body: (inout ByteReader) throws(DecodingFailure) -> Value
     ) throws(DecodingFailure) -> Value {
         let length = try count(max: max)

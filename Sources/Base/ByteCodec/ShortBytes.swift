@@ -19,9 +19,9 @@ public struct ShortBytes: ByteWriter, Sendable {
     public mutating func write(raw bytes: RawSpan) {
         let end = count + bytes.byteCount
         precondition(end <= Self.capacity, "the bytes must fit the inline capacity")
-        var space = storage.mutableSpan
+        var destination = storage.mutableSpan
         bytes.withUnsafeBytes { source in
-            space.withUnsafeMutableBytes {
+            destination.withUnsafeMutableBytes {
                 UnsafeMutableRawBufferPointer(rebasing: $0[count..<end]).copyMemory(from: source)
             }
         }

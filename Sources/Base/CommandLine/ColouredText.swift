@@ -26,7 +26,7 @@ package struct ColouredText: Sendable, ExpressibleByStringInterpolation, StringI
 
     package static func += (left: inout Self, right: Self) { left.parts += right.parts }
 
-    package var plain: String { parts.map(\.text).joined() }
+    package var plainText: String { parts.map(\.text).joined() }
 }
 
 extension FileHandles {
@@ -36,10 +36,10 @@ extension FileHandles {
         let hasColours =
             isatty(STDOUT_FILENO) == 1 && EnvironmentVariables.text("NO_COLOR") == nil
             && EnvironmentVariables.text("TERM") != "dumb"
-        guard hasColours else { return Self.print(text.plain) }
+        guard hasColours else { return Self.print(text.plainText) }
         // Write errors are ignored here; printing the next part of the text reports them.
         func setColour(_ code: Int) {
-            _ = Array("\u{1B}[\(code)m".utf8).withUnsafeBytes { writeUnchanged($0, to: STDOUT_FILENO) }
+            _ = Array("\u{1B}[\(code)m".utf8).withUnsafeBytes { writeUnescaped($0, to: STDOUT_FILENO) }
         }
         for (text, colour) in text.parts {
             if let colour { setColour(colour.rawValue) }

@@ -1,8 +1,8 @@
 internal import ArgumentParser
 internal import Glibc
 
-/// Asks the operator to confirm an action that loses data, either by typing a word after reading the plan or in advance
-/// with a flag.
+/// Asks the operator to confirm an action that loses data, either by typing a word after reading the plan, or by
+/// passing `--accept-data-loss`.
 package struct Confirmation: ParsableArguments {
     @Flag(
         name: .customLong("accept-data-loss"),
@@ -13,9 +13,10 @@ package struct Confirmation: ParsableArguments {
 
     /// Shows the plan, and carries it out if the operator confirms.
     ///
-    /// - Parameter step: Performs the action when passed true; otherwise only shows what it would do.
-    package func run(typing word: String, _ format: OutputFormat, _ step: (_ isConfirmed: Bool) throws -> Void) throws {
-        try step(acceptsLoss)
+    /// - Parameter action: Performs the action when passed true; otherwise only shows what it would do.
+    package func run(typing word: String, _ format: OutputFormat, _ action: (_ isConfirmed: Bool) throws -> Void) throws
+    {
+        try action(acceptsLoss)
         guard !acceptsLoss, format == .text else { return }
         guard isatty(STDIN_FILENO) == 1 else {
             return FileHandles.print("Nothing was changed. To do it, run this again with --accept-data-loss.\n")
@@ -24,6 +25,6 @@ package struct Confirmation: ParsableArguments {
         guard readLine()?.trimmed == word else {
             throw CommandFailure(description: "that was not '\(word)'; nothing was changed")
         }
-        try step(true)
+        try action(true)
     }
 }

@@ -11,12 +11,12 @@ enum ControlCharacters {
 
     /// Finds the first control character other than a line feed in UTF-8 text. Invalid UTF-8 also counts, since a
     /// terminal may interpret it as controls.
-    static func first(in bytes: UnsafeRawBufferPointer) -> (place: Range<Int>, escape: String)? {
+    static func firstEscape(in bytes: UnsafeRawBufferPointer) -> (place: Range<Int>, escape: String)? {
         var parser = Unicode.UTF8.ForwardParser()
-        var rest = bytes.makeIterator()
+        var iterator = bytes.makeIterator()
         var offset = 0
         while true {
-            switch parser.parseScalar(from: &rest) {
+            switch parser.parseScalar(from: &iterator) {
             case .emptyInput: return nil
             case .error(let count): return (offset..<offset + count, JSONEscape.byNumber("\u{FFFD}"))
             case .valid(let units):

@@ -42,12 +42,12 @@ package enum EnvironmentVariables {
 
     /// Returns the environment entries to pass to another process, without the terminating nil. Entries are not copied,
     /// since some are secret.
-    package static func entries(where isPassedOn: (_ name: String) -> Bool) -> [UnsafeMutablePointer<CChar>?] {
+    package static func entries(where isIncluded: (_ name: String) -> Bool) -> [UnsafeMutablePointer<CChar>?] {
         var entries: [UnsafeMutablePointer<CChar>?] = []
-        var next = environ
-        while let entry = next.pointee {
-            next += 1
-            if isPassedOn(name(ofEntry: entry)) { entries.append(entry) }
+        var cursor = environ
+        while let entry = cursor.pointee {
+            cursor += 1
+            if isIncluded(name(ofEntry: entry)) { entries.append(entry) }
         }
         return entries
     }
@@ -59,14 +59,14 @@ package enum EnvironmentVariables {
     /// Returns the variables in `names` that nothing reads, which are most likely typos.
     ///
     /// - Parameter settings: The names of the settings of `serve`.
-    package static func unknown(among names: [String], settings: [String]) -> [String] {
+    package static func unknownNames(among names: [String], settings: [String]) -> [String] {
         // Kubernetes injects variables for each service in the namespace, named after the service followed by
         // `_SERVICE_` or `_PORT`.
-        let marker = "_SERVICE_HOST"
-        let services = names.filter { $0.hasSuffix(marker) }.map { $0.dropLast(marker.count) }
-        let known = nonSettingNames.union((settings + ["config"]).map(name))
+        let serviceHostSuffix = "_SERVICE_HOST"
+        let services = names.filter { $0.hasSuffix(serviceHostSuffix) }.map { $0.dropLast(serviceHostSuffix.count) }
+        let knownNames = nonSettingNames.union((settings + ["config"]).map(name))
         return names.filter { name in
-            !known.contains(name)
+            !knownNames.contains(name)
                 && !services.contains { name.hasPrefix($0 + "_SERVICE_") || name.hasPrefix($0 + "_PORT") }
         }.sorted()
     }

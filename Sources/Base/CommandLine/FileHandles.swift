@@ -21,7 +21,7 @@ package enum FileHandles {
         exit(1)
     }
 
-    package static func printToStandardError(_ sentence: String) { _ = write(sentence + "\n", to: STDERR_FILENO) }
+    package static func printToStandardError(_ message: String) { _ = write(message + "\n", to: STDERR_FILENO) }
 
     /// - Returns: Whether everything was written; if not, `errno` has the reason.
     package static func write(_ text: String, to descriptor: CInt = STDOUT_FILENO) -> Bool {
@@ -32,16 +32,16 @@ package enum FileHandles {
 
     package static func write(_ bytes: UnsafeRawBufferPointer, to descriptor: CInt = STDOUT_FILENO) -> Bool {
         var rest = bytes
-        while let (range, escape) = ControlCharacters.first(in: rest) {
-            let before = UnsafeRawBufferPointer(rebasing: rest[..<range.lowerBound])
-            guard writeUnchanged(before, to: descriptor), write(escape, to: descriptor) else { return false }
+        while let (range, escape) = ControlCharacters.firstEscape(in: rest) {
+            let plainPrefix = UnsafeRawBufferPointer(rebasing: rest[..<range.lowerBound])
+            guard writeUnescaped(plainPrefix, to: descriptor), write(escape, to: descriptor) else { return false }
             rest = UnsafeRawBufferPointer(rebasing: rest[range.upperBound...])
         }
-        return writeUnchanged(rest, to: descriptor)
+        return writeUnescaped(rest, to: descriptor)
     }
 
     /// Writes without escaping, for files that programs read.
-    package static func writeUnchanged(_ bytes: UnsafeRawBufferPointer, to descriptor: CInt) -> Bool {
+    package static func writeUnescaped(_ bytes: UnsafeRawBufferPointer, to descriptor: CInt) -> Bool {
         var rest = bytes[...]
         while !rest.isEmpty {
             let count = Glibc.write(descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)

@@ -13,23 +13,23 @@ package final class ProgressLine: Sendable {
     private static let isDrawn = Mutex(false)
 
     /// False if standard error is not a terminal, or the terminal cannot erase a line.
-    package let isShown = isatty(STDERR_FILENO) == 1 && EnvironmentVariables.text("TERM") != "dumb"
-    private let start = ContinuousClock.now
+    package let isEnabled = isatty(STDERR_FILENO) == 1 && EnvironmentVariables.text("TERM") != "dumb"
+    private let startTime = ContinuousClock.now
     /// Nil after ``end()``.
     private let text: Mutex<String?>
 
     /// - Parameter text: Must not contain user input, since it is not escaped.
     package init(_ text: String) {
         self.text = Mutex(text)
-        if isShown { draw() }
+        if isEnabled { draw() }
     }
 
     /// Only stores the text for the next redraw, so a loop may call this at any rate.
-    package func update(_ new: @autoclosure () -> String) {
-        if isShown { text.withLock { if $0 != nil { $0 = new() } } }
+    package func update(_ newText: @autoclosure () -> String) {
+        if isEnabled { text.withLock { if $0 != nil { $0 = newText() } } }
     }
 
-    package func update(_ new: String, done: Int, of total: Int) { update("\(new): \(done) of \(total)") }
+    package func update(_ newText: String, done: Int, of total: Int) { update("\(newText): \(done) of \(total)") }
 
     package func end() {
         text.withLock { $0 = nil }
@@ -39,7 +39,7 @@ package final class ProgressLine: Sendable {
     /// Call before other output. An active progress line reappears below that output.
     static func erase() {
         isDrawn.withLock { isDrawn in
-            if isDrawn { send("\r\u{1B}[K") }
+            if isDrawn { writeToTerminal("\r\u{1B}[K") }
             isDrawn = false
         }
     }
@@ -53,13 +53,14 @@ package final class ProgressLine: Sendable {
             guard [-1, getpgrp()].contains(tcgetpgrp(STDERR_FILENO)) else { return }
             Self.isDrawn.withLock { isDrawn in
                 // Disable line wrapping, since only one row is erased.
-                Self.send("\r\u{1B}[K\u{1B}[?7l\(text) (\(start.duration(to: .now).components.seconds) s)\u{1B}[?7h")
+                Self.writeToTerminal(
+                    "\r\u{1B}[K\u{1B}[?7l\(text) (\(startTime.duration(to: .now).components.seconds) s)\u{1B}[?7h")
                 isDrawn = true
             }
         }
     }
 
-    private static func send(_ text: String) {
-        _ = Array(text.utf8).withUnsafeBytes { FileHandles.writeUnchanged($0, to: STDERR_FILENO) }
+    private static func writeToTerminal(_ text: String) {
+        _ = Array(text.utf8).withUnsafeBytes { FileHandles.writeUnescaped($0, to: STDERR_FILENO) }
     }
 }

@@ -8,7 +8,7 @@ package enum SettingParser {
     private static let malformedAddressReason = "is not an address with a port, like 127.0.0.1:8443 or [::1]:8443"
 
     /// Parses a listen address: `host:port`, with an IPv6 address in brackets. Port 0 lets the system choose.
-    package static func listener(_ text: String) throws(InvalidValue) -> (host: String, port: Int) {
+    package static func listenAddress(_ text: String) throws(InvalidValue) -> (host: String, port: Int) {
         let text = text.trimmed
         guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]) else {
             throw InvalidValue(malformedAddressReason)
@@ -71,7 +71,7 @@ package enum SettingParser {
     }
 
     /// Validates the path of an output file, which must not name a directory.
-    package static func file(_ text: String) throws(InvalidValue) -> String {
+    package static func outputFile(_ text: String) throws(InvalidValue) -> String {
         guard !text.hasSuffix("/") else {
             throw InvalidValue("ends in '/', and so it names a directory; give the file's name, too")
         }

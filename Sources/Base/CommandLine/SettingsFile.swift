@@ -5,12 +5,12 @@ package struct SettingsFile {
     private var values: [String: String] = [:]
 
     /// - Parameter names: All known setting names.
-    /// - Parameter lists: The settings that accept several values.
-    package init(path: String, names: [String], lists: some Collection<String>) throws(CommandFailure) {
-        try self.init(try TextFile.read(path), path: path, names: names, lists: lists)
+    /// - Parameter listNames: The settings that accept several values.
+    package init(path: String, names: [String], listNames: some Collection<String>) throws(CommandFailure) {
+        try self.init(try TextFile.read(path), path: path, names: names, listNames: listNames)
     }
 
-    init(_ text: String, path: String, names: [String], lists: some Collection<String>) throws(CommandFailure) {
+    init(_ text: String, path: String, names: [String], listNames: some Collection<String>) throws(CommandFailure) {
         self.path = path
         guard let root = try YAMLReader.read(text, path: path), !root.isNull else { return }
         guard let mapping = root.pairs else {
@@ -20,14 +20,14 @@ package struct SettingsFile {
         }
         for (key, value) in mapping {
             guard let name = key.text, names.contains(name) else {
-                let known = names.joined(separator: ", ")
+                let knownNames = names.joined(separator: ", ")
                 throw CommandFailure(
-                    description: "'\(path)' has the unknown setting '\(key.text ?? "?")'; known are \(known)")
+                    description: "'\(path)' has the unknown setting '\(key.text ?? "?")'; known are \(knownNames)")
             }
             guard !value.isNull else { continue }
-            let members = lists.contains(name) ? value.items ?? [value] : [value]
-            let texts = members.compactMap { $0.text }
-            guard texts.count == members.count else {
+            let items = listNames.contains(name) ? value.items ?? [value] : [value]
+            let texts = items.compactMap { $0.text }
+            guard texts.count == items.count else {
                 throw CommandFailure(description: "'\(name)' in '\(path)' must be a single value")
             }
             values[name] = texts.joined(separator: ",")

@@ -3,21 +3,22 @@ package struct SettingsSource {
     /// The command-line values, by setting name.
     var flags: [String: String]
     /// Returns an environment variable's value if it is set and not empty.
-    var variable: (String) -> String?
+    var environmentValue: (String) -> String?
     var file: SettingsFile?
 
     package init(
-        flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil }, file: SettingsFile? = nil
+        flags: [String: String] = [:], environmentValue: @escaping (String) -> String? = { _ in nil },
+        file: SettingsFile? = nil
     ) {
         self.flags = flags
-        self.variable = variable
+        self.environmentValue = environmentValue
         self.file = file
     }
 
     package func rawSetting(_ name: String) -> RawSetting? {
         if let text = flags[name] { return RawSetting(text: text, origin: "--\(name)") }
         let variable = EnvironmentVariables.name(of: name)
-        if let text = self.variable(variable) { return RawSetting(text: text, origin: variable) }
+        if let text = self.environmentValue(variable) { return RawSetting(text: text, origin: variable) }
         return file?.rawSetting(name)
     }
 

@@ -46,8 +46,8 @@ package enum TextFile {
         } catch { throw CommandFailure(description: "\(error)") }
     }
 
-    private static func failure(_ what: String, _ path: String) -> CommandFailure {
-        CommandFailure(description: "\(what) '\(path)': \(String(cString: strerror(errno)))")
+    private static func failure(_ action: String, _ path: String) -> CommandFailure {
+        CommandFailure(description: "\(action) '\(path)': \(String(cString: strerror(errno)))")
     }
 }
 

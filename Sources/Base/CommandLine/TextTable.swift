@@ -2,7 +2,7 @@
 package enum TextTable {
     /// - Parameter rows: Each row must have one cell per header.
     package static func text(_ headers: [String], _ rows: [[String]]) -> String {
-        coloured(headers, rows) { _, _ in nil }.plain
+        coloured(headers, rows) { _, _ in nil }.plainText
     }
 
     /// - Parameter colour: Returns a cell's colour, given its row and column index.
@@ -13,10 +13,10 @@ package enum TextTable {
         let widths = headers.indices.map { column in lines.map { $0[column].count }.max() ?? 0 }
         var table: ColouredText = ""
         for (row, cells) in lines.enumerated() {
-            let last = cells.lastIndex { !$0.isEmpty } ?? 0
-            for (column, (cell, width)) in zip(cells, widths).enumerated().prefix(last + 1) {
-                let gap = column == last ? "\n" : String(repeating: " ", count: width - cell.count + 2)
-                table += "\(cell, row == 0 ? nil : colour(row - 1, column))\(gap)"
+            let lastColumn = cells.lastIndex { !$0.isEmpty } ?? 0
+            for (column, (cell, width)) in zip(cells, widths).enumerated().prefix(lastColumn + 1) {
+                let separator = column == lastColumn ? "\n" : String(repeating: " ", count: width - cell.count + 2)
+                table += "\(cell, row == 0 ? nil : colour(row - 1, column))\(separator)"
             }
         }
         return table

@@ -5,7 +5,7 @@ package struct YAMLReader {
     /// Bounds recursion, both while reading a value and while freeing it.
     static let depthMax = 64
 
-    private struct Problem: Error {
+    private struct ParseError: Error {
         let line: Int
         let text: String
     }
@@ -33,10 +33,10 @@ package struct YAMLReader {
         }
         defer { yaml_parser_delete(parser) }
         do {
-            return try Array(text.utf8).withUnsafeBufferPointer { input throws(Problem) in
+            return try Array(text.utf8).withUnsafeBufferPointer { input throws(ParseError) in
                 yaml_parser_set_input_string(parser, input.baseAddress, input.count)
                 var reader = YAMLReader(parser: parser, input: input)
-                return try reader.onlyDocument()
+                return try reader.readSingleDocument()
             }
         } catch {
             throw CommandFailure(
@@ -46,39 +46,40 @@ package struct YAMLReader {
     }
 
     /// Explains two common mistakes: `*:8443` is an alias, and `[::1]:8443` begins a list.
-    private static func advice(for problem: Problem, in text: String) -> String {
-        let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).dropFirst(problem.line - 1)
+    private static func advice(for error: ParseError, in text: String) -> String {
+        let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).dropFirst(error.line - 1)
             .first
-        let first = line?.split(separator: ":", maxSplits: 1).last?.first { !$0.isWhitespace }
-        return first == "*" || first == "[" ? "; put a value that begins with * or [ into quotes" : ""
+        let firstValueCharacter = line?.split(separator: ":", maxSplits: 1).last?.first { !$0.isWhitespace }
+        return firstValueCharacter == "*" || firstValueCharacter == "["
+            ? "; put a value that begins with * or [ into quotes" : ""
     }
 
-    private mutating func onlyDocument() throws(Problem) -> YAMLValue? {
-        guard let root = try next(depth: 0) else { return nil }
+    private mutating func readSingleDocument() throws(ParseError) -> YAMLValue? {
+        guard let root = try readValue(depth: 0) else { return nil }
         // The end of the document must be followed by the end of the input.
         for expected in [YAML_DOCUMENT_END_EVENT, YAML_STREAM_END_EVENT] {
             var event = yaml_event_t()
-            guard yaml_parser_parse(parser, &event) == 1 else { throw parserProblem }
+            guard yaml_parser_parse(parser, &event) == 1 else { throw parserError }
             defer { yaml_event_delete(&event) }
             guard event.type == expected else {
-                throw Problem(line: event.start_mark.line + 1, text: "a second document begins; remove its '---'")
+                throw ParseError(line: event.start_mark.line + 1, text: "a second document begins; remove its '---'")
             }
         }
         return root.value
     }
 
     /// - Returns: The next value, or nil at the end of a collection or of the input.
-    private mutating func next(depth: Int) throws(Problem) -> Subtree? {
+    private mutating func readValue(depth: Int) throws(ParseError) -> Subtree? {
         var event = yaml_event_t()
-        guard yaml_parser_parse(parser, &event) == 1 else { throw parserProblem }
+        guard yaml_parser_parse(parser, &event) == 1 else { throw parserError }
         defer { yaml_event_delete(&event) }
         let line = event.start_mark.line + 1
         switch event.type {
         case YAML_STREAM_START_EVENT, YAML_DOCUMENT_START_EVENT:
-            return try next(depth: depth)
+            return try readValue(depth: depth)
         case YAML_ALIAS_EVENT:
             guard let target = anchors[String(cString: event.data.alias.anchor)] else {
-                throw Problem(line: line, text: "found undefined alias")
+                throw ParseError(line: line, text: "found undefined alias")
             }
             try Self.check(depth: depth + target.height, line: line)
             return Subtree(value: target.value, line: line, height: target.height)
@@ -89,42 +90,44 @@ package struct YAMLReader {
                 Subtree(value: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE), line: line),
                 as: scalar.anchor)
         case YAML_SEQUENCE_START_EVENT:
-            let sequence = try collection(depth: depth + 1, line: line) { .sequence($0.map(\.value)) }
+            let sequence = try readCollection(depth: depth + 1, line: line) { .sequence($0.map(\.value)) }
             return registerAnchor(sequence, as: event.data.sequence_start.anchor)
         case YAML_MAPPING_START_EVENT:
-            let mapping = try collection(depth: depth + 1, line: line, Self.mapping)
+            let mapping = try readCollection(depth: depth + 1, line: line, Self.mapping)
             return registerAnchor(mapping, as: event.data.mapping_start.anchor)
         default:
             return nil
         }
     }
 
-    private mutating func collection(depth: Int, line: Int, _ make: ([Subtree]) throws(Problem) -> YAMLValue)
-        throws(Problem) -> Subtree
+    private mutating func readCollection(
+        depth: Int, line: Int, _ makeValue: ([Subtree]) throws(ParseError) -> YAMLValue
+    )
+        throws(ParseError) -> Subtree
     {
         try Self.check(depth: depth, line: line)
         var children: [Subtree] = []
-        while let child = try next(depth: depth) { children.append(child) }
-        return Subtree(value: try make(children), line: line, height: 1 + (children.map(\.height).max() ?? 0))
+        while let child = try readValue(depth: depth) { children.append(child) }
+        return Subtree(value: try makeValue(children), line: line, height: 1 + (children.map(\.height).max() ?? 0))
     }
 
     /// - Parameter children: Alternating keys and values.
-    private static func mapping(_ children: [Subtree]) throws(Problem) -> YAMLValue {
+    private static func mapping(_ children: [Subtree]) throws(ParseError) -> YAMLValue {
         var names: Set<String> = []
         var pairs: [(key: YAMLValue, value: YAMLValue)] = []
         var rest = children[...]
         while let key = rest.popFirst(), let value = rest.popFirst() {
             if let name = key.value.text, !names.insert(name).inserted {
-                throw Problem(line: key.line, text: "'\(name)' appears twice")
+                throw ParseError(line: key.line, text: "'\(name)' appears twice")
             }
             pairs.append((key.value, value.value))
         }
         return .mapping(pairs)
     }
 
-    private static func check(depth: Int, line: Int) throws(Problem) {
+    private static func check(depth: Int, line: Int) throws(ParseError) {
         guard depth <= depthMax else {
-            throw Problem(line: line, text: "lists and mappings are nested more than \(depthMax) deep")
+            throw ParseError(line: line, text: "lists and mappings are nested more than \(depthMax) deep")
         }
     }
 
@@ -133,12 +136,12 @@ package struct YAMLReader {
         return subtree
     }
 
-    private var parserProblem: Problem {
+    private var parserError: ParseError {
         let state = parser.pointee
         // For a forbidden character, libyaml reports an offset instead of a line.
         let linesBefore =
             state.error == YAML_READER_ERROR
             ? input.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") } : state.problem_mark.line
-        return Problem(line: linesBefore + 1, text: state.problem.map { String(cString: $0) } ?? "not enough memory")
+        return ParseError(line: linesBefore + 1, text: state.problem.map { String(cString: $0) } ?? "not enough memory")
     }
 }

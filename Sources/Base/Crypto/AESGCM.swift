@@ -40,7 +40,7 @@ package enum AESGCM {
     package static func seal(
         _ plaintext: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into output: UnsafeMutableRawBufferPointer
     ) {
-        check(key, nonce)
+        checkSizes(key, nonce)
         precondition(output.count == plaintext.byteCount + tagByteCount, "the output has room for ciphertext and tag")
         let status = plaintext.withUnsafeBytes { plaintext in
             key.withUnsafeBytes { key in
@@ -57,7 +57,7 @@ package enum AESGCM {
         precondition(status == 1, "bytes in memory are always encrypted")
     }
 
-    private static func check(_ key: RawSpan, _ nonce: RawSpan) {
+    private static func checkSizes(_ key: RawSpan, _ nonce: RawSpan) {
         precondition(
             key.byteCount == keyByteCount && nonce.byteCount == nonceByteCount, "256-bit keys and 96-bit nonces only")
     }
@@ -113,7 +113,7 @@ package enum AESGCM {
     private static func open(
         _ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into destination: UnsafeMutableRawBufferPointer
     ) -> Bool {
-        check(key, nonce)
+        checkSizes(key, nonce)
         let count = sealed.byteCount - tagByteCount
         precondition(destination.count >= count, "the destination holds the whole plaintext")
         let status = sealed.withUnsafeBytes { sealed in

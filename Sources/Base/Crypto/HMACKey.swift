@@ -3,7 +3,7 @@ internal import COpenSSL
 /// A key for HMAC-SHA-256 (FIPS 198-1). Safe from any thread.
 package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
     /// The precomputed inner and outer hash states, as a `shim_hmac_halves`.
-    private let halves: SecretBytes
+    private let hashStates: SecretBytes
 
     package init(_ key: RawSpan) {
         // A key longer than one block is replaced by its hash.
@@ -16,7 +16,7 @@ package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
                 key.withUnsafeBytes { block.copyMemory(from: $0) }
             }
         }
-        halves = SecretBytes(count: MemoryLayout<shim_hmac_halves>.size) { halves in
+        hashStates = SecretBytes(count: MemoryLayout<shim_hmac_halves>.size) { halves in
             block.bytes.withPointer { block, _ in
                 shim_hmac_key(halves.baseAddress?.assumingMemoryBound(to: shim_hmac_halves.self), block)
             }
@@ -25,21 +25,21 @@ package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
 
     package init(_ key: SecretBytes) { self.init(key.bytes) }
 
-    /// Returns the HMAC of `data` followed by `more`.
-    package func authenticate(_ data: RawSpan, _ more: RawSpan = RawSpan()) -> Digest {
-        Digest { authenticate(data, more, into: $0) }
+    /// Returns the HMAC of `data` followed by `suffix`.
+    package func authenticate(_ data: RawSpan, _ suffix: RawSpan = RawSpan()) -> Digest {
+        Digest { authenticate(data, suffix, into: $0) }
     }
 
     /// Writes the 32-byte HMAC to `out`. Use this when the result is secret.
-    func authenticate(_ data: RawSpan, _ more: RawSpan = RawSpan(), into out: UnsafeMutableRawBufferPointer) {
+    func authenticate(_ data: RawSpan, _ suffix: RawSpan = RawSpan(), into out: UnsafeMutableRawBufferPointer) {
         precondition(out.count == Digest.byteCount, "an authenticator has 32 bytes")
-        halves.withUnsafeBytes { halves in
+        hashStates.withUnsafeBytes { halves in
             data.withUnsafeBytes { data in
-                more.withUnsafeBytes { more in
+                suffix.withUnsafeBytes { suffix in
                     shim_hmac_sha256(
                         halves.baseAddress?.assumingMemoryBound(to: shim_hmac_halves.self), data.baseAddress,
-                        data.count, more.baseAddress,
-                        more.count,
+                        data.count, suffix.baseAddress,
+                        suffix.count,
                         out.baseAddress?.bytes)
                 }
             }

@@ -10,7 +10,7 @@ package enum SecureRandom {
     }
 
     /// Fills `bytes` with non-secret random data (identifiers, salts, nonces), at a tenth of the cost.
-    private static func fillPublic(_ bytes: UnsafeMutableRawBufferPointer) {
+    private static func fillNonSecret(_ bytes: UnsafeMutableRawBufferPointer) {
         check(shim_random_public(bytes.baseAddress?.bytes, bytes.count))
     }
 
@@ -21,7 +21,7 @@ package enum SecureRandom {
     /// `count` random bytes that are not secret.
     package static func bytes(_ count: Int) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
-            fillPublic(UnsafeMutableRawBufferPointer(buffer))
+            fillNonSecret(UnsafeMutableRawBufferPointer(buffer))
             initialized = count
         }
     }
@@ -29,7 +29,7 @@ package enum SecureRandom {
     /// 128 random bits for an identifier.
     package static func identifier() -> (high: UInt64, low: UInt64) {
         var words: (high: UInt64, low: UInt64) = (0, 0)
-        withUnsafeMutableBytes(of: &words) { fillPublic($0) }
+        withUnsafeMutableBytes(of: &words) { fillNonSecret($0) }
         return words
     }
 
@@ -38,7 +38,7 @@ package enum SecureRandom {
         package init() {}
         package mutating func next() -> UInt64 {
             var value: UInt64 = 0
-            withUnsafeMutableBytes(of: &value) { fillPublic($0) }
+            withUnsafeMutableBytes(of: &value) { fillNonSecret($0) }
             return value
         }
     }

@@ -9,9 +9,9 @@ package enum TextEncoding: Equatable, Sendable {
     case utf16(start: Int, isBigEndian: Bool)
 
     package init(of bytes: UnsafeRawBufferPointer) {
-        let beginning = (bytes.first, bytes.dropFirst().first, bytes.dropFirst(2).first)
+        let firstBytes = (bytes.first, bytes.dropFirst().first, bytes.dropFirst(2).first)
         self =
-            switch beginning {
+            switch firstBytes {
             case (0xEF, 0xBB, 0xBF): .utf8(start: 3)
             case (0xFE, 0xFF, _): .utf16(start: 2, isBigEndian: true)
             case (0xFF, 0xFE, _): .utf16(start: 2, isBigEndian: false)
@@ -27,7 +27,7 @@ package enum TextEncoding: Equatable, Sendable {
         case .utf8(let start): return String(validating: bytes[start...], as: UTF8.self)
         case .utf16(let start, let isBigEndian):
             guard bytes.count % 2 == 0 else { return nil }
-            return String(validating: units(bytes, start, isBigEndian), as: UTF16.self)
+            return String(validating: codeUnits(bytes, start, isBigEndian), as: UTF16.self)
         }
     }
 
@@ -39,7 +39,7 @@ package enum TextEncoding: Equatable, Sendable {
             case .utf8(start: 0): return secret
             case .utf8(let start): return SecretBytes(copying: UnsafeRawBufferPointer(rebasing: bytes[start...]))
             case .utf16(let start, let isBigEndian):
-                let units = units(bytes, start, isBigEndian)
+                let units = codeUnits(bytes, start, isBigEndian)
                 guard bytes.count % 2 == 0, units.allSatisfy({ $0 < 0x80 }) else { return secret }
                 return SecretBytes(count: units.count) { destination in
                     for (position, unit) in units.enumerated() {
@@ -57,16 +57,16 @@ package enum TextEncoding: Equatable, Sendable {
             switch TextEncoding(of: bytes) {
             case .utf8(let start):
                 let text = UnsafeRawBufferPointer(rebasing: bytes[start...])
-                let isBroken = transcode(
+                let isInvalid = transcode(
                     text.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
-                return isBroken ? nil : SecretBytes(copying: text)
+                return isInvalid ? nil : SecretBytes(copying: text)
             case .utf16(let start, let isBigEndian):
-                let units = units(bytes, start, isBigEndian)
+                let units = codeUnits(bytes, start, isBigEndian)
                 var count = 0
-                let isBroken = transcode(
+                let isInvalid = transcode(
                     units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true,
                     into: { _ in count += 1 })
-                guard bytes.count % 2 == 0, !isBroken else { return nil }
+                guard bytes.count % 2 == 0, !isInvalid else { return nil }
                 return SecretBytes(count: count) { destination in
                     var position = 0
                     _ = transcode(units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true) {
@@ -80,7 +80,7 @@ package enum TextEncoding: Equatable, Sendable {
     }
 
     /// Returns the UTF-16 code units lazily, without copying.
-    private static func units(_ bytes: UnsafeRawBufferPointer, _ start: Int, _ isBigEndian: Bool)
+    private static func codeUnits(_ bytes: UnsafeRawBufferPointer, _ start: Int, _ isBigEndian: Bool)
         -> some RandomAccessCollection<UInt16>
     {
         (0..<(bytes.count - start) / 2).lazy.map { position in

@@ -20,7 +20,7 @@ package final class VerifyingKey: @unchecked Sendable {
             }
         }
 
-        fileprivate var identifier: [UInt8] {
+        fileprivate var objectIdentifier: [UInt8] {
             switch self {
             case .p256: [0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x03, 0x01, 0x07]
             case .p384: [0x2B, 0x81, 0x04, 0x00, 0x22]
@@ -61,7 +61,7 @@ package final class VerifyingKey: @unchecked Sendable {
         // The prefix 4 marks an uncompressed point (SEC 1, section 2.3.3).
         self.init(
             .ecdsa(curve),
-            algorithm: DER.sequence(DER.objectIdentifier(ecPublicKey), DER.objectIdentifier(curve.identifier)),
+            algorithm: DER.sequence(DER.objectIdentifier(ecPublicKey), DER.objectIdentifier(curve.objectIdentifier)),
             key: [4] + x + y)
     }
 

@@ -40,14 +40,14 @@ enum Base64Alphabet {
             output.count >= Self.byteCount(digitCount: digits.count), "the size was computed from the same count")
         guard digits.count % 4 != 1 else { return false }
         var written = 0
-        var invalid: UInt32 = 0
-        var spare: UInt8 = 0
+        var invalidBits: UInt32 = 0
+        var spareBits: UInt8 = 0
         for start in stride(from: 0, to: digits.count, by: 4) {
             let count = min(4, digits.count - start)
             var group: UInt32 = 0
             for index in 0..<4 {
                 let value = index < count ? value(of: digits[start + index]) : 0
-                invalid |= value & ~63
+                invalidBits |= value & ~63
                 group = group << 6 | value & 63
             }
             for index in 0..<3 {
@@ -56,11 +56,11 @@ enum Base64Alphabet {
                     output[written] = byte
                     written += 1
                 } else {
-                    spare |= byte
+                    spareBits |= byte
                 }
             }
         }
-        return invalid == 0 && (ignoresSpareBits || spare == 0)
+        return invalidBits == 0 && (ignoresSpareBits || spareBits == 0)
     }
 
     /// Decodes into an array. Returns nil if the text is invalid.
@@ -73,13 +73,14 @@ enum Base64Alphabet {
     /// Returns a digit's value, or all ones for an invalid digit. Combines masks, of which at most one is non-zero.
     private func value(of digit: UInt8) -> UInt32 {
         let character = UInt32(digit)
-        func isIn(_ first: UInt32, _ last: UInt32) -> UInt32 {
+        func rangeMask(_ first: UInt32, _ last: UInt32) -> UInt32 {
             // All ones if first <= character <= last, since neither difference is negative then.
             ((character &- first) | (last &- character)) >> 31 &- 1
         }
         let (digit62, digit63) = lastDigits
-        let upper = isIn(65, 90), lower = isIn(97, 122), number = isIn(48, 57), is62 = isIn(digit62, digit62),
-            is63 = isIn(digit63, digit63)
+        let upper = rangeMask(65, 90), lower = rangeMask(97, 122), number = rangeMask(48, 57),
+            is62 = rangeMask(digit62, digit62),
+            is63 = rangeMask(digit63, digit63)
         let value =
             upper & (character &- 65) | lower & (character &- 71) | number & (character &+ 4) | is62 & 62 | is63 & 63
         return value | ~(upper | lower | number | is62 | is63)
@@ -87,10 +88,11 @@ enum Base64Alphabet {
 
     /// The digit for a value below 64: a base character plus corrections for each range that the value has passed.
     private func digit(of value: UInt32) -> UInt8 {
-        func isAtLeast(_ bound: UInt32) -> UInt32 { (value &- bound) >> 31 &- 1 }
+        func atLeastMask(_ bound: UInt32) -> UInt32 { (value &- bound) >> 31 &- 1 }
         let (digit62, digit63) = lastDigits
-        let alphanumeric = value &+ 65 &+ (isAtLeast(26) & 6) &- (isAtLeast(52) & 75)
-        let character = alphanumeric &+ (isAtLeast(62) & (digit62 &- 58)) &+ (isAtLeast(63) & (digit63 &- digit62 &- 1))
+        let alphanumeric = value &+ 65 &+ (atLeastMask(26) & 6) &- (atLeastMask(52) & 75)
+        let character =
+            alphanumeric &+ (atLeastMask(62) & (digit62 &- 58)) &+ (atLeastMask(63) & (digit63 &- digit62 &- 1))
         return UInt8(truncatingIfNeeded: character)
     }
 }

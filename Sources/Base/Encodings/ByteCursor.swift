@@ -3,20 +3,20 @@
 /// Every response is written through this type, so its members are inlinable across modules.
 public struct ByteCursor {
     @usableFromInline let output: UnsafeMutableRawBufferPointer
-    @usableFromInline var written = 0
+    @usableFromInline var writtenCount = 0
 
     @inlinable
     public init(_ output: UnsafeMutableRawBufferPointer) { self.output = output }
 
     /// Number of bytes written.
     @inlinable
-    public var count: Int { written }
+    public var count: Int { writtenCount }
 
     @inlinable
     public mutating func append(_ bytes: UnsafeRawBufferPointer) {
-        precondition(bytes.count <= output.count - written, "the size was computed for everything that is written")
-        UnsafeMutableRawBufferPointer(rebasing: output[written...]).copyMemory(from: bytes)
-        written += bytes.count
+        precondition(bytes.count <= output.count - writtenCount, "the size was computed for everything that is written")
+        UnsafeMutableRawBufferPointer(rebasing: output[writtenCount...]).copyMemory(from: bytes)
+        writtenCount += bytes.count
     }
 
     @inlinable
@@ -34,9 +34,9 @@ public struct ByteCursor {
 
     @inlinable
     public mutating func append(_ byte: UInt8) {
-        precondition(written < output.count, "the size was computed for everything that is written")
-        output[written] = byte
-        written += 1
+        precondition(writtenCount < output.count, "the size was computed for everything that is written")
+        output[writtenCount] = byte
+        writtenCount += 1
     }
 
     /// Appends a non-negative number in decimal.
@@ -53,9 +53,9 @@ public struct ByteCursor {
 
     /// Appends `count` bytes that `body` writes.
     @inlinable
-    public mutating func append(count added: Int, _ body: (UnsafeMutableRawBufferPointer) -> Void) {
-        precondition(added <= output.count - written, "the size was computed for everything that is written")
-        body(UnsafeMutableRawBufferPointer(rebasing: output[written..<written + added]))
-        written += added
+    public mutating func append(count addedCount: Int, _ body: (UnsafeMutableRawBufferPointer) -> Void) {
+        precondition(addedCount <= output.count - writtenCount, "the size was computed for everything that is written")
+        body(UnsafeMutableRawBufferPointer(rebasing: output[writtenCount..<writtenCount + addedCount]))
+        writtenCount += addedCount
     }
 }

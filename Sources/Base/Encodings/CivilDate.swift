@@ -23,9 +23,9 @@ package struct CivilDate: Sendable {
     }
 
     package init(daysSince1970: Int64) {
-        let shifted = daysSince1970 + Self.daysBefore1970
-        let cycle = shifted.flooredQuotient(by: Self.daysPerCycle)
-        let dayOfCycle = Int(shifted - cycle * Self.daysPerCycle)
+        let daysSinceYearZero = daysSince1970 + Self.daysBefore1970
+        let cycle = daysSinceYearZero.flooredQuotient(by: Self.daysPerCycle)
+        let dayOfCycle = Int(daysSinceYearZero - cycle * Self.daysPerCycle)
         let yearOfCycle = (dayOfCycle - dayOfCycle / 1_460 + dayOfCycle / 36_524 - dayOfCycle / 146_096) / 365
         let dayOfYear = dayOfCycle - (365 * yearOfCycle + yearOfCycle / 4 - yearOfCycle / 100)
         let monthFromMarch = (5 * dayOfYear + 2) / 153

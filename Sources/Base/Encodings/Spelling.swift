@@ -7,29 +7,29 @@ package enum Spelling {
         let distances = Set(candidates).filter { abs($0.utf8.count - typed.utf8.count) <= editsMax }.map {
             (text: $0, edits: distance(typed, $0))
         }
-        guard let least = distances.map(\.edits).min(), least <= editsMax else { return [] }
-        return distances.filter { $0.edits == least }.map(\.text).sorted()
+        guard let minDistance = distances.map(\.edits).min(), minDistance <= editsMax else { return [] }
+        return distances.filter { $0.edits == minDistance }.map(\.text).sorted()
     }
 
     /// Returns the case-insensitive edit distance in bytes, counting insertions, deletions, substitutions and adjacent
     /// swaps.
-    package static func distance(_ one: String, _ other: String) -> Int {
-        let one = Array(one.lowercased().utf8)
-        let other = Array(other.lowercased().utf8)
+    package static func distance(_ left: String, _ right: String) -> Int {
+        let left = Array(left.lowercased().utf8)
+        let right = Array(right.lowercased().utf8)
         var previousRow = [Int]()
-        var row = Array(0...other.count)
-        for i in one.indices {
-            var next = [i + 1]
-            for j in other.indices {
-                var edits = min(row[j] + (one[i] == other[j] ? 0 : 1), row[j + 1] + 1, next[j] + 1)
-                if i > 0, j > 0, one[i] == other[j - 1], one[i - 1] == other[j] {
+        var row = Array(0...right.count)
+        for i in left.indices {
+            var nextRow = [i + 1]
+            for j in right.indices {
+                var edits = min(row[j] + (left[i] == right[j] ? 0 : 1), row[j + 1] + 1, nextRow[j] + 1)
+                if i > 0, j > 0, left[i] == right[j - 1], left[i - 1] == right[j] {
                     edits = min(edits, previousRow[j - 1] + 1)
                 }
-                next.append(edits)
+                nextRow.append(edits)
             }
             previousRow = row
-            row = next
+            row = nextRow
         }
-        return row[other.count]
+        return row[right.count]
     }
 }

@@ -9,7 +9,8 @@ package struct UTCTime {
         let time = CivilTime(secondsSince1970: millisecondsSince1970 / 1000)
         let date =
             "\(time.date.year.zeroPadded(to: 4))-\(time.date.month.zeroPadded(to: 2))-\(time.date.day.zeroPadded(to: 2))"
-        let clock = "\(time.hour.zeroPadded(to: 2)):\(time.minute.zeroPadded(to: 2)):\(time.second.zeroPadded(to: 2))"
-        return "\(date)T\(clock).\(Int(millisecondsSince1970 % 1000).zeroPadded(to: 3))Z"
+        let timeOfDay =
+            "\(time.hour.zeroPadded(to: 2)):\(time.minute.zeroPadded(to: 2)):\(time.second.zeroPadded(to: 2))"
+        return "\(date)T\(timeOfDay).\(Int(millisecondsSince1970 % 1000).zeroPadded(to: 3))Z"
     }
 }

@@ -25,59 +25,62 @@ package final class DurableFile {
     private let path: String
     /// Where the content can be read until it is published.
     package let temporaryPath: String
-    /// The temporary file's path in the target directory. It exists only once `hasName` is true.
-    private let temporaryName: String
-    private var hasName: Bool
+    /// The temporary file's path in the target directory. It exists only once `isLinked` is true.
+    private let linkedTemporaryPath: String
+    private var isLinked: Bool
     /// The temporary file's descriptor, for setting its mode and owner. This object closes it.
     package let descriptor: CInt
-    private let calls: SystemCalls
+    private let systemCalls: SystemCalls
     private var isPublished = false
 
     /// - Parameter mode: Defaults to owner-only access.
     package convenience init(path: String, mode: mode_t = 0o600) throws(FileFailure) {
-        try self.init(path: path, mode: mode, calls: SystemCalls())
+        try self.init(path: path, mode: mode, systemCalls: SystemCalls())
     }
 
-    init(path: String, mode: mode_t, calls: SystemCalls) throws(FileFailure) {
+    init(path: String, mode: mode_t, systemCalls: SystemCalls) throws(FileFailure) {
         self.path = path
-        self.calls = calls
+        self.systemCalls = systemCalls
         // Writers use random names instead of a lock: some file systems have no locks, and on SMB a locked file cannot
         // be read back.
-        let number = String(UInt64.random(in: .min ... .max), radix: 16)
-        temporaryName =
-            "\(path)\(Self.temporarySuffix)-\(String(repeating: "0", count: Self.digitCount - number.utf8.count))\(number)"
-        let anonymous = open(Self.parent(of: path), O_WRONLY | O_CLOEXEC | Self.anonymousFileFlags, mode)
+        let randomSuffix = String(UInt64.random(in: .min ... .max), radix: 16)
+        linkedTemporaryPath =
+            "\(path)\(Self.temporarySuffix)-\(String(repeating: "0", count: Self.digitCount - randomSuffix.utf8.count))\(randomSuffix)"
+        let anonymousDescriptor = open(Self.parent(of: path), O_WRONLY | O_CLOEXEC | Self.anonymousFileFlags, mode)
         // An anonymous file is linked through /proc, which may not be mounted.
-        if anonymous >= 0, access("/proc/self/fd/\(anonymous)", F_OK) == 0 {
-            descriptor = anonymous
-            temporaryPath = "/proc/self/fd/\(anonymous)"
-            hasName = false
+        if anonymousDescriptor >= 0, access("/proc/self/fd/\(anonymousDescriptor)", F_OK) == 0 {
+            descriptor = anonymousDescriptor
+            temporaryPath = "/proc/self/fd/\(anonymousDescriptor)"
+            isLinked = false
         } else {
-            if anonymous >= 0 { close(anonymous) }
-            let opened = open(temporaryName, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode)
-            guard opened >= 0 else { throw FileFailure(operation: .createBeside, path: path, errno: errno) }
-            descriptor = opened
-            temporaryPath = temporaryName
-            hasName = true
+            if anonymousDescriptor >= 0 { close(anonymousDescriptor) }
+            let namedDescriptor = open(linkedTemporaryPath, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode)
+            guard namedDescriptor >= 0 else {
+                throw FileFailure(operation: .createTemporaryFile, path: path, errno: errno)
+            }
+            descriptor = namedDescriptor
+            temporaryPath = linkedTemporaryPath
+            isLinked = true
         }
-        removeAbandoned()
+        removeAbandonedFiles()
     }
 
     /// The number of hex digits in a temporary file's name; enough that it cannot match a name that a user chose.
     private static let digitCount = 16
 
     /// Removes old temporary files left by crashes, which can be large in the case of snapshots.
-    private func removeAbandoned() {
+    private func removeAbandonedFiles() {
         let directory = Self.parent(of: path)
-        var own = stat()
-        guard fstat(descriptor, &own) == 0, let others = try? FileManager.default.contentsOfDirectory(atPath: directory)
+        var ownStatus = stat()
+        guard fstat(descriptor, &ownStatus) == 0,
+            let fileNames = try? FileManager.default.contentsOfDirectory(atPath: directory)
         else { return }
-        for other in others where Self.isTemporaryFile(other, ofFileAt: path) {
+        for name in fileNames where Self.isTemporaryFile(name, ofFileAt: path) {
             var status = stat()
-            guard lstat("\(directory)/\(other)", &status) == 0 else { continue }
+            guard lstat("\(directory)/\(name)", &status) == 0 else { continue }
             // Compare with the file system's clock, which may be on another machine.
-            if status.st_mtim.tv_sec < own.st_mtim.tv_sec - Self.secondsUntilAbandoned {
-                unlink("\(directory)/\(other)")
+            if status.st_mtim.tv_sec < ownStatus.st_mtim.tv_sec - Self.secondsUntilAbandoned {
+                unlink("\(directory)/\(name)")
             }
         }
     }
@@ -95,14 +98,14 @@ package final class DurableFile {
     /// Removes the temporary file unless it was published.
     deinit {
         close(descriptor)
-        if hasName, !isPublished { unlink(temporaryName) }
+        if isLinked, !isPublished { unlink(linkedTemporaryPath) }
     }
 
     package func write(_ bytes: RawSpan) throws(FileFailure) { try writeAll(bytes, to: descriptor, named: path) }
 
     /// Syncs everything written so far to disk.
     package func synchronize() throws(FileFailure) {
-        guard calls.synchronize(descriptor) == 0 else {
+        guard systemCalls.synchronize(descriptor) == 0 else {
             throw FileFailure(operation: .synchronize, path: path, errno: errno)
         }
     }
@@ -115,11 +118,11 @@ package final class DurableFile {
     /// - Throws: ``FileFailure``. If only the directory sync failed, the file is already in place.
     package func publish() throws(FileFailure) {
         try linkAndSynchronize()
-        guard calls.rename(temporaryName, path) == 0 else {
+        guard systemCalls.rename(linkedTemporaryPath, path) == 0 else {
             throw FileFailure(operation: .rename, path: path, errno: errno)
         }
         isPublished = true
-        try Self.synchronize(Self.parent(of: path), calls)
+        try Self.synchronize(Self.parent(of: path), systemCalls)
     }
 
     /// Moves the file into place unless the path already exists.
@@ -127,22 +130,22 @@ package final class DurableFile {
     /// - Returns: Whether the file was published. After an error it is not.
     package func publishIfNew() throws(FileFailure) -> Bool {
         try linkAndSynchronize()
-        guard link(temporaryName, path) == 0 else {
+        guard link(linkedTemporaryPath, path) == 0 else {
             guard errno != EEXIST, access(path, F_OK) != 0 else { return false }
             // The file system has no hard links. Fall back to a rename, which can race with another writer.
-            guard calls.rename(temporaryName, path) == 0 else {
+            guard systemCalls.rename(linkedTemporaryPath, path) == 0 else {
                 throw FileFailure(operation: .rename, path: path, errno: errno)
             }
-            return try syncNewName()
+            return try syncDirectoryOrUnlink()
         }
-        unlink(temporaryName)
-        return try syncNewName()
+        unlink(linkedTemporaryPath)
+        return try syncDirectoryOrUnlink()
     }
 
-    private func syncNewName() throws(FileFailure) -> Bool {
+    private func syncDirectoryOrUnlink() throws(FileFailure) -> Bool {
         isPublished = true
         do throws(FileFailure) {
-            try Self.synchronize(Self.parent(of: path), calls)
+            try Self.synchronize(Self.parent(of: path), systemCalls)
         } catch {
             unlink(path)
             throw error
@@ -152,11 +155,11 @@ package final class DurableFile {
 
     /// Links the temporary file and then syncs it. The order matters, since btrfs may not write out an anonymous file.
     private func linkAndSynchronize() throws(FileFailure) {
-        if !hasName {
-            guard linkat(AT_FDCWD, temporaryPath, AT_FDCWD, temporaryName, AT_SYMLINK_FOLLOW) == 0 else {
-                throw FileFailure(operation: .createBeside, path: path, errno: errno)
+        if !isLinked {
+            guard linkat(AT_FDCWD, temporaryPath, AT_FDCWD, linkedTemporaryPath, AT_SYMLINK_FOLLOW) == 0 else {
+                throw FileFailure(operation: .createTemporaryFile, path: path, errno: errno)
             }
-            hasName = true
+            isLinked = true
         }
         try synchronize()
     }
@@ -241,12 +244,12 @@ extension DurableFile {
 /// - Parameter path: Used in error messages.
 package func writeAll(_ bytes: RawSpan, to descriptor: CInt, named path: String) throws(FileFailure) {
     try bytes.withUnsafeBytes { (bytes) throws(FileFailure) in
-        var done = 0
-        while done < bytes.count {
-            let count = Glibc.write(descriptor, bytes.baseAddress?.advanced(by: done), bytes.count - done)
+        var offset = 0
+        while offset < bytes.count {
+            let count = Glibc.write(descriptor, bytes.baseAddress?.advanced(by: offset), bytes.count - offset)
             if count < 0 && errno == EINTR { continue }
             guard count > 0 else { throw FileFailure(operation: .write, path: path, errno: count < 0 ? errno : EIO) }
-            done += count
+            offset += count
         }
     }
 }

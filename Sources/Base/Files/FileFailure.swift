@@ -3,7 +3,8 @@ internal import Glibc
 /// A failed system call on a file.
 package struct FileFailure: Error, Equatable, CustomStringConvertible {
     package enum Operation: String, Sendable {
-        case read, create, createBeside = "create a file beside", open, inspect, write, synchronize, rename, remove
+        case read, create, createTemporaryFile = "create a file beside", open, inspect, write, synchronize, rename,
+            remove
     }
 
     package var operation: Operation

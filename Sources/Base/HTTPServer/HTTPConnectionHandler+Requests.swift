@@ -145,7 +145,7 @@ extension HTTPConnectionHandler {
     }
 
     /// Writes an answer that is ready and whose turn it is; else keeps its place.
-    private func enqueue(_ slot: Slot, _ answer: Answer) {
+    private func enqueue(_ slot: Slot, _ answer: PendingResponse) {
         switch answer {
         case .now(let response):
             let response = slowed(response, of: slot.id)
@@ -158,7 +158,7 @@ extension HTTPConnectionHandler {
         }
     }
 
-    private func deliver(_ answer: Answer, to number: UInt64) {
+    private func deliver(_ answer: PendingResponse, to number: UInt64) {
         switch answer {
         case .now(let response): complete(number, with: .success(response))
         case .later(let future):

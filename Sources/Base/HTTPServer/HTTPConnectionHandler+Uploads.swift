@@ -11,9 +11,9 @@ extension HTTPConnectionHandler {
         let body: Upload
     }
 
-    /// Sent through the pipeline, from any thread, when another connection has evicted this connection's share of a
-    /// budget.
-    struct Evicted: Sendable {}
+    /// Sent through the pipeline, from any thread, when another connection has evicted this connection's share of an
+    /// ``InputBudget``.
+    struct EvictionEvent: Sendable {}
 
     /// Starts receiving the body of a request whose head has been parsed.
     func beginUpload(head: UnsafeRawBufferPointer, bodyByteCount: Int) {
@@ -24,7 +24,7 @@ extension HTTPConnectionHandler {
         let reservation = responder.reserveUpload(request, bodyByteCount: bodyByteCount)
         let body = Upload(
             byteCount: bodyByteCount, budget: uploadBudget,
-            whenEvicted: reservation == nil ? input.share.whenEvicted : nil)
+            onEviction: reservation == nil ? input.share.onEviction : nil)
         body.reservation = reservation
         upload = UploadingRequest(id: id, head: SecretBytes(copying: head), body: body)
     }

@@ -44,7 +44,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     private let handshakeCompleted: () -> Void
     var context: ChannelHandlerContext?
     var remoteAddress: SocketAddress?
-    let client: ClientPresence
+    let client: DisconnectNotifier
     var phase = Phase.open
     var isDraining = false
     /// Unlike one that drains, it waits for one more request.
@@ -97,7 +97,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     ///   - handshakeCompleted: Called once at the end of that handshake.
     init(
         configuration: HTTPConnectionConfiguration, responder: any Responder, budget: InputBudget,
-        uploadBudget: InputBudget = InputBudget(byteCountMax: 0), isSecured: Bool, client: ClientPresence = ClientPresence(),
+        uploadBudget: InputBudget = InputBudget(byteCountMax: 0), isSecured: Bool, client: DisconnectNotifier = DisconnectNotifier(),
         timers: ConnectionTimers = ConnectionTimers(), handshakeCompleted: @escaping () -> Void = {}
     ) {
         self.timers = timers
@@ -115,7 +115,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
-        input.share.whenEvicted = { [channel = context.channel] in channel.pipeline.fireUserInboundEventTriggered(Evicted()) }
+        input.share.onEviction = { [channel = context.channel] in channel.pipeline.fireUserInboundEventTriggered(EvictionEvent()) }
         if context.channel.isActive { begin(context) }
     }
 
@@ -169,7 +169,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
             isDraining = true
             client.drain()
             settle()
-        case is Evicted: handleEviction()
+        case is EvictionEvent: handleEviction()
         case TLSUserEvent.handshakeCompleted:
             isHandshaking = false
             handshakeCompleted()

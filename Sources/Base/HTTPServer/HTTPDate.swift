@@ -5,8 +5,8 @@ internal import Encodings
 package struct HTTPDate: Sendable {
     /// Length of the text, in bytes.
     static let byteCount = 29
-    private static let days: StaticString = "ThuFriSatSunMonTueWed"
-    private static let months: StaticString = "JanFebMarAprMayJunJulAugSepOctNovDec"
+    private static let weekdayNames: StaticString = "ThuFriSatSunMonTueWed"
+    private static let monthNames: StaticString = "JanFebMarAprMayJunJulAugSepOctNovDec"
 
     private var second = Int64.min
     private var text = [UInt8](repeating: UInt8(ascii: " "), count: HTTPDate.byteCount)
@@ -25,10 +25,10 @@ package struct HTTPDate: Sendable {
     private mutating func render() {
         let time = CivilTime(secondsSince1970: second)
         let date = time.date
-        put(Self.days, piece: Int((time.daysSince1970 % 7 + 7) % 7), at: 0)
+        put(Self.weekdayNames, nameIndex: Int((time.daysSince1970 % 7 + 7) % 7), at: 0)
         text[3] = UInt8(ascii: ",")
         put(date.day, at: 5)
-        put(Self.months, piece: date.month - 1, at: 8)
+        put(Self.monthNames, nameIndex: date.month - 1, at: 8)
         put(date.year / 100, at: 12)
         put(date.year % 100, at: 14)
         put(time.hour, at: 17)
@@ -44,7 +44,7 @@ package struct HTTPDate: Sendable {
         text[index + 1] = UInt8(truncatingIfNeeded: twoDigits % 10) + UInt8(ascii: "0")
     }
 
-    private mutating func put(_ names: StaticString, piece: Int, at index: Int) {
-        for offset in 0..<3 { text[index + offset] = names.utf8Start[piece * 3 + offset] }
+    private mutating func put(_ names: StaticString, nameIndex: Int, at index: Int) {
+        for offset in 0..<3 { text[index + offset] = names.utf8Start[nameIndex * 3 + offset] }
     }
 }

@@ -17,14 +17,14 @@ public struct HTTPRequest: ~Copyable {
     /// The other end of the connection. Nil in memory-only channels.
     package let remoteAddress: SocketAddress?
     /// Tells when the other end has gone. The responder may keep it.
-    package let client: ClientPresence
+    package let client: DisconnectNotifier
     /// A body that is too long to lie with the other bytes, where the body is empty then. The responder may keep it.
     package let upload: Upload?
     @usableFromInline let bytes: UnsafeRawBufferPointer
 
     /// - Parameter bytes: Valid, and changed by nobody, while the request exists.
     init(
-        id: RequestID, layout: RequestLayout, isKeepAlive: Bool, remoteAddress: SocketAddress?, client: ClientPresence = ClientPresence(),
+        id: RequestID, layout: RequestLayout, isKeepAlive: Bool, remoteAddress: SocketAddress?, client: DisconnectNotifier = DisconnectNotifier(),
         bytes: UnsafeRawBufferPointer, _ upload: Upload? = nil
     ) {
         self.id = id

@@ -75,7 +75,7 @@ package final class HTTPServer: Sendable {
             .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let gate = AcceptGate(connectionsMax: configuration.connectionsMax + configuration.longPollConnections)
+                    let gate = AcceptThrottle(connectionsMax: configuration.connectionsMax + configuration.longPollConnections)
                     try channel.pipeline.syncOperations.addHandlers(AcceptBackoffHandler(), gate)
                 }
             }
@@ -108,7 +108,7 @@ package final class HTTPServer: Sendable {
     /// - Parameter makeHandler: Given the client, and what to call at the end of the TLS handshake.
     private static func connect(
         _ channel: any Channel, registry: ConnectionRegistry, tls: TLSContextBox?, timers: ConnectionTimers,
-        makeHandler: (ClientPresence, @escaping () -> Void) -> HTTPConnectionHandler
+        makeHandler: (DisconnectNotifier, @escaping () -> Void) -> HTTPConnectionHandler
     ) throws {
         guard let number = registry.admit(channel, address: channel.remoteAddress?.ipAddress, isHandshaking: tls != nil) else {
             throw HTTPServerFull()
@@ -116,7 +116,7 @@ package final class HTTPServer: Sendable {
         channel.closeFuture.whenComplete { _ in registry.remove(number) }
         let pipeline = channel.pipeline.syncOperations
         if let tls { try pipeline.addHandler(TLSHandler(session: tls.current.makeServerSession(), timers: timers)) }
-        let client = ClientPresence { registry.noteLongPoll(number) }
+        let client = DisconnectNotifier { registry.noteLongPoll(number) }
         try pipeline.addHandler(makeHandler(client) { registry.handshakeCompleted(number) })
     }
 

@@ -16,17 +16,17 @@ final class InputBudget: Sendable {
         case high
     }
 
-    private struct Holder {
+    private struct Allocation {
         var byteCount: Int
         /// Increases with start time, so the lowest is the oldest.
         var sequenceNumber: UInt64
-        /// Nil if the holder cannot be evicted.
+        /// Nil if the allocation cannot be evicted.
         var evict: (@Sendable () -> Void)?
     }
 
     private struct State {
-        var holders: [ObjectIdentifier: Holder] = [:]
-        var used = 0
+        var allocations: [ObjectIdentifier: Allocation] = [:]
+        var usedByteCount = 0
         var lastSequenceNumber: UInt64 = 0
 
         mutating func nextSequenceNumber() -> UInt64 {
@@ -34,22 +34,24 @@ final class InputBudget: Sendable {
             return lastSequenceNumber
         }
 
-        /// Frees at least `byteCount` bytes by evicting the oldest holders, or else evicts none.
+        /// Frees at least `byteCount` bytes by evicting the oldest allocations. Evicts none if that would not free
+        /// enough.
         ///
         /// - Returns: The eviction callbacks to call, or nil if not enough memory can be freed.
         mutating func evict(_ byteCount: Int, before cutoff: UInt64) -> [@Sendable () -> Void]? {
             var victims = [ObjectIdentifier]()
-            var freed = 0
-            for (id, holder) in holders.filter({ $0.value.sequenceNumber < cutoff && $0.value.evict != nil }).sorted(
-                by: { $0.value.sequenceNumber < $1.value.sequenceNumber })
+            var freedByteCount = 0
+            for (id, allocation) in allocations.filter({ $0.value.sequenceNumber < cutoff && $0.value.evict != nil })
+                .sorted(
+                    by: { $0.value.sequenceNumber < $1.value.sequenceNumber })
             {
-                guard freed < byteCount else { break }
+                guard freedByteCount < byteCount else { break }
                 victims.append(id)
-                freed += holder.byteCount
+                freedByteCount += allocation.byteCount
             }
-            guard freed >= byteCount else { return nil }
-            used -= freed
-            return victims.compactMap { holders.removeValue(forKey: $0)?.evict }
+            guard freedByteCount >= byteCount else { return nil }
+            usedByteCount -= freedByteCount
+            return victims.compactMap { allocations.removeValue(forKey: $0)?.evict }
         }
     }
 
@@ -58,13 +60,13 @@ final class InputBudget: Sendable {
 
     init(byteCountMax: Int) { self.byteCountMax = byteCountMax }
 
-    var usedByteCount: Int { state.withLock { $0.used } }
+    var usedByteCount: Int { state.withLock { $0.usedByteCount } }
 
     /// The part of the budget that one buffer holds. Use from one thread at a time.
     final class Share {
         /// Called on any thread after the share is evicted; the owner must then free its memory. If nil, the share
         /// cannot be evicted.
-        var whenEvicted: (@Sendable () -> Void)?
+        var onEviction: (@Sendable () -> Void)?
         private let budget: InputBudget
         private let priority: Priority
         /// Whether this share has acquired memory and not released it. Stays true after an eviction.
@@ -79,38 +81,39 @@ final class InputBudget: Sendable {
 
         private var id: ObjectIdentifier { ObjectIdentifier(self) }
 
-        var isEvicted: Bool { isHolding && budget.state.withLock { $0.holders[id] == nil } }
+        var isEvicted: Bool { isHolding && budget.state.withLock { $0.allocations[id] == nil } }
 
         /// - Returns: False, leaving the share unchanged, if there is no room or the share was evicted.
         func resize(to byteCount: Int) -> Bool {
-            let evicted = budget.state.withLock { state -> [@Sendable () -> Void]? in
-                let old = state.holders[id]
-                guard old != nil || !isHolding else { return nil }
-                let order = old?.sequenceNumber ?? state.nextSequenceNumber()
-                let growth = byteCount - (old?.byteCount ?? 0)
-                let shortfall = growth - (budget.byteCountMax - state.used)
-                var evicted: [@Sendable () -> Void] = []
+            let evictionHandlers = budget.state.withLock { state -> [@Sendable () -> Void]? in
+                let oldAllocation = state.allocations[id]
+                guard oldAllocation != nil || !isHolding else { return nil }
+                let sequenceNumber = oldAllocation?.sequenceNumber ?? state.nextSequenceNumber()
+                let growth = byteCount - (oldAllocation?.byteCount ?? 0)
+                let shortfall = growth - (budget.byteCountMax - state.usedByteCount)
+                var evictionHandlers: [@Sendable () -> Void] = []
                 if shortfall > 0 {
                     guard priority != .low,
-                        let victims = state.evict(shortfall, before: priority == .high ? .max : order)
+                        let victims = state.evict(shortfall, before: priority == .high ? .max : sequenceNumber)
                     else { return nil }
-                    evicted = victims
+                    evictionHandlers = victims
                 }
-                state.used += growth
-                state.holders[id] = Holder(byteCount: byteCount, sequenceNumber: order, evict: whenEvicted)
-                return evicted
+                state.usedByteCount += growth
+                state.allocations[id] = Allocation(
+                    byteCount: byteCount, sequenceNumber: sequenceNumber, evict: onEviction)
+                return evictionHandlers
             }
-            guard let evicted else { return false }
+            guard let evictionHandlers else { return false }
             isHolding = true
-            for notify in evicted { notify() }
+            for notify in evictionHandlers { notify() }
             return true
         }
 
         /// Resets the share's age when its memory is reused for the next request.
-        func renew() {
+        func resetAge() {
             budget.state.withLock { state in
-                let order = state.nextSequenceNumber()
-                state.holders[id]?.sequenceNumber = order
+                let sequenceNumber = state.nextSequenceNumber()
+                state.allocations[id]?.sequenceNumber = sequenceNumber
             }
         }
 
@@ -119,8 +122,8 @@ final class InputBudget: Sendable {
         /// - Returns: False if it was already evicted.
         func pin() -> Bool {
             budget.state.withLock { state in
-                state.holders[id]?.evict = nil
-                return state.holders[id] != nil
+                state.allocations[id]?.evict = nil
+                return state.allocations[id] != nil
             }
         }
 
@@ -128,8 +131,8 @@ final class InputBudget: Sendable {
             guard isHolding else { return }
             isHolding = false
             budget.state.withLock { state in
-                let holder = state.holders.removeValue(forKey: id)
-                state.used -= holder?.byteCount ?? 0
+                let allocation = state.allocations.removeValue(forKey: id)
+                state.usedByteCount -= allocation?.byteCount ?? 0
             }
         }
     }

@@ -58,7 +58,7 @@ struct InputBuffer: ~Copyable {
     mutating func consume(_ count: Int) {
         precondition(count <= end - start, "only waiting bytes are consumed")
         start += count
-        if start == end { removeAll() } else if count > 0 { share.renew() }
+        if start == end { removeAll() } else if count > 0 { share.resetAge() }
     }
 
     /// Drops and wipes everything.

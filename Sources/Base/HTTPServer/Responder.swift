@@ -3,13 +3,13 @@ package import NIOCore
 /// Produces responses for requests. The server handles only the HTTP protocol; all response content, including errors,
 /// comes from here.
 package protocol Responder: Sendable {
-    /// Answers one request.
+    /// Handles one request.
     ///
     /// Called on `eventLoop`, and must not block it. Called once per request, in the order in which requests arrived;
-    /// later answers may become ready in any order.
+    /// later responses may become ready in any order.
     ///
     /// - Parameter request: Valid during the call only; its bytes are wiped afterwards.
-    func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer
+    func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse
 
     /// Builds the response for a failure that the server itself detected.
     func response(to failure: HTTPFailure) -> HTTPResponse
@@ -31,20 +31,20 @@ extension Responder {
 }
 
 /// A response that is available now or later.
-package enum Answer: Sendable {
+package enum PendingResponse: Sendable {
     /// Available immediately, and written before control returns to the event loop.
     case now(HTTPResponse)
     /// Available later, from any event loop. A failure becomes a 500 that does not reveal the reason.
     case later(EventLoopFuture<HTTPResponse>)
     /// Built on the request's event loop when a shared future completes, successfully or not. Avoids allocating a
-    /// future per response.
+    /// future per response. `isDone` is the future's value, or false if the future failed.
     case after(EventLoopFuture<Bool>, @Sendable (_ isDone: Bool) -> HTTPResponse)
     /// Like `after`, but the responder resumes when the future completes, and may have to wait again.
-    case resumeAfter(EventLoopFuture<Void>, @Sendable (_ failure: (any Error)?) -> Answer)
+    case resumeAfter(EventLoopFuture<Void>, @Sendable (_ failure: (any Error)?) -> PendingResponse)
 }
 
 extension Result<Void, any Error> {
-    /// The error, if any, to pass to ``Answer/resumeAfter(_:_:)``.
+    /// The error, if any, to pass to ``PendingResponse/resumeAfter(_:_:)``.
     package var failure: (any Error)? { if case .failure(let error) = self { error } else { nil } }
 }
 

@@ -40,7 +40,7 @@ extension JSONWriter {
         }
     }
 
-    package mutating func member(_ name: StaticString, ifAny text: String?) {
+    package mutating func member(_ name: StaticString, ifPresent text: String?) {
         if let text { member(name, text) }
     }
 }

@@ -29,7 +29,7 @@ package struct SecretObject: Sendable {
     }
 
     /// Use only for non-sensitive members, since a `String` is never wiped.
-    package func string(_ name: String) -> String? { secret(name)?.revealed }
+    package func string(_ name: String) -> String? { secret(name)?.unwipedString }
 
     package mutating func set(_ name: String, _ value: JSONValue) {
         let member = JSONMember(name: name, value: value)

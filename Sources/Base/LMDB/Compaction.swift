@@ -82,13 +82,13 @@ public struct Compaction {
                 var txn: WriteTransaction?
                 var byteCount = 0
                 try reader.forEachRow(of: request.name) { key, value in
-                    var open = if let open = txn.take() { open } else { try target.beginWrite() }
-                    try table.append(key, value, in: &open)
+                    var currentTxn = if let currentTxn = txn.take() { currentTxn } else { try target.beginWrite() }
+                    try table.append(key, value, in: &currentTxn)
                     byteCount += key.byteCount + value.byteCount
                     if byteCount < Self.batchByteCount {
-                        txn = consume open
+                        txn = consume currentTxn
                     } else {
-                        try open.commit()
+                        try currentTxn.commit()
                         byteCount = 0
                     }
                 }
@@ -103,16 +103,16 @@ public struct Compaction {
     }
 
     private func copy(_ changes: Set<ChecksumTracker.Change>) throws {
-        try source.read { old in
-            try target.write { new in
+        try source.read { sourceTxn in
+            try target.write { targetTxn in
                 for change in changes {
-                    // Skip mirror tables, which are updated along with their main tables.
+                    // Skips row checksum tables, which are updated along with their main tables.
                     guard let (from, to) = tables[change.database] else { continue }
                     let key = change.key
-                    if let value = try from.get(key.span.bytes, in: old) {
-                        try to.put(key.span.bytes, value, in: &new)
+                    if let value = try from.get(key.span.bytes, in: sourceTxn) {
+                        try to.put(key.span.bytes, value, in: &targetTxn)
                     } else {
-                        try to.delete(key.span.bytes, in: &new)
+                        try to.delete(key.span.bytes, in: &targetTxn)
                     }
                 }
             }

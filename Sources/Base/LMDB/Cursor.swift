@@ -28,7 +28,7 @@ public struct Cursor: ~Copyable, ~Escapable {
         let status = mdb_cursor_open(table.pointer(in: txn.handle), table.database, &opened)
         guard status == MDB_SUCCESS, let opened else { throw LMDBError(tableStatus: status, during: "cursor open") }
         var mirrored: OpaquePointer?
-        if let mirror = table.checkedMirror, case let status = mdb_cursor_open(txn.handle.pointer, mirror, &mirrored), status != MDB_SUCCESS {
+        if let mirror = table.activeRowChecksumHandle, case let status = mdb_cursor_open(txn.handle.pointer, mirror, &mirrored), status != MDB_SUCCESS {
             mdb_cursor_close(opened)
             throw LMDBError(tableStatus: status, during: "cursor open")
         }

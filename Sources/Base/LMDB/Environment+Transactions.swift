@@ -23,7 +23,7 @@ extension Environment {
         return try body(ReadTransaction(handle: TransactionHandle(pointer: reader.pointer, environmentID: id)))
     }
 
-    private func beginRead() throws(LMDBError) -> TransactionGate.ParkedReader {
+    private func beginRead() throws(LMDBError) -> TransactionGate.PooledReader {
         var hasReaped = false
         while true {
             let parked = gate.enterRead()
@@ -34,7 +34,7 @@ extension Environment {
             case MDB_MAP_RESIZED:
                 try adoptMapSize()
             case MDB_READERS_FULL where !hasReaped:
-                for idle in gate.takeParked() { mdb_txn_abort(idle.pointer) }
+                for idle in gate.takePooledReaders() { mdb_txn_abort(idle.pointer) }
                 reapStaleReaders()
                 hasReaped = true
             default:
@@ -44,7 +44,7 @@ extension Environment {
     }
 
     /// Renews a parked transaction or makes one.
-    private func start(_ parked: TransactionGate.ParkedReader?) -> (Int32, TransactionGate.ParkedReader?) {
+    private func start(_ parked: TransactionGate.PooledReader?) -> (Int32, TransactionGate.PooledReader?) {
         guard !isMapLost.load(ordering: .relaxed) else { return (MDB_PANIC, nil) }
         if let parked {
             let status = mdb_txn_renew(parked.pointer)
@@ -52,10 +52,10 @@ extension Environment {
         }
         var begun: OpaquePointer?
         let status = mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &begun)
-        return (status, status == MDB_SUCCESS ? begun.map { TransactionGate.ParkedReader(pointer: $0) } : nil)
+        return (status, status == MDB_SUCCESS ? begun.map { TransactionGate.PooledReader(pointer: $0) } : nil)
     }
 
-    private func endRead(_ reader: TransactionGate.ParkedReader) {
+    private func endRead(_ reader: TransactionGate.PooledReader) {
         mdb_txn_reset(reader.pointer)
         if let surplus = gate.leaveRead(parking: reader) { mdb_txn_abort(surplus.pointer) }
     }

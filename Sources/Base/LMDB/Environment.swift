@@ -20,7 +20,7 @@ public final class Environment: @unchecked Sendable {
     let gate = TransactionGate()
     let ledger = ChecksumTracker()
     /// Set once, before other threads use the environment.
-    var checksummedTables: [(request: TableRequest, table: RawTable)] = []
+    var checksummedTables: [(request: TableSpec, table: RawTable)] = []
     /// Tells environments of this process apart.
     let id: UInt32
     /// The directory.
@@ -85,7 +85,7 @@ public final class Environment: @unchecked Sendable {
 
     /// Gives up the slots of the read transactions that wait to be used again.
     func freeParkedReaders() {
-        for reader in gate.takeParked() { mdb_txn_abort(reader.pointer) }
+        for reader in gate.takePooledReaders() { mdb_txn_abort(reader.pointer) }
     }
 
     /// Opens the table of that name; makes it if it is missing (a commit).

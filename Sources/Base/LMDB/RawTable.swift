@@ -55,7 +55,7 @@ public struct RawTable: Sendable {
         var statistics = MDB_stat()
         let status = mdb_stat(pointer(in: txn.handle), database, &statistics)
         guard status == MDB_SUCCESS else { throw LMDBError(tableStatus: status, during: "stat") }
-        if checkedMirror != nil, try mirrorTable?.count(in: txn) != statistics.ms_entries {
+        if activeRowChecksumHandle != nil, try rowChecksumTable?.count(in: txn) != statistics.ms_entries {
             throw LMDBError(status: reportIfDamage(MDB_CORRUPTED), during: "stat")
         }
         return statistics.ms_entries

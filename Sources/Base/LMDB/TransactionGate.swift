@@ -12,25 +12,25 @@ final class TransactionGate: Sendable {
     /// A read transaction that was reset: it keeps its reader slot and its memory, but no snapshot.
     ///
     /// Sendable: with `MDB_NOTLS` a read transaction belongs to no thread, and only one holder has it at a time.
-    struct ParkedReader: @unchecked Sendable {
+    struct PooledReader: @unchecked Sendable {
         let pointer: OpaquePointer
     }
 
-    private struct Reads: Sendable {
-        var parked: [ParkedReader] = []
+    private struct ThreadReads: Sendable {
+        var pooledReaders: [PooledReader] = []
         /// The thread of each active read, with one element per read.
         var threads: [pthread_t] = []
     }
 
     /// Maximum reset transactions kept per thread: one for a read and one for a nested read. Each holds a reader slot.
-    private static let parkedReadersMax = 2
+    private static let pooledReadersMax = 2
 
-    private let reads = PerThread(Reads())
+    private let reads = PerThread(ThreadReads())
     /// The thread that holds the writer lock.
     private let writer = Monitor<pthread_t?>(nil)
     /// Ticket counters that make the writer lock fair. Otherwise a writer that commits in a loop would starve
     /// compaction.
-    private let tickets = Atomic<UInt64>(0)
+    private let issuedTickets = Atomic<UInt64>(0)
     private let servedTickets = Atomic<UInt64>(0)
     /// Set while a growth is waiting for reads or running; no new read may start. Readers check it under the lock of
     /// their ``reads``, which the growth takes after setting it.
@@ -38,51 +38,53 @@ final class TransactionGate: Sendable {
 
     // MARK: Reads
 
-    /// Registers a read on this thread, and returns a parked transaction if one is available.
-    func enterRead() -> ParkedReader? {
-        let admission = admit()
-        return admission.isAdmitted ? admission.reader : waitAndEnterRead()
+    /// Registers a read on this thread, and returns a pooled transaction if one is available.
+    func enterRead() -> PooledReader? {
+        let attempt = tryEnterRead()
+        return attempt.isAdmitted ? attempt.reader : waitAndEnterRead()
     }
 
     @inline(never)
-    private func waitAndEnterRead() -> ParkedReader? {
-        var reader: ParkedReader?
+    private func waitAndEnterRead() -> PooledReader? {
+        var reader: PooledReader?
         writer.wait { _ in
-            let admission = admit()
-            reader = admission.reader
-            return admission.isAdmitted
+            let attempt = tryEnterRead()
+            reader = attempt.reader
+            return attempt.isAdmitted
         }
         return reader
     }
 
-    private func admit() -> (isAdmitted: Bool, reader: ParkedReader?) {
+    private func tryEnterRead() -> (isAdmitted: Bool, reader: PooledReader?) {
         let thread = pthread_self()
         return reads.withLocal { reads in
             if isGrowing.load(ordering: .sequentiallyConsistent), !reads.threads.contains(thread) {
                 return (false, nil)
             }
             reads.threads.append(thread)
-            return (true, reads.parked.popLast())
+            return (true, reads.pooledReaders.popLast())
         }
     }
 
     /// Unregisters a read on this thread.
     /// - Parameter reader: The read's reset transaction, to keep for the next read.
     /// - Returns: The transaction if the pool is full; the caller must then free it.
-    func leaveRead(parking reader: ParkedReader?) -> ParkedReader? {
+    func leaveRead(parking reader: PooledReader?) -> PooledReader? {
         let thread = pthread_self()
-        let (surplus, isAwaited) = reads.withLocal { reads -> (ParkedReader?, Bool) in
+        let (surplusReader, isGrowthWaiting) = reads.withLocal { reads -> (PooledReader?, Bool) in
             guard let index = reads.threads.lastIndex(of: thread) else {
                 preconditionFailure("a read transaction must end on the thread that began it")
             }
             reads.threads.remove(at: index)
-            let isAwaited = isGrowing.load(ordering: .sequentiallyConsistent)
-            guard let reader, reads.parked.count < Self.parkedReadersMax else { return (reader, isAwaited) }
-            reads.parked.append(reader)
-            return (nil, isAwaited)
+            let isGrowthWaiting = isGrowing.load(ordering: .sequentiallyConsistent)
+            guard let reader, reads.pooledReaders.count < Self.pooledReadersMax else {
+                return (reader, isGrowthWaiting)
+            }
+            reads.pooledReaders.append(reader)
+            return (nil, isGrowthWaiting)
         }
-        if isAwaited { writer.signal() }
-        return surplus
+        if isGrowthWaiting { writer.signal() }
+        return surplusReader
     }
 
     /// Whether this thread is inside a read.
@@ -91,11 +93,11 @@ final class TransactionGate: Sendable {
         return reads.withLocal { $0.threads.contains(thread) }
     }
 
-    /// Removes and returns all parked transactions, for the caller to free.
-    func takeParked() -> [ParkedReader] {
-        var parked: [ParkedReader] = []
-        reads.forEach { parked += exchange(&$0.parked, with: []) }
-        return parked
+    /// Removes and returns all pooled transactions, for the caller to free.
+    func takePooledReaders() -> [PooledReader] {
+        var readers: [PooledReader] = []
+        reads.forEach { readers += exchange(&$0.pooledReaders, with: []) }
+        return readers
     }
 
     // MARK: Writer lock
@@ -107,7 +109,7 @@ final class TransactionGate: Sendable {
         precondition(!isWriting, "a write transaction inside another one of the same thread never begins")
         precondition(
             !isReading, "a write transaction inside a read transaction of the same thread could wait for it forever")
-        let ticket = tickets.wrappingAdd(1, ordering: .relaxed).oldValue
+        let ticket = issuedTickets.wrappingAdd(1, ordering: .relaxed).oldValue
         writer.wait { writer in
             guard writer == nil, servedTickets.load(ordering: .relaxed) == ticket else { return false }
             servedTickets.wrappingAdd(1, ordering: .relaxed)

@@ -17,33 +17,33 @@ package enum ChildProcess {
         output: CInt, error: CInt,
         extraDescriptors: [CInt] = []
     ) throws(CommandFailure) -> pid_t {
-        var files = posix_spawn_file_actions_t()
+        var fileActions = posix_spawn_file_actions_t()
         var attributes = posix_spawnattr_t()
-        posix_spawn_file_actions_init(&files)
+        posix_spawn_file_actions_init(&fileActions)
         posix_spawnattr_init(&attributes)
         defer {
-            posix_spawn_file_actions_destroy(&files)
+            posix_spawn_file_actions_destroy(&fileActions)
             posix_spawnattr_destroy(&attributes)
         }
         if let input {
-            posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO)
+            posix_spawn_file_actions_adddup2(&fileActions, input, STDIN_FILENO)
         } else {
-            posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
+            posix_spawn_file_actions_addopen(&fileActions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
         }
-        posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO)
-        posix_spawn_file_actions_adddup2(&files, error, STDERR_FILENO)
+        posix_spawn_file_actions_adddup2(&fileActions, output, STDOUT_FILENO)
+        posix_spawn_file_actions_adddup2(&fileActions, error, STDERR_FILENO)
         // Go through higher-numbered duplicates, so that no descriptor is overwritten before it has been mapped.
-        let end = STDERR_FILENO + 1 + CInt(extraDescriptors.count)
-        let copies = extraDescriptors.map { fcntl($0, F_DUPFD_CLOEXEC, end) }
+        let firstUnusedDescriptor = STDERR_FILENO + 1 + CInt(extraDescriptors.count)
+        let copies = extraDescriptors.map { fcntl($0, F_DUPFD_CLOEXEC, firstUnusedDescriptor) }
         defer { for copy in copies { close(copy) } }
         guard !copies.contains(-1) else {
             throw CommandFailure(description: "cannot run '\(program)': too many files are open")
         }
         for (copy, number) in zip(copies, (STDERR_FILENO + 1)...) {
-            posix_spawn_file_actions_adddup2(&files, copy, number)
+            posix_spawn_file_actions_adddup2(&fileActions, copy, number)
         }
         // Close all other descriptors, since the child would otherwise inherit NIO's sockets.
-        linux_close_from(&files, end)
+        linux_close_from(&fileActions, firstUnusedDescriptor)
         // Reset signal handling, since the child would otherwise inherit ignored and blocked signals.
         var signals = sigset_t()
         sigemptyset(&signals)
@@ -58,7 +58,7 @@ package enum ChildProcess {
         defer { for argument in argv { free(argument) } }
         var environment = environment
         var process: pid_t = 0
-        let status = posix_spawn(&process, program, &files, &attributes, &argv, &environment)
+        let status = posix_spawn(&process, program, &fileActions, &attributes, &argv, &environment)
         guard status == 0 else {
             throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(status)))")
         }
@@ -77,24 +77,25 @@ package enum ChildProcess {
     /// Starts another instance of this program. Only the `CONCLAVE_` variables in `variables` are passed on, since the
     /// others may be meant for a node on this machine.
     ///
-    /// - Parameter entry: An additional, NUL-terminated environment entry.
+    /// - Parameter extraEntry: An additional, NUL-terminated environment entry.
     package static func startConclave(
-        _ arguments: [String], variables: Set<String>, entry: SecretBytes? = nil, input: CInt? = nil, output: CInt,
+        _ arguments: [String], variables: Set<String>, extraEntry: SecretBytes? = nil, input: CInt? = nil, output: CInt,
         error: CInt
     ) throws -> pid_t {
         let program = try executablePath()
         let environment = EnvironmentVariables.entries {
             !$0.hasPrefix(EnvironmentVariables.prefix) || variables.contains($0)
         }
-        guard let entry else {
+        guard let extraEntry else {
             return try start(
                 program, arguments, environment: environment + [nil], input: input, output: output, error: error)
         }
-        return try entry.withUnsafeBytes { text in
+        return try extraEntry.withUnsafeBytes { text in
             // The cast is safe: the system copies the entry and does not modify it.
-            let own = UnsafeMutablePointer(mutating: text.baseAddress?.assumingMemoryBound(to: CChar.self))
+            let entryPointer = UnsafeMutablePointer(mutating: text.baseAddress?.assumingMemoryBound(to: CChar.self))
             return try start(
-                program, arguments, environment: environment + [own, nil], input: input, output: output, error: error)
+                program, arguments, environment: environment + [entryPointer, nil], input: input, output: output,
+                error: error)
         }
     }
 }

@@ -7,9 +7,9 @@ package enum DirectoryLock {
 
     /// Takes the lock and holds it until the process exits.
     ///
-    /// - Parameter what: What the lock's holder runs, for the error message.
+    /// - Parameter service: What the lock's holder runs, for the error message.
     /// - Parameter remedy: Advice for the error message if another process holds the lock.
-    package static func take(in directory: String, of what: String, else remedy: String) throws(CommandFailure) {
+    package static func acquire(in directory: String, of service: String, else remedy: String) throws(CommandFailure) {
         let path = file(in: directory)
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
@@ -17,7 +17,7 @@ package enum DirectoryLock {
         }
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             close(descriptor)
-            throw CommandFailure(description: "another process runs \(what) in '\(directory)'; \(remedy)")
+            throw CommandFailure(description: "another process runs \(service) in '\(directory)'; \(remedy)")
         }
         // The descriptor stays open on purpose: the kernel releases the lock when the process exits for any reason.
     }

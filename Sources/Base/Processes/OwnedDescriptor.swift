@@ -9,11 +9,11 @@ package final class OwnedDescriptor: Sendable {
 
     /// - Parameter rawValue: The result of a system call that has just returned. If it is negative, `errno` is
     ///   reported.
-    /// - Parameter attempt: Completes the error message "cannot ...".
-    package init(_ rawValue: CInt, _ attempt: @autoclosure () -> String = "open a file") throws(CommandFailure) {
+    /// - Parameter action: Completes the error message "cannot ...".
+    package init(_ rawValue: CInt, _ action: @autoclosure () -> String = "open a file") throws(CommandFailure) {
         guard rawValue >= 0 else {
             let reason = String(cString: strerror(errno))
-            throw CommandFailure(description: "cannot \(attempt()): \(reason)")
+            throw CommandFailure(description: "cannot \(action()): \(reason)")
         }
         self.rawValue = rawValue
     }
@@ -23,7 +23,7 @@ package final class OwnedDescriptor: Sendable {
     /// Creates an anonymous in-memory file that holds `parts`, positioned at its start.
     package static func inMemory(_ parts: [SecretBytes] = []) throws(CommandFailure) -> OwnedDescriptor {
         let file = try OwnedDescriptor(linux_memory_file(), "make a file in memory")
-        for part in parts where !part.withUnsafeBytes({ FileHandles.writeUnchanged($0, to: file.rawValue) }) {
+        for part in parts where !part.withUnsafeBytes({ FileHandles.writeUnescaped($0, to: file.rawValue) }) {
             throw CommandFailure(description: "cannot fill a file in memory: \(String(cString: strerror(errno)))")
         }
         lseek(file.rawValue, 0, SEEK_SET)

@@ -5,14 +5,14 @@ internal import Glibc
 /// Re-executes this program in the same process. No key or secret survives in memory, and the supervisor sees no exit.
 package enum ProcessRestart {
     /// Call once at startup to preallocate the arguments, since a crashed thread cannot allocate.
-    package static func prepare() {
+    package static func preallocateArguments() {
         let argv = Swift.CommandLine.arguments.map { strdup($0) } + [nil]
         let arguments = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(capacity: argv.count)
         arguments.initialize(from: argv, count: argv.count)
         linux_prepare_restart(strdup((try? ChildProcess.executablePath()) ?? "/proc/self/exe"), arguments)
     }
 
-    package static func now() throws(CommandFailure) -> Never {
+    package static func restartNow() throws(CommandFailure) -> Never {
         let reason = String(cString: strerror(linux_restart()))
         throw CommandFailure(description: "the node cannot restart itself (\(reason)); start it again")
     }

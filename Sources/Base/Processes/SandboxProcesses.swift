@@ -13,15 +13,15 @@ package struct SandboxProcesses: Sendable {
     private static let memoryFields = ["RssAnon:", "RssShmem:", "VmSwap:", "VmPTE:"]
 
     /// The file to which bubblewrap writes the PID of the sandbox's init process (`--info-fd`).
-    private let information: OwnedDescriptor
+    private let infoFile: OwnedDescriptor
     private let memoryKiBMax: Int
     /// The /proc directory of the sandbox's init process.
     private var initProcess: OwnedDescriptor?
     private var nextCheck = ContinuousClock.now
     private var wasOverLimit = false
 
-    package init(information: OwnedDescriptor, memoryMiB: Int) {
-        self.information = information
+    package init(infoFile: OwnedDescriptor, memoryMiB: Int) {
+        self.infoFile = infoFile
         memoryKiBMax = memoryMiB << 10
     }
 
@@ -40,17 +40,17 @@ package struct SandboxProcesses: Sendable {
     mutating func exceedsMemoryLimit() -> Bool {
         guard nextCheck <= .now else { return false }
         findInitProcess()
-        let isOver = memoryKiB > memoryKiBMax
+        let isOverLimit = memoryKiB > memoryKiBMax
         defer {
-            wasOverLimit = isOver
+            wasOverLimit = isOverLimit
             nextCheck = .now + Self.interval
         }
-        return isOver && wasOverLimit
+        return isOverLimit && wasOverLimit
     }
 
     private mutating func findInitProcess() {
         guard initProcess == nil else { return }
-        let text = information.leadingBytes
+        let text = infoFile.leadingBytes
         guard let process = (try? JSONReader.read(text.span.bytes))?["child-pid"]?.integer(in: 2...Int.max) else {
             return
         }
@@ -59,21 +59,23 @@ package struct SandboxProcesses: Sendable {
 
     private var memoryKiB: Int {
         guard let initProcess,
-            case let folder = openat(initProcess.rawValue, "root/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC), folder >= 0
+            case let procDirectory = openat(initProcess.rawValue, "root/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+            procDirectory >= 0
         else { return 0 }
-        defer { close(folder) }
+        defer { close(procDirectory) }
         // Until the sandbox is set up, this is the host's /proc, which is recognizable because `self` resolves in it.
-        guard faccessat(folder, "self/status", F_OK, 0) != 0 else { return 0 }
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)")) ?? []
+        guard faccessat(procDirectory, "self/status", F_OK, 0) != 0 else { return 0 }
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(procDirectory)")) ?? []
         return names.reduce(0) { sum, name in
             guard Int(name) != nil else { return sum }
             // All threads report the same values, except a main thread that exited before the others.
             let threads =
-                (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)/\(name)/task")) ?? []
+                (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(procDirectory)/\(name)/task"))
+                ?? []
             let sizes = threads.prefix(2).map { thread in
                 guard
                     let status = try? OwnedDescriptor(
-                        openat(folder, "\(name)/task/\(thread)/status", O_RDONLY | O_CLOEXEC))
+                        openat(procDirectory, "\(name)/task/\(thread)/status", O_RDONLY | O_CLOEXEC))
                 else { return 0 }
                 return Self.memoryKiB(in: status.leadingBytes)
             }

@@ -7,9 +7,9 @@ package final class ProcessTimer: Sendable {
     /// Nil after ``expire()``.
     private let deadline: Mutex<ContinuousClock.Instant?>
 
-    package init(_ time: Swift.Duration) { deadline = Mutex(.now + time) }
+    package init(_ timeout: Swift.Duration) { deadline = Mutex(.now + timeout) }
 
-    package func restart(_ time: Swift.Duration) { deadline.withLock { if $0 != nil { $0 = .now + time } } }
+    package func restart(_ timeout: Swift.Duration) { deadline.withLock { if $0 != nil { $0 = .now + timeout } } }
     package func expire() { deadline.withLock { $0 = nil } }
     package var hasExpired: Bool { deadline.withLock { $0.map { $0 <= .now } ?? true } }
 }
@@ -17,7 +17,7 @@ package final class ProcessTimer: Sendable {
 /// A program that runs to completion, and is killed if it exceeds a limit.
 package struct WatchedProcess: Sendable {
     package static let outputBytesMax = 16 << 20
-    private static let keptBytesMax = 16 << 10
+    private static let tailBytesMax = 16 << 10
     private static let tickMilliseconds: CInt = 20
     /// How long a sandbox gets to exit before its process group is killed.
     private static let killTimeout = Swift.Duration.seconds(2)
@@ -45,18 +45,19 @@ package struct WatchedProcess: Sendable {
     package var environment: [String]
     var input: OwnedDescriptor?
     /// Passed to the process as descriptors 3 and up.
-    package var files: [OwnedDescriptor]
+    package var extraDescriptors: [OwnedDescriptor]
     /// The sandboxed processes, if the program is bubblewrap.
     var sandboxProcesses: SandboxProcesses?
 
     package init(
-        command: [String], environment: [String] = [], input: OwnedDescriptor? = nil, files: [OwnedDescriptor] = [],
+        command: [String], environment: [String] = [], input: OwnedDescriptor? = nil,
+        extraDescriptors: [OwnedDescriptor] = [],
         sandboxProcesses: SandboxProcesses? = nil
     ) {
         self.command = command
         self.environment = environment
         self.input = input
-        self.files = files
+        self.extraDescriptors = extraDescriptors
         self.sandboxProcesses = sandboxProcesses
     }
 
@@ -88,32 +89,32 @@ package struct WatchedProcess: Sendable {
         let process = try ChildProcess.start(
             command[0], Array(command.dropFirst()), environment: entries + [nil], input: input?.rawValue,
             output: ends[1], error: ends[1],
-            extraDescriptors: files.map(\.rawValue))
+            extraDescriptors: extraDescriptors.map(\.rawValue))
         return (process, reader)
     }
 
     private func watch(_ process: pid_t, _ pipe: CInt, _ timer: ProcessTimer) -> RunResult {
         var output = Output(pipe: pipe)
         var sandbox = sandboxProcesses
-        var verdict: (ending: ExitStatus, time: ContinuousClock.Instant)?
+        var limitExceeded: (ending: ExitStatus, time: ContinuousClock.Instant)?
         var status: CInt = 0
         while waitpid(process, &status, WNOHANG) == 0 {
             output.read(waiting: Self.tickMilliseconds)
-            if verdict == nil {
-                if timer.hasExpired { verdict = (.timedOut, .now) }
-                if output.count > Self.outputBytesMax { verdict = (.tooMuchOutput, .now) }
-                if sandbox?.exceedsMemoryLimit() == true { verdict = (.tooMuchMemory, .now) }
+            if limitExceeded == nil {
+                if timer.hasExpired { limitExceeded = (.timedOut, .now) }
+                if output.totalByteCount > Self.outputBytesMax { limitExceeded = (.tooMuchOutput, .now) }
+                if sandbox?.exceedsMemoryLimit() == true { limitExceeded = (.tooMuchMemory, .now) }
             }
-            guard let verdict else { continue }
+            guard let limitExceeded else { continue }
             // Bubblewrap exits by itself once the last sandboxed process is gone.
             sandbox?.kill()
-            if sandbox == nil || ContinuousClock.now - verdict.time > Self.killTimeout { kill(-process, SIGKILL) }
+            if sandbox == nil || ContinuousClock.now - limitExceeded.time > Self.killTimeout { kill(-process, SIGKILL) }
         }
         sandbox?.killIfFound()
         output.read(waiting: 0)
         // The lowest seven bits hold the terminating signal, if any (wait(2)).
         return RunResult(
-            exitStatus: verdict?.ending ?? .exited(status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f),
+            exitStatus: limitExceeded?.ending ?? .exited(status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f),
             output: output.tail)
     }
 
@@ -121,19 +122,19 @@ package struct WatchedProcess: Sendable {
         /// Negative after end of file, which turns poll(2) into a plain sleep.
         var pipe: CInt
         var tail: [UInt8] = []
-        var count = 0
+        var totalByteCount = 0
         /// Sized to a pipe's capacity.
         var chunk = [UInt8](repeating: 0, count: 64 << 10)
 
         mutating func read(waiting milliseconds: CInt) {
-            var request = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
-            guard poll(&request, 1, pipe < 0 ? min(milliseconds, 2) : milliseconds) > 0 else { return }
-            let more = Glibc.read(pipe, &chunk, chunk.count)
-            if more == 0 { pipe = -1 }
-            guard more > 0 else { return }
-            count += more
-            tail += chunk[..<more]
-            tail.removeFirst(max(0, tail.count - keptBytesMax))
+            var pollEntry = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
+            guard poll(&pollEntry, 1, pipe < 0 ? min(milliseconds, 2) : milliseconds) > 0 else { return }
+            let readCount = Glibc.read(pipe, &chunk, chunk.count)
+            if readCount == 0 { pipe = -1 }
+            guard readCount > 0 else { return }
+            totalByteCount += readCount
+            tail += chunk[..<readCount]
+            tail.removeFirst(max(0, tail.count - tailBytesMax))
         }
     }
 }

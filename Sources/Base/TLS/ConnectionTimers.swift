@@ -10,7 +10,7 @@ package final class ConnectionTimers {
         package let deadline: NIODeadline
         /// Nil once it has fired or was cancelled.
         fileprivate var pending: (owner: ConnectionTimers, action: () -> Void)?
-        fileprivate var position = 0
+        fileprivate var heapIndex = 0
 
         fileprivate init(deadline: NIODeadline) { self.deadline = deadline }
 
@@ -19,9 +19,9 @@ package final class ConnectionTimers {
 
     /// A binary min-heap, ordered by deadline.
     private var heap: [Timer] = []
-    /// The event loop timer, never later than the earliest deadline. If that timer is cancelled, this one stays and
-    /// fires with nothing to do.
-    private var wakeUp: (deadline: NIODeadline, task: Scheduled<Void>)?
+    /// The event loop timer, never later than the earliest deadline in the heap. If the ``Timer`` with that deadline is
+    /// cancelled while others remain, the event loop timer stays and fires with nothing to do.
+    private var loopTimer: (deadline: NIODeadline, task: Scheduled<Void>)?
 
     package init() {}
 
@@ -37,19 +37,21 @@ package final class ConnectionTimers {
 
     private func cancel(_ timer: Timer) {
         _ = remove(timer)
-        if heap.isEmpty { wakeUp.take()?.task.cancel() }
+        if heap.isEmpty { loopTimer.take()?.task.cancel() }
     }
 
     private func arm(_ loop: any EventLoop) {
-        guard let deadline = heap.first?.deadline, deadline < wakeUp?.deadline ?? .distantFuture else { return }
-        wakeUp?.task.cancel()
-        wakeUp = (deadline, loop.assumeIsolated().scheduleTask(deadline: deadline) { self.fire(loop, for: deadline) })
+        guard let deadline = heap.first?.deadline, deadline < loopTimer?.deadline ?? .distantFuture else { return }
+        loopTimer?.task.cancel()
+        loopTimer = (
+            deadline, loop.assumeIsolated().scheduleTask(deadline: deadline) { self.fire(loop, for: deadline) }
+        )
     }
 
     private func fire(_ loop: any EventLoop, for deadline: NIODeadline) {
         // The loop still runs a cancelled task that it has already dequeued. In that case, keep the task that replaced
         // it.
-        if wakeUp?.deadline == deadline { wakeUp = nil }
+        if loopTimer?.deadline == deadline { loopTimer = nil }
         let now = loop.now
         while let timer = heap.first, timer.deadline <= now { remove(timer)?() }
         arm(loop)
@@ -58,21 +60,23 @@ package final class ConnectionTimers {
     /// - Returns: The timer's action.
     private func remove(_ timer: Timer) -> (() -> Void)? {
         let last = heap.removeLast()
-        if last !== timer { sift(last, from: timer.position) }
+        if last !== timer { sift(last, from: timer.heapIndex) }
         return timer.pending.take()?.action
     }
 
     /// Sifts `timer` up or down from the vacant position `start` to restore the heap order.
     private func sift(_ timer: Timer, from start: Int) {
-        var free = start
+        var vacantIndex = start
         func fill(with other: Timer) {
-            heap[free] = other
-            swap(&free, &other.position)
+            heap[vacantIndex] = other
+            swap(&vacantIndex, &other.heapIndex)
         }
-        while free > 0, timer.deadline < heap[(free - 1) / 2].deadline { fill(with: heap[(free - 1) / 2]) }
-        while 2 * free + 1 < heap.count {
-            let left = heap[2 * free + 1]
-            let right = heap[min(2 * free + 2, heap.count - 1)]
+        while vacantIndex > 0, timer.deadline < heap[(vacantIndex - 1) / 2].deadline {
+            fill(with: heap[(vacantIndex - 1) / 2])
+        }
+        while 2 * vacantIndex + 1 < heap.count {
+            let left = heap[2 * vacantIndex + 1]
+            let right = heap[min(2 * vacantIndex + 2, heap.count - 1)]
             let earlier = right.deadline < left.deadline ? right : left
             guard earlier.deadline < timer.deadline else { break }
             fill(with: earlier)

@@ -8,11 +8,11 @@ package struct ExternalPeerProtocol: Sendable {
     package var name: String
     /// Returns the currently trusted CAs; if there are none, all callers are rejected. Called during each handshake on
     /// the connection's event loop, so it must not block.
-    package var authorities: @Sendable () -> [Certificate]
+    package var caCertificates: @Sendable () -> [Certificate]
 
-    package init(name: String, authorities: @escaping @Sendable () -> [Certificate]) {
+    package init(name: String, caCertificates: @escaping @Sendable () -> [Certificate]) {
         self.name = name
-        self.authorities = authorities
+        self.caCertificates = caCertificates
     }
 }
 
@@ -24,8 +24,8 @@ extension ExternalPeerProtocol {
     func requireClientCertificate(_ ssl: OpaquePointer) -> Bool {
         guard let store = X509_STORE_new() else { return false }
         defer { X509_STORE_free(store) }
-        for authority in authorities() {
-            guard X509_STORE_add_cert(store, authority.pointer) == 1 else { return false }
+        for certificate in caCertificates() {
+            guard X509_STORE_add_cert(store, certificate.pointer) == 1 else { return false }
         }
         guard shim_set_verify_store(ssl, store) == 1 else { return false }
         SSL_set_verify(ssl, certificateRequired, verifyPeer)

@@ -3,8 +3,8 @@ public import Synchronization
 
 /// A value with one instance per thread, so that busy threads share no lock or cache line.
 ///
-/// There are 64 slots. Additional threads share them, so each slot still has a lock. See `Package.swift` for why this
-/// is public.
+/// There are 64 slots. Additional threads share them, so each slot still has a lock. The type is `public` because the
+/// compiler does not specialise `package` generics for another module.
 public struct PerThread<Value: Sendable>: Sendable {
     @usableFromInline
     final class Slot: Sendable {

@@ -51,12 +51,13 @@ public final class SharedCache<Key: Hashable & Sendable, Value: Sendable>: Senda
     }
 
     @inlinable
-    public func removeAll(where isOld: (Value) -> Bool) {
+    public func removeAll(where shouldRemove: (Value) -> Bool) {
         shared.withLock { shared in
             guard !shared.isEmpty else { return }
-            let kept = shared.filter { !isOld($0.value) }
-            threadCaches.forEach { own in own = own.filter { kept[$0.key] != nil && !isOld($0.value) } }
-            shared = kept
+            let remaining = shared.filter { !shouldRemove($0.value) }
+            threadCaches.forEach { cache in cache = cache.filter { remaining[$0.key] != nil && !shouldRemove($0.value) }
+            }
+            shared = remaining
         }
     }
 

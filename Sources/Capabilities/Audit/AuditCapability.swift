@@ -7,7 +7,7 @@ package import State
 ///
 /// The executable starts ``NodeAudit`` before any capability, so that recording begins before anything else happens.
 package struct AuditCapability: Capability, RemovalObserver {
-    package static var state: StateDescription { .none }
+    package static var stateDescription: StateDescription { .none }
     package static var services: [Service] {
         [
             .cloudTrail,
@@ -16,15 +16,15 @@ package struct AuditCapability: Capability, RemovalObserver {
     }
     package static var commands: [any ParsableCommand.Type] { [AuditCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(AuditRequest.self) { try await $0.handler.answer($1) },
             AdminRoute(TrailSetting.Request.self) { capability, _ in
-                AdminHandler.Answer(json: try TrailSetting(on: capability.node))
+                AdminHandler.Response(json: try TrailSetting(on: capability.node))
             },
             AdminRoute(RepairRequest.self) { try await FileRepair(copier: $0.handler.copier).answer($1) },
             AdminRoute(SwitchRequest.self) {
-                try await SwitchHandler(node: $0.node, follower: $0.audit?.follower).answer($1)
+                try await SwitchHandler(node: $0.node, switchMonitor: $0.audit?.switchMonitor).answer($1)
             },
         ]
     }
@@ -37,7 +37,7 @@ package struct AuditCapability: Capability, RemovalObserver {
     package init(on node: NodeContext) {
         self.node = node
         handler = AuditHandler(on: node)
-        audit = node.trail == nil ? nil : node.prepared(NodeAudit.self)
+        audit = node.trail == nil ? nil : node.dependency(NodeAudit.self)
     }
 
     package func makeComponents() -> [any Component] { [SharedVerification(on: node)] }
@@ -52,7 +52,7 @@ package struct AuditCapability: Capability, RemovalObserver {
     }
 
     package func findings() async throws -> [Finding] {
-        try AuditFindings(node: node, forwarders: audit?.forwarders ?? []).all() + handler.copier.findings()
+        try AuditFindings(node: node, forwarders: audit?.forwarders ?? []).allFindings() + handler.copier.findings()
     }
 
     package func close() async {

@@ -12,47 +12,47 @@ package struct AuditSettings: Sendable {
 
     /// - Returns: Nil if the node never keeps a trail, regardless of the cluster-wide audit switch.
     package init?(_ source: SettingsSource) throws(CommandFailure) {
-        failureMode = try source.read("audit-on-failure", Self.failureMode) ?? .refuse
+        failureMode = try source.read("audit-on-failure", Self.parseFailureMode) ?? .refuse
         retention = try Retention(source)
-        let authorities = try source.read("audit-ca-file", SettingParser.file)
-        let authorization = try source.read("audit-sink-authorization-file", SettingParser.file)
-        let certificate = try source.read("audit-certificate-file", SettingParser.file)
-        let key = try source.read("audit-key-file", SettingParser.file)
-        var tls = ClientTLS(authorities: authorities, advice: "see audit-ca-file")
-        if let certificate, let key { tls.identity = (certificate, key) }
+        let caFile = try source.read("audit-ca-file", SettingParser.outputFile)
+        let authorizationFile = try source.read("audit-sink-authorization-file", SettingParser.outputFile)
+        let certificateFile = try source.read("audit-certificate-file", SettingParser.outputFile)
+        let keyFile = try source.read("audit-key-file", SettingParser.outputFile)
+        var tls = ClientTLS(caPath: caFile, unknownCAAdvice: "see audit-ca-file")
+        if let certificateFile, let keyFile { tls.clientCertificate = (certificateFile, keyFile) }
         if let address = try source.read("audit-syslog", SettingParser.address) {
             sinks.append(SyslogSink(address: address, tls: tls))
         }
-        if let url = try source.read("audit-sink", Self.url) {
-            sinks.append(HTTPSink(url: url, tls: tls, authorizationFile: authorization))
+        if let url = try source.read("audit-sink", Self.parseURL) {
+            sinks.append(HTTPSink(url: url, tls: tls, authorizationFile: authorizationFile))
         }
-        let archive = try source.read("audit-archive-url", S3Address.parse)
+        let archiveAddress = try source.read("audit-archive-url", S3Address.parse)
         let isOn = try source.read("audit", SettingParser.flag)
         guard isOn != false else { return nil }
         isAlwaysOn = isOn == true
-        if let archive { sinks.append(ArchiveSink(folder: S3Folder(archive, try S3Settings(source)))) }
-        if let authorities { _ = try TextFile.readPEM(authorities) }
-        if let authorization { _ = try HTTPSink.authorization(in: authorization) }
-        guard (certificate == nil) == (key == nil) else {
+        if let archiveAddress { sinks.append(ArchiveSink(folder: S3Folder(archiveAddress, try S3Settings(source)))) }
+        if let caFile { _ = try TextFile.readPEM(caFile) }
+        if let authorizationFile { _ = try HTTPSink.authorization(in: authorizationFile) }
+        guard (certificateFile == nil) == (keyFile == nil) else {
             throw CommandFailure(
                 description:
                     "a client certificate needs both audit-certificate-file and audit-key-file; set the other one, too")
         }
-        if tls.identity != nil {
+        if tls.clientCertificate != nil {
             do throws(ClientFailure) { _ = try tls.context() } catch {
                 throw CommandFailure(description: error.description)
             }
         }
     }
 
-    private static func failureMode(_ text: String) throws(InvalidValue) -> Trail.FailureMode {
+    private static func parseFailureMode(_ text: String) throws(InvalidValue) -> Trail.FailureMode {
         guard let mode = Trail.FailureMode(rawValue: text.trimmed) else {
             throw InvalidValue("is neither refuse nor continue")
         }
         return mode
     }
 
-    private static func url(_ text: String) throws(InvalidValue) -> HTTPSURL {
+    private static func parseURL(_ text: String) throws(InvalidValue) -> HTTPSURL {
         guard let url = HTTPSURL(text.trimmed) else {
             throw InvalidValue("is not an address like https://logs.example.org/conclave")
         }
@@ -61,7 +61,8 @@ package struct AuditSettings: Sendable {
 }
 
 extension Retention {
-    /// Also used on a node with `audit: false`, which still keeps copies of other nodes' trails.
+    /// Reads the retention settings. They also apply on a node with `audit: false`, which still keeps copies of other
+    /// nodes' trails.
     package init(_ source: SettingsSource) throws(CommandFailure) {
         self.init()
         if let count = try source.read("audit-keep-days", SettingParser.number(in: 1...36_500)) { days = count }

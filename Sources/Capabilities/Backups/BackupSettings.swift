@@ -17,7 +17,9 @@ package struct BackupSettings: Sendable {
         self.dataDirectory = dataDirectory
         self.sealKeyFile = sealKeyFile
         self.reserveFreeByteCount = reserveFreeByteCount
-        switch (try source.read("snapshot-directory", Self.directory), try source.read("snapshot-url", S3Address.parse))
+        switch (
+            try source.read("snapshot-directory", Self.parseDirectory), try source.read("snapshot-url", S3Address.parse)
+        )
         {
         case (nil, nil): store = nil
         case (let path?, nil): store = DirectoryStore(address: path)
@@ -25,15 +27,15 @@ package struct BackupSettings: Sendable {
             store = S3Store(
                 folder: S3Folder(address, try S3Settings(source)),
                 scratchDirectory: DataDirectory(path: dataDirectory).snapshotDirectory,
-                spareByteCount: reserveFreeByteCount)
+                reserveFreeByteCount: reserveFreeByteCount)
         case (_?, _?):
             throw CommandFailure(
                 description: "snapshot-directory and snapshot-url exclude each other; give one of them")
         }
     }
 
-    private static func directory(_ text: String) throws(InvalidValue) -> String {
-        guard !S3Address.isMeant(by: text) else { throw InvalidValue("is not a directory; give it as snapshot-url") }
+    private static func parseDirectory(_ text: String) throws(InvalidValue) -> String {
+        guard !S3Address.hasScheme(by: text) else { throw InvalidValue("is not a directory; give it as snapshot-url") }
         return try SettingParser.path(text)
     }
 }

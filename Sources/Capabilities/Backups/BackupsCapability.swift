@@ -9,12 +9,12 @@ internal import Telemetry
 /// Saves snapshots to files or S3, manually or on a schedule, tests that they can be restored, and restores them. The
 /// executable prepares the ``BackupSettings``.
 package struct BackupsCapability<Main: Program>: Capability {
-    package static var state: StateDescription { BackupsState.description }
+    package static var stateDescription: StateDescription { BackupsState.description }
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [SnapshotCommands.Group<Main>.self] }
 
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(BackupRequest.self) { try await $0.handler.answer($1) },
             AdminRoute(RestoreRequest.self) { try await $0.handler.answer($1) },
@@ -26,12 +26,12 @@ package struct BackupsCapability<Main: Program>: Capability {
     private let snapshots: SharedSnapshots
     private let storeMonitor: SnapshotStoreMonitor
     private let tasks: [Task<Void, Never>]
-    private var handler: BackupHandler { BackupHandler(member: node.member, snapshots: snapshots) }
+    private var handler: BackupHandler { BackupHandler(clusterMember: node.member, snapshots: snapshots) }
 
     package init(on node: NodeContext) {
         self.node = node
         snapshots = SharedSnapshots(
-            store: node.store, settings: node.prepared(BackupSettings.self), logger: node.logger)
+            store: node.store, settings: node.dependency(BackupSettings.self), logger: node.logger)
         storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
     }
@@ -46,27 +46,27 @@ package struct BackupsCapability<Main: Program>: Capability {
     }
 
     package func addMetrics(to page: inout MetricsPage) {
-        // These metrics come from the replicated state, so all nodes agree. Work that was never done counts as old as
-        // the schedule.
+        // These metrics come from the replicated state, so all nodes agree. If a job has never succeeded, its age
+        // counts from the start of the schedule.
         guard let backups = try? node.store.backups() else { return }
         page.add(
             "conclave_snapshot_interval_seconds", .gauge, "Time between two scheduled snapshots; 0 without a schedule.",
             backups.schedule?.intervalSeconds ?? 0)
         guard backups.schedule != nil, let start = backups.scheduledAt else { return }
-        func age(_ work: BackupWork) -> Int64 {
-            max(0, WallClock.seconds - (backups[work].doneAt ?? start).millisecondsSince1970 / 1_000)
+        func age(_ job: BackupJob) -> Int64 {
+            max(0, WallClock.seconds - (backups[job].lastSuccessAt ?? start).millisecondsSince1970 / 1_000)
         }
         page.add(
             "conclave_snapshot_age_seconds", .gauge, "Age of the last scheduled snapshot that was saved and read back.",
             age(.save))
         page.add(
             "conclave_snapshot_proof_age_seconds", .gauge,
-            "Time since a scheduled snapshot was last restored for a proof.", age(.proof))
+            "Time since a scheduled snapshot was last restored for a proof.", age(.drill))
     }
 
     package func findings() async throws -> [Finding] {
         let backups = try node.store.backups()
-        return backups.findings(at: WallClock.now, hasDirectory: snapshots.settings.store != nil)
+        return backups.findings(at: WallClock.now, hasSnapshotStore: snapshots.settings.store != nil)
             + storeMonitor.findings
             + snapshots.pruningFindings(backups)
     }

@@ -6,11 +6,11 @@ package import State
 
 /// Provides the web console's pages and the operations that they call.
 package struct ConsoleCapability: Capability {
-    package static var state: StateDescription { .none }
+    package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [.conclaveCluster] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
 
     private let node: NodeContext
 

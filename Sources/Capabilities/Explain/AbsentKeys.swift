@@ -6,7 +6,7 @@ extension Explanation.Statement {
     /// Returns the statement's condition keys, as written, that no signed request to this cluster can have. Like AWS,
     /// Conclave accepts any key in a policy, but such a condition gives the same result for every call.
     func absentKeys(_ signIn: SignInSettings?) -> [String] {
-        applicability == .otherAction ? [] : conditionKeys.filter { !ConditionKey($0).canBePresent(under: signIn) }
+        applicability == .actionMismatch ? [] : conditionKeys.filter { !ConditionKey($0).canBePresent(under: signIn) }
     }
 }
 
@@ -16,7 +16,8 @@ extension ConditionKey {
         .sourceVPC, .sourceVPCEndpoint, .vpcSourceIP, .principalOrganization, .principalOrganizationPaths,
         .resourceOrganization,
     ]
-    /// Every key that these services supply is a ``Policies/KnownKey`` or a tag.
+    /// The prefixes of services whose every key is a ``Policies/KnownKey`` or a tag, so no request has any other key
+    /// with one of them.
     private static let fullyKnownPrefixes = ["aws:", "conclave:", "secretsmanager:", "sts:"]
 
     /// Whether any signed request can have this key.
@@ -34,5 +35,5 @@ extension ConditionKey {
     }
 
     /// Whether only users who sign in can have this key. Sessions of other web identities keep only `sub` and `aud`.
-    var dependsOnSignIn: Bool { self == .known(.multiFactorAuthAge) || !hasServicePrefix && !isKeptInSessions }
+    var dependsOnSignIn: Bool { self == .known(.multiFactorAuthAge) || !hasServicePrefix && !isWebIdentitySessionClaim }
 }

@@ -14,7 +14,7 @@ extension AccessQuery {
     /// - Parameter account: The only account whose callers, resources and policies the answer may reveal; nil for all.
     /// - Throws: ``OperatorError`` if the query is invalid.
     package func answer(by services: Services, within account: AccountID? = nil) async throws -> AccessAnswer {
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         // Check the accounts before any lookup, so that the refusal does not reveal what exists.
         for arn in [principal, resource] {
             try Self.requireAccount(
@@ -31,17 +31,17 @@ extension AccessQuery {
         }
         var answers: [AccessAnswer] = []
         for caller in sessions { answers.append(try await answer(for: caller, by: services, within: account)) }
-        let chosen = answers.firstIndex(where: \.allowed) ?? 0
+        let selectedIndex = answers.firstIndex(where: \.allowed) ?? 0
         let roles = sessions.map(\.displayName).joined(separator: ", ")
-        answers[chosen].notes.append(
-            "They are signed in to \(roles). This answer is for \(sessions[chosen].displayName).")
-        return answers[chosen]
+        answers[selectedIndex].notes.append(
+            "They are signed in to \(roles). This answer is for \(sessions[selectedIndex].displayName).")
+        return answers[selectedIndex]
     }
 
     private func answer(for caller: QueriedCaller, by services: Services, within account: AccountID?) async throws
         -> AccessAnswer
     {
-        let action = try QueriedAction(action, on: resource, among: services.offered)
+        let action = try QueriedAction(action, on: resource, among: services.offeredServices)
         let resource = try QueriedResource(resource, for: action, by: caller, services)
         try Self.requireAccount(resource.name.account, toBe: account)
         if let answer = Self.answerWithoutPolicies(caller, action, resource) { return answer }
@@ -63,20 +63,23 @@ extension AccessQuery {
                     for: caller, by: services, within: account)
         }
         if let counterpart = action.awsCounterpart {
-            var other = try await evaluate(counterpart.name, on: self.resource)
-            other.action = answer.action
-            other.reason = "A Deny of \(counterpart.name) counts for it. \(other.reason)"
-            if other.decision == .explicitDeny { return other }
+            var counterpartAnswer = try await evaluate(counterpart.name, on: self.resource)
+            counterpartAnswer.action = answer.action
+            counterpartAnswer.reason = "A Deny of \(counterpart.name) counts for it. \(counterpartAnswer.reason)"
+            if counterpartAnswer.decision == .explicitDeny { return counterpartAnswer }
         }
-        guard let needed = resource.dependency ?? action.additionalAction.map({ (action: $0, resource: self.resource) })
+        guard
+            let dependency = resource.dependency
+                ?? action.additionalAction.map({ (action: $0, resource: self.resource) })
         else { return answer }
-        var part = try await evaluate(needed.action, on: needed.resource)
-        part.reason = "It needs \(part.action) on \(part.resource). \(part.reason)"
-        part.action = answer.action
-        part.resource = answer.resource
-        guard part.allowed else { return part }
-        answer.notes.append(part.reason)
-        answer.missingContext = Set(answer.missingContext + part.missingContext).sorted()
+        var dependencyAnswer = try await evaluate(dependency.action, on: dependency.resource)
+        dependencyAnswer.reason =
+            "It needs \(dependencyAnswer.action) on \(dependencyAnswer.resource). \(dependencyAnswer.reason)"
+        dependencyAnswer.action = answer.action
+        dependencyAnswer.resource = answer.resource
+        guard dependencyAnswer.allowed else { return dependencyAnswer }
+        answer.notes.append(dependencyAnswer.reason)
+        answer.missingContext = Set(answer.missingContext + dependencyAnswer.missingContext).sorted()
         return answer
     }
 
@@ -110,7 +113,7 @@ extension AccessQuery {
         if action.needsLongTermKey, caller.principal.session != nil {
             return answer.refused("A session in a role cannot do this.", "Call with the access key of a user.")
         }
-        if let obstacle = resource.blocker { return answer.refused(obstacle.reason, obstacle.change) }
+        if let blocker = resource.blocker { return answer.refused(blocker.reason, blocker.change) }
         return action.needsNoPermission ? answer : nil
     }
 
@@ -119,39 +122,45 @@ extension AccessQuery {
         within account: AccountID?
     ) throws -> AccessAnswer {
         let notes = resource.note.map { [$0] } ?? []
-        guard let rights = CallerRights(caller.principal, in: caller.account, person: caller.person) else {
+        guard let permissions = CallerPermissions(caller.principal, in: caller.account, person: caller.person) else {
             throw OperatorError(
                 "a policy of \(caller.displayName) cannot be read, so all its calls are refused; write its policies again"
             )
         }
         var requestOnlyKeys: Set<ConditionKey> = []
-        let facts = RequestFacts(call: caller, rights: rights, resource: resource.secretFacts) { key in
+        let requestAttributes = RequestAttributes(
+            call: caller, permissions: permissions, resource: resource.secretAttributes
+        ) { key in
             if action.service == Service.kms.name {
                 // Supply the same condition values as KMS does for `*` and aliases.
-                if let value = key == .other("kms:calleraccount")
+                if let conditionValue = key == .other("kms:calleraccount")
                     ? .text(caller.principal.account) : KeyUse(context: nil).value(key)
                 {
-                    return value
+                    return conditionValue
                 }
             }
-            if key.comesWithRequest(makingSecret: action.createsSecret)
-                || resource.guided?.requestKeys.contains(key) == true
+            if key.variesPerRequest(creatingSecret: action.createsSecret)
+                || resource.serviceDetails?.requestConditionKeys.contains(key) == true
             {
                 requestOnlyKeys.insert(key)
             }
             return nil
         }
-        let given = try contextOverrides
-        let keys = KeyAccessEvaluator(
-            caller: caller, rights: rights, contextOverrides: given, services: services, onlyAccount: account)
-        if let key = resource.key { return try keys.answer(action.action, on: key, alias: resource.alias) }
-        let value = { (key: ConditionKey) in given[key] ?? resource.value(key) ?? facts.value(key) }
-        let explanation = rights.policies.explain(
-            AccessRequest(caller: rights.caller, action: action.action, resource: resource.name),
-            resourcePolicy: resource.policy, context: value)
+        let overrides = try contextOverrides
+        let keyEvaluator = KeyAccessEvaluator(
+            caller: caller, permissions: permissions, contextOverrides: overrides, services: services,
+            onlyAccount: account)
+        if let key = resource.key { return try keyEvaluator.answer(action.action, on: key, alias: resource.alias) }
+        let conditionValue = { (key: ConditionKey) in
+            overrides[key] ?? resource.conditionValue(key) ?? requestAttributes.value(key)
+        }
+        let explanation = permissions.policies.explain(
+            AccessRequest(caller: permissions.caller, action: action.action, resource: resource.name),
+            resourcePolicy: resource.policy, context: conditionValue)
         let explainer = DecisionExplainer(
-            caller: caller, action: action.action, resource: resource, explanation: explanation, arn: rights.arn,
-            value: value)
+            caller: caller, action: action.action, resource: resource, explanation: explanation,
+            callerARN: permissions.arn,
+            conditionValue: conditionValue)
         let typoNotes = explainer.typoNotes(try services.state.store.signInSettings())
         let isLockoutExemption =
             !explanation.decision.isAllowed
@@ -164,14 +173,14 @@ extension AccessQuery {
             reason: isLockoutExemption
                 ? "The root of an account can always read and replace the policies of its secrets." : explainer.reason,
             decidedBy: isLockoutExemption ? nil : explainer.decidedBy,
-            changes: isLockoutExemption ? [] : explainer.changes, notes: notes + typoNotes,
+            changes: isLockoutExemption ? [] : explainer.suggestedChanges, notes: notes + typoNotes,
             missingContext: requestOnlyKeys.map(\.name).sorted(),
             statements: explanation.statements.map(explainer.statement))
-        if answer.allowed, let key = resource.guided?.key {
-            return try keys.answer(answer, using: key, through: action.service)
+        if answer.allowed, let key = resource.serviceDetails?.encryptionKey {
+            return try keyEvaluator.answer(answer, using: key, through: action.service)
         }
         guard answer.allowed, let address = resource.valueAddress else { return answer }
-        return try keys.answer(answer, onValueAt: address, isRead: action.readsValue)
+        return try keyEvaluator.answer(answer, onValueAt: address, isRead: action.readsValue)
     }
 
     private var contextOverrides: [ConditionKey: ContextValue] {
@@ -202,11 +211,11 @@ extension AccessAnswer.Decision {
 extension ConditionKey {
     /// Whether the key's value varies per request, independently of the caller.
     ///
-    /// - Parameter isNew: Whether the request creates the secret, and therefore supplies its tags.
-    fileprivate func comesWithRequest(makingSecret isNew: Bool) -> Bool {
+    /// - Parameter createsSecret: Whether the request creates the secret, and therefore supplies its tags.
+    fileprivate func variesPerRequest(creatingSecret createsSecret: Bool) -> Bool {
         switch self {
         case .known(.sourceIP), .known(.userAgent), .known(.referer), .known(.tagKeys), .requestTag: true
-        case .resourceTag: isNew
+        case .resourceTag: createsSecret
         case .known(let key): key.rawValue.hasPrefix("secretsmanager:") || key.rawValue.hasPrefix("sts:")
         case .other(let name): name == "iam:policyarn" || name == "iam:passedtoservice"
         case .principalTag: false

@@ -11,8 +11,8 @@ struct DecisionExplainer {
     let resource: QueriedResource
     let explanation: Explanation
     /// The ARN by which resource and trust policies name the caller. For a session, this is the role's ARN.
-    let arn: String
-    let value: RequestContext
+    let callerARN: String
+    let conditionValue: RequestContext
 
     private var isSameAccount: Bool { resource.name.account == caller.principal.account }
     private var applicableStatements: [Explanation.Statement] {
@@ -27,14 +27,15 @@ struct DecisionExplainer {
 
     var reason: String {
         switch explanation.decision {
-        case .allowed(by: .everybody): return "Everybody may do this."
+        case .allowed(by: .noPermissionRequired): return "Everybody may do this."
         case .allowed(by: .root): return "The root of an account may do everything in it that no policy forbids."
         case .allowed(by: .statement(let reference)):
-            let consent = isSameAccount ? "" : ", \(resource.policyLabel) lets the other account in"
-            return "\(place(of: reference)) allows it\(consent), and nothing forbids it.".asSentence
+            let crossAccountClause = isSameAccount ? "" : ", \(resource.policyLabel) lets the other account in"
+            return "\(location(of: reference)) allows it\(crossAccountClause), and nothing forbids it."
+                .capitalizingFirstLetter
         case .explicitlyDenied(by: let reference):
-            return "\(place(of: reference)) forbids it. A Deny overrides any Allow.".asSentence
-        case .tooCostly: return Decision.tooCostlyReason.asSentence
+            return "\(location(of: reference)) forbids it. A Deny overrides any Allow.".capitalizingFirstLetter
+        case .tooCostly: return Decision.tooCostlyReason.capitalizingFirstLetter
         case .implicitlyDenied(lacking: .identity):
             let noPolicyText = "No policy of \(caller.displayName) allows it"
             guard isSameAccount, resource.policy != nil else { return "\(noPolicyText)." }
@@ -43,29 +44,30 @@ struct DecisionExplainer {
                 : "\(noPolicyText), and \(resource.policyLabel) does not either."
         case .implicitlyDenied(lacking: .resource):
             guard resource.policy != nil else { return "Nothing lets \(caller.displayName) in from the other account." }
-            return "\(resource.policyLabel) does not let \(caller.displayName) in.".asSentence
-        case .implicitlyDenied(lacking: let kind): return "\(policyName(for: kind)) does not allow it.".asSentence
+            return "\(resource.policyLabel) does not let \(caller.displayName) in.".capitalizingFirstLetter
+        case .implicitlyDenied(lacking: let kind):
+            return "\(policyName(for: kind)) does not allow it.".capitalizingFirstLetter
         }
     }
 
     var decidedBy: AccessAnswer.Statement? {
-        let deciding: StatementReference? =
+        let decidingReference: StatementReference? =
             switch explanation.decision {
             case .allowed(by: .statement(let reference)), .explicitlyDenied(by: let reference): reference
             case .allowed, .implicitlyDenied, .tooCostly: nil
             }
-        return explanation.statements.first { $0.reference == deciding }.map(statement)
+        return explanation.statements.first { $0.reference == decidingReference }.map(statement)
     }
 
     // MARK: What would change the decision
 
-    var changes: [String] {
+    var suggestedChanges: [String] {
         switch explanation.decision {
         case .allowed: return grantRemovalNotes + explanation.statements.compactMap(inactiveDenyNote)
         case .tooCostly: return []
         case .explicitlyDenied:
             let denials = applicableStatements.filter { !$0.isAllow }.map {
-                "Remove \(place(of: $0.reference)), or exclude this request from it."
+                "Remove \(location(of: $0.reference)), or exclude this request from it."
             }
             return denials
                 + (grants.isEmpty && caller.principal.kind != .root
@@ -73,7 +75,7 @@ struct DecisionExplainer {
         case .implicitlyDenied(lacking: let kind):
             let kinds = kind == .identity && isSameAccount ? [.identity, .resource] : [kind]
             return explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }.compactMap(
-                nearMiss) + suggestions(lacking: kind)
+                nearMissNote) + suggestions(lacking: kind)
         }
     }
 
@@ -91,57 +93,62 @@ struct DecisionExplainer {
     }
 
     private var grantRemovalNotes: [String] {
-        let places = grants.map { place(of: $0.reference) }
-        return places.isEmpty
+        let locations = grants.map { location(of: $0.reference) }
+        return locations.isEmpty
             ? []
-            : ["It would be refused without \(places.joined(separator: isSameAccount ? " and " : ", or without "))."]
+            : ["It would be refused without \(locations.joined(separator: isSameAccount ? " and " : ", or without "))."]
     }
 
     /// Describes a Deny that would apply except that one of its conditions is not met.
     private func inactiveDenyNote(_ statement: Explanation.Statement) -> String? {
         guard !statement.isAllow, let condition = statement.failedCondition else { return nil }
         return
-            "\(place(of: statement.reference)) would forbid it if this held: \(condition). \(describeValue(testedBy: condition))"
-            .asSentence
+            "\(location(of: statement.reference)) would forbid it if this held: \(condition). \(describeValue(testedBy: condition))"
+            .capitalizingFirstLetter
     }
 
-    private func nearMiss(_ statement: Explanation.Statement) -> String? {
-        let place = place(of: statement.reference).asSentence
+    /// Describes an Allow that covers the action but fails on its resource, its principal or a condition.
+    private func nearMissNote(_ statement: Explanation.Statement) -> String? {
+        let locationText = location(of: statement.reference).capitalizingFirstLetter
         switch statement.applicability {
-        case .applies, .otherAction: return nil
-        case .otherResource:
-            return "\(place) allows the action on something else: let its Resource cover \(resource.text), too."
-        // Do not suggest joining a key's statement: the usual one allows everything, including deleting the key.
-        case .otherPrincipal where resource.key != nil: return nil
-        case .otherPrincipal: return "\(place) allows it to others: name \(arn) in its Principal, too."
+        case .applies, .actionMismatch: return nil
+        case .resourceMismatch:
+            return "\(locationText) allows the action on something else: let its Resource cover \(resource.text), too."
+        // Do not suggest adding the caller to a key policy's statement: the default one allows everything, including
+        // deleting the key.
+        case .principalMismatch where resource.key != nil: return nil
+        case .principalMismatch: return "\(locationText) allows it to others: name \(callerARN) in its Principal, too."
         case .failedCondition:
             guard let condition = statement.failedCondition else { return nil }
-            return "\(place) allows it only if this holds: \(condition). \(describeValue(testedBy: condition))"
+            return "\(locationText) allows it only if this holds: \(condition). \(describeValue(testedBy: condition))"
         }
     }
 
     /// Suggests a whole policy where a new one can be added; otherwise a statement for the existing policy.
     private func suggestion(for kind: PolicyKind) -> String {
-        let start = #"{"Effect":"Allow","Action":"\#(action.name)""#
+        let statementPrefix = #"{"Effect":"Allow","Action":"\#(action.name)""#
         func policy(_ statement: String) -> String { #"{"Version":"2012-10-17","Statement":[\#(statement)]}"# }
         switch kind {
         case .resource:
             let isSecret = resource.policyLabel == QueriedResource.secretPolicyLabel
             let statement =
-                #"\#(start),"Principal":{"AWS":"\#(arn)"}\#(isSecret || resource.key != nil ? #","Resource":"*""# : "")}"#
+                #"\#(statementPrefix),"Principal":{"AWS":"\#(callerARN)"}\#(isSecret || resource.key != nil ? #","Resource":"*""# : "")}"#
             return isSecret && resource.policy == nil
                 ? "Give the secret this policy: \(policy(statement))"
                 : "Put this statement into \(resource.policyLabel): \(statement)"
         case .identity:
             return
-                #"Give \#(caller.displayName) this policy: \#(policy(#"\#(start),"Resource":"\#(resource.text)"}"#))"#
+                #"Give \#(caller.displayName) this policy: \#(policy(#"\#(statementPrefix),"Resource":"\#(resource.text)"}"#))"#
         case .permissionsBoundary, .session:
-            return #"Put this statement into \#(policyName(for: kind)): \#(start),"Resource":"\#(resource.text)"}"#
+            return
+                #"Put this statement into \#(policyName(for: kind)): \#(statementPrefix),"Resource":"\#(resource.text)"}"#
         }
     }
 
     /// Describes the request's value for the key that a condition tests.
-    private func describeValue(testedBy condition: String) -> String { Self.describeValue(testedBy: condition, value) }
+    private func describeValue(testedBy condition: String) -> String {
+        Self.describeValue(testedBy: condition, conditionValue)
+    }
 
     static func describeValue(testedBy condition: String, _ value: RequestContext) -> String {
         // `condition` is the operator followed by the key.
@@ -150,9 +157,9 @@ struct DecisionExplainer {
         case nil: "The request has no \(key)."
         case .text(let text): "In the request, \(key) is '\(text)'."
         case .texts(let texts): "In the request, \(key) is \(texts.map { "'\($0)'" }.joined(separator: ", "))."
-        case .spellings(let texts):
+        case .tagCaseVariants(let texts):
             "In the request, \(key) has several spellings, with \(texts.map { "'\($0)'" }.joined(separator: " and "))."
-        case .address(let text, let isVerified):
+        case .emailAddress(let text, let isVerified):
             "In the request, \(key) is '\(text)'\(isVerified ? "" : ", which the provider has not verified")."
         case .unknown: "The claim behind \(key) was unreadable or too large to keep, so it counts only for a Deny."
         case .time(let milliseconds): "In the request, \(key) is \(milliseconds / 1_000), in seconds since 1970."
@@ -163,11 +170,12 @@ struct DecisionExplainer {
     func typoNotes(_ signIn: SignInSettings?) -> [String] {
         explanation.statements.flatMap { statement in
             QueriedAction.misspelledActions(in: statement).map {
-                "\(place(of: statement.reference)) names '\($0)', which is no action: check the spelling.".asSentence
+                "\(location(of: statement.reference)) names '\($0)', which is no action: check the spelling."
+                    .capitalizingFirstLetter
             }
                 + statement.absentKeys(signIn).map {
-                    "\(place(of: statement.reference)) asks for '\($0)', which no request has here: check the spelling."
-                        .asSentence
+                    "\(location(of: statement.reference)) asks for '\($0)', which no request has here: check the spelling."
+                        .capitalizingFirstLetter
                 }
         }
     }
@@ -177,35 +185,36 @@ struct DecisionExplainer {
     func statement(_ statement: Explanation.Statement) -> AccessAnswer.Statement { locator.statement(statement) }
 
     private var locator: StatementLocator {
-        StatementLocator(caller: caller.displayName, sources: caller.sources, resourcePolicy: resource.policyLabel)
+        StatementLocator(
+            callerName: caller.displayName, sources: caller.policySources, resourcePolicyLabel: resource.policyLabel)
     }
-    private func place(of reference: StatementReference) -> String { locator.place(of: reference) }
+    private func location(of reference: StatementReference) -> String { locator.location(of: reference) }
     private func policyName(for kind: PolicyKind) -> String { locator.policyName(for: kind) }
 }
 
 /// Describes in words where a policy statement is located.
 struct StatementLocator {
     /// The caller as it appears in sentences, such as `the user ci`.
-    let caller: String
+    let callerName: String
     let sources: [PolicySource]
-    let resourcePolicy: String
+    let resourcePolicyLabel: String
 
-    func place(of reference: StatementReference) -> String {
+    func location(of reference: StatementReference) -> String {
         let name = reference.sid.map { " (\($0))" } ?? ""
-        return "statement \(reference.position.statement + 1)\(name) of \(policy(of: reference))"
+        return "statement \(reference.position.statementIndex + 1)\(name) of \(policy(of: reference))"
     }
 
     func statement(_ statement: Explanation.Statement) -> AccessAnswer.Statement {
         let (applies, mismatch): (Bool, String?) =
             switch statement.applicability {
             case .applies: (true, nil)
-            case .otherAction: (false, "action")
-            case .otherResource: (false, "resource")
-            case .otherPrincipal: (false, "principal")
+            case .actionMismatch: (false, "action")
+            case .resourceMismatch: (false, "resource")
+            case .principalMismatch: (false, "principal")
             case .failedCondition: (false, "condition")
             }
         return AccessAnswer.Statement(
-            place: place(of: statement.reference), policyArn: statement.reference.policyARN,
+            place: location(of: statement.reference), policyArn: statement.reference.policyARN,
             sid: statement.reference.sid,
             effect: statement.isAllow ? "Allow" : "Deny", applies: applies, mismatch: mismatch,
             condition: statement.failedCondition)
@@ -213,22 +222,22 @@ struct StatementLocator {
 
     private func policy(of reference: StatementReference) -> String {
         guard reference.kind == .identity else { return policyName(for: reference.kind) }
-        let source = sources[reference.position.policy]
+        let source = sources[reference.position.policyIndex]
         return
-            "the \(source.arn == nil ? "" : "managed ")policy \(source.name) of the \(source.holderKind) \(source.holder)"
+            "the \(source.arn == nil ? "" : "managed ")policy \(source.policyName) of the \(source.holderKind) \(source.holderName)"
     }
 
     func policyName(for kind: PolicyKind) -> String {
         switch kind {
-        case .identity: "a policy of \(caller)"
-        case .permissionsBoundary: "the permissions boundary of \(caller)"
+        case .identity: "a policy of \(callerName)"
+        case .permissionsBoundary: "the permissions boundary of \(callerName)"
         case .session: "the policy of the session"
-        case .resource: resourcePolicy
+        case .resource: resourcePolicyLabel
         }
     }
 }
 
 extension String {
     /// The string with its first letter capitalized.
-    var asSentence: String { prefix(1).uppercased() + dropFirst() }
+    var capitalizingFirstLetter: String { prefix(1).uppercased() + dropFirst() }
 }

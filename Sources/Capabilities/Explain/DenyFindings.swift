@@ -17,7 +17,7 @@ final class DenyFindings: Sendable {
     private let node: NodeContext
     /// Caches the ARNs of secrets with such a policy, by the policy's row key, because finding one requires a scan of
     /// all secrets.
-    private let secrets = Mutex<[[UInt8]: SecretARN]>([:])
+    private let arnsByPolicyRow = Mutex<[[UInt8]: SecretARN]>([:])
 
     private var store: StateStore { node.store }
 
@@ -25,23 +25,25 @@ final class DenyFindings: Sendable {
 
     func all() throws -> [Finding] {
         let signIn = try store.signInSettings()
-        var known: [Issuer]?
+        var cachedIssuers: [Issuer]?
         func issuers() throws -> [Issuer] {
-            if let known { return known }
+            if let cachedIssuers { return cachedIssuers }
             let identities = try node.services().identities
             let providers = try identities.accountIDs().compactMap(identities.account).flatMap(\.identities.issuers)
-            known = providers + (signIn.flatMap { Issuer(url: $0.issuer) }.map { [$0] } ?? [])
-            return known ?? []
+            cachedIssuers = providers + (signIn.flatMap { Issuer(url: $0.issuer) }.map { [$0] } ?? [])
+            return cachedIssuers ?? []
         }
-        func rows<Source: PolicyTable>(of _: Source.Type) throws -> [(key: [UInt8], deny: IneffectiveDeny<Source>)] {
+        func ineffectiveDenies<Source: PolicyTable>(of _: Source.Type) throws -> [(
+            key: [UInt8], deny: IneffectiveDeny<Source>
+        )] {
             try store.withIndex(IneffectiveDeny<Source>.self) { index, _ in
                 index.entries.flatMap { deny, entries in entries.map { (key: $0.key, deny: deny) } }
-            }.filter { try !$0.deny.condition.canHold(under: signIn, issuers: try issuers()) }
+            }.filter { try !$0.deny.condition.canBeMet(under: signIn, issuers: try issuers()) }
         }
         var findings =
-            try rows(of: IdentityPolicies.self).compactMap(\.deny.finding)
-            + rows(of: KeyPolicies.self).compactMap(\.deny.finding)
-        let secretDenies = try rows(of: SecretPolicies.self)
+            try ineffectiveDenies(of: IdentityPolicies.self).compactMap(\.deny.finding)
+            + ineffectiveDenies(of: KeyPolicies.self).compactMap(\.deny.finding)
+        let secretDenies = try ineffectiveDenies(of: SecretPolicies.self)
         let arns = try arns(ofPolicyRows: Set(secretDenies.map(\.key)))
         for (key, deny) in secretDenies {
             guard let arn = arns[key] else { continue }
@@ -51,10 +53,10 @@ final class DenyFindings: Sendable {
     }
 
     private func arns(ofPolicyRows keys: Set<[UInt8]>) throws -> [[UInt8]: SecretARN] {
-        var known = secrets.withLock { $0 }.filter { keys.contains($0.key) }
-        if known.count < keys.count { known = try store.secrets(withPolicyRows: keys) }
-        secrets.withLock { [known] in $0 = known }
-        return known
+        var arnsByRow = arnsByPolicyRow.withLock { $0 }.filter { keys.contains($0.key) }
+        if arnsByRow.count < keys.count { arnsByRow = try store.secrets(withPolicyRows: keys) }
+        arnsByPolicyRow.withLock { [arnsByRow] in $0 = arnsByRow }
+        return arnsByRow
     }
 }
 
@@ -63,15 +65,16 @@ private struct PolicyInRow {
     let policy: Policy
     /// How sentences refer to the policy, such as `its trust policy`.
     let label: String
-    /// Nil if the row does not identify the policy's holder.
-    var holder: Holder?
+    /// The identity or key that has the policy; nil if the row does not identify it.
+    var owner: Owner?
 
-    struct Holder: Hashable {
+    struct Owner: Hashable {
         let account: AccountID
         let arn: String
     }
 }
 
+/// A state table whose rows contain policies.
 private protocol PolicyTable {
     static var table: TableDescription { get }
     static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
@@ -89,12 +92,12 @@ private enum IdentityPolicies: PolicyTable {
             let account = StateKeys.number(decoding: key.span.bytes.extracting(first: accountByteCount)).flatMap({
                 AccountID(rawValue: $0)
             }),
-            let content = try store.open(store.tables.identities, key: key.span.bytes, in: txn),
-            let row = RowPolicies(key: Array(key.dropFirst(accountByteCount)), content: content)
+            let plaintext = try store.open(store.tables.identities, key: key.span.bytes, in: txn),
+            let row = RowPolicies(key: Array(key.dropFirst(accountByteCount)), content: plaintext)
         else { return [] }
-        let holder = PolicyInRow.Holder(
+        let holder = PolicyInRow.Owner(
             account: account, arn: "arn:\(store.scope.partition):iam::\(account):\(row.resource)")
-        return row.policies.map { PolicyInRow(policy: $0.policy, label: $0.words, holder: holder) }
+        return row.policies.map { PolicyInRow(policy: $0.policy, label: $0.words, owner: holder) }
     }
 }
 
@@ -110,7 +113,7 @@ private enum KeyPolicies: PolicyTable {
         return [
             PolicyInRow(
                 policy: policy, label: "the key's policy",
-                holder: .init(account: key.id.account, arn: key.id.arn(in: store.scope)))
+                owner: .init(account: key.id.account, arn: key.id.arn(in: store.scope)))
         ]
     }
 }
@@ -132,7 +135,7 @@ private enum SecretPolicies: PolicyTable {
 private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
     let condition: DenyCondition
     let policyLabel: String
-    let holder: PolicyInRow.Holder?
+    let policyOwner: PolicyInRow.Owner?
 
     static var table: TableDescription { Source.table }
 
@@ -140,19 +143,20 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
         throws -> [Self: Timestamp]
     {
         var groups: [Self: Timestamp] = [:]
-        for stored in try Source.policies(inRow: key, of: store, txn) {
-            for condition in stored.policy.denyConditions where !condition.canHold(under: nil, issuers: []) {
-                // A trust policy can test any claim of the tokens that it admits.
-                let isClaim = stored.policy.use == .trust && !condition.key.hasServicePrefix
-                if isClaim, condition.isSatisfiable, stored.policy.admitsIssuer(of: condition.key) { continue }
-                groups[Self(condition: condition, policyLabel: stored.label, holder: stored.holder)] = Timestamp(
-                    millisecondsSince1970: 0)
+        for rowPolicy in try Source.policies(inRow: key, of: store, txn) {
+            for condition in rowPolicy.policy.denyConditions where !condition.canBeMet(under: nil, issuers: []) {
+                // A trust policy can test any claim of the tokens whose issuer it trusts.
+                let isClaim = rowPolicy.policy.use == .trust && !condition.key.hasServicePrefix
+                if isClaim, condition.isSatisfiable, rowPolicy.policy.mayAllowIssuer(of: condition.key) { continue }
+                groups[Self(condition: condition, policyLabel: rowPolicy.label, policyOwner: rowPolicy.owner)] =
+                    Timestamp(
+                        millisecondsSince1970: 0)
             }
         }
         return groups
     }
 
-    var finding: Finding? { holder.map { finding(subject: $0.arn, owner: .account($0.account)) } }
+    var finding: Finding? { policyOwner.map { finding(subject: $0.arn, owner: .account($0.account)) } }
 
     func finding(subject: String, owner: Finding.Owner) -> Finding {
         let cause =
@@ -170,7 +174,7 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
         return Finding(
             DenyFindings.code, .warning, subject: subject, owner: owner,
             text:
-                "The Deny in statement \(condition.statement.prefix(100)) of \(policyLabel) never applies. It needs \(condition.text.prefix(300)), "
+                "The Deny in statement \(condition.statementLabel.prefix(100)) of \(policyLabel) never applies. It needs \(condition.text.prefix(300)), "
                 + "but \(cause).",
             advice: "Correct the condition, or remove the statement. Until then it forbids nothing.",
             isConfidential: true)
@@ -179,7 +183,7 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
 
 extension DenyCondition {
     /// - Parameter issuers: All issuers whose tokens callers may have.
-    fileprivate func canHold(under signIn: SignInSettings?, issuers: @autoclosure () throws -> [Issuer]) rethrows
+    fileprivate func canBeMet(under signIn: SignInSettings?, issuers: @autoclosure () throws -> [Issuer]) rethrows
         -> Bool
     {
         guard isSatisfiable, key.canBePresent(under: signIn) else { return false }

@@ -6,33 +6,35 @@ package import State
 
 /// Explains why a call is allowed or refused, and what would change that.
 package struct ExplainCapability: Capability {
-    package static var state: StateDescription { .none }
+    package static var stateDescription: StateDescription { .none }
     package static var services: [Service] {
-        [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclaveOwnRights]
+        [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck]
     }
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [
-            AdminRoute(AccessQuery.self) { AdminHandler.Answer(json: try await $1.answer(by: try $0.node.services())) },
+            AdminRoute(AccessQuery.self) {
+                AdminHandler.Response(json: try await $1.answer(by: try $0.node.services()))
+            },
             .adminQuery(ListSecretAccess.self),
         ]
     }
 
     private let node: NodeContext
-    private let denies: DenyFindings
+    private let denyFindings: DenyFindings
 
     package init(on node: NodeContext) {
         self.node = node
-        denies = DenyFindings(on: node)
+        denyFindings = DenyFindings(on: node)
     }
 
     package func makeComponents() -> [any Component] {
-        [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denies] _ in try denies.all() }]
+        [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denyFindings] _ in try denyFindings.all() }]
     }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { try await runBlocking { try denies.all() } }
+    package func findings() async throws -> [Finding] { try await runBlocking { try denyFindings.all() } }
     package func close() async {}
 }

@@ -14,7 +14,7 @@ struct KeyAccessEvaluator {
     private static let cryptoActionPrefixes = ["kms:Encrypt", "kms:Decrypt", "kms:ReEncrypt", "kms:GenerateDataKey"]
 
     let caller: QueriedCaller
-    let rights: CallerRights
+    let permissions: CallerPermissions
     let contextOverrides: [ConditionKey: ContextValue]
     let services: Services
     /// For a key outside this account, the answer reveals only what a real call would. Nil for no restriction.
@@ -32,91 +32,94 @@ struct KeyAccessEvaluator {
 
     /// Checks the KMS key for a call on a secret's value, after the caller's and the secret's policies have allowed the
     /// call.
-    func answer(_ allowed: AccessAnswer, onValueAt address: SecretAddress, isRead: Bool) throws -> AccessAnswer {
+    func answer(_ allowedAnswer: AccessAnswer, onValueAt address: SecretAddress, isRead: Bool) throws -> AccessAnswer {
         let store = services.state.store
-        guard let record = try store.record(at: address) else { return allowed }
+        guard let record = try store.record(at: address) else { return allowedAnswer }
         let version = isRead ? record.version(labelled: .current) : nil
         var name = record.hasOwnKey ? try KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope) : nil
         if let version { name = try store.keyID(of: version).map { .key($0) } }
-        guard let name else { return underDefaultKey(allowed, record) }
+        guard let name else { return answerForDefaultKey(allowedAnswer, record) }
         guard let key = try services.keys.key(name) else {
-            return allowed.refused(
+            return allowedAnswer.refused(
                 "The secret's KMS key is gone: \(name.notFound(in: store.scope))",
                 "Give the secret another key, and a new value.")
         }
         let use = KeyUse(secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName)
         return try answer(
-            allowed, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use,
+            allowedAnswer, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use,
             keyLabel: "the secret's key")
     }
 
     /// Checks the KMS key for an allowed call to another service that uses the key on the caller's behalf.
-    func answer(_ allowed: AccessAnswer, using needed: ResourceAccessDetails.Key, through service: String) throws
+    func answer(
+        _ allowedAnswer: AccessAnswer, using requiredKey: ResourceAccessDetails.EncryptionKey, through service: String
+    ) throws
         -> AccessAnswer
     {
-        let name = try KeyName(needed.name, for: rights.basis.account, in: services.scope)
+        let name = try KeyName(requiredKey.name, for: permissions.basis.account, in: services.scope)
         guard let key = try services.keys.key(name) else {
-            return allowed.refused(
-                "It needs \(needed.displayName), which is gone: \(name.notFound(in: services.scope))",
+            return allowedAnswer.refused(
+                "It needs \(requiredKey.displayName), which is gone: \(name.notFound(in: services.scope))",
                 "Write a value under another key.")
         }
-        let via = KeyUse.ViaService(service, in: services.scope.region) { [pairs = needed.context] in
+        let via = KeyUse.ViaService(service, in: services.scope.region) { [pairs = requiredKey.encryptionContext] in
             EncryptionContext(pairs)
         }
         return try answer(
-            allowed, needing: [needed.action], on: key, KeyUse(through: via, alias: name.aliasName),
-            keyLabel: needed.displayName)
+            allowedAnswer, needing: [requiredKey.action], on: key, KeyUse(through: via, alias: name.aliasName),
+            keyLabel: requiredKey.displayName)
     }
 
     private func answer(
-        _ allowed: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String
+        _ allowedAnswer: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String
     ) throws -> AccessAnswer {
-        var combined = allowed
+        var combinedAnswer = allowedAnswer
         for action in actions {
-            var part = try answer(action, on: key, use)
+            var keyAnswer = try answer(action, on: key, use)
             if let onlyAccount, key.id.account != onlyAccount {
-                part.statements = []
-                part.decidedBy = nil
-                part.notes = []
-                part.missingContext = []
-                part.reason = part.allowed ? "That is allowed." : "That is refused."
-                part.changes =
-                    part.allowed
+                keyAnswer.statements = []
+                keyAnswer.decidedBy = nil
+                keyAnswer.notes = []
+                keyAnswer.missingContext = []
+                keyAnswer.reason = keyAnswer.allowed ? "That is allowed." : "That is refused."
+                keyAnswer.changes =
+                    keyAnswer.allowed
                     ? []
                     : ["Both the caller's policies and the key's must allow it; the key's account can see the key's."]
             }
-            part.reason = "It needs \(action.name) on \(keyLabel), \(key.arn). \(part.reason)"
-            part.action = allowed.action
-            part.resource = allowed.resource
-            guard part.allowed else { return part }
-            combined.notes.append(part.reason)
+            keyAnswer.reason = "It needs \(action.name) on \(keyLabel), \(key.arn). \(keyAnswer.reason)"
+            keyAnswer.action = allowedAnswer.action
+            keyAnswer.resource = allowedAnswer.resource
+            guard keyAnswer.allowed else { return keyAnswer }
+            combinedAnswer.notes.append(keyAnswer.reason)
         }
-        return combined
+        return combinedAnswer
     }
 
-    private func underDefaultKey(_ allowed: AccessAnswer, _ record: SecretRecord) -> AccessAnswer {
-        guard record.account != rights.basis.account, !record.sharesDefaultKey else { return allowed }
-        return allowed.refused(
+    private func answerForDefaultKey(_ allowedAnswer: AccessAnswer, _ record: SecretRecord) -> AccessAnswer {
+        guard record.account != permissions.basis.account, !record.sharesDefaultKey else { return allowedAnswer }
+        return allowedAnswer.refused(
             "The secret belongs to another account and has no KMS key of its own, and values under the default key are never shared.",
             "In the secret's account, make a KMS key whose policy lets the other account in, and give it to the secret: "
                 + AWSCommand.text(
-                    "secretsmanager", "update-secret", "--secret-id", allowed.resource, "--kms-key-id", "KEY"))
+                    "secretsmanager", "update-secret", "--secret-id", allowedAnswer.resource, "--kms-key-id", "KEY"))
     }
 
     private func answer(_ action: Action, on key: LoadedKey, _ use: KeyUse) throws -> AccessAnswer {
-        var check = KeyCheck(caller, rights, key, use)
+        var check = KeyCheck(caller, permissions, key, use)
         check.conditionOverrides = contextOverrides
         let verdict = try check.decide(action)
-        let value = { [check] (asked: ConditionKey) in try? check.value(asked) }
-        let request = AccessRequest(caller: rights.caller, action: action, resource: key.name)
-        let explanation = rights.policies.explain(request, resourcePolicy: key.policy, context: value)
+        let conditionValue = { [check] (conditionKey: ConditionKey) in try? check.value(conditionKey) }
+        let request = AccessRequest(caller: permissions.caller, action: action, resource: key.name)
+        let explanation = permissions.policies.explain(request, resourcePolicy: key.policy, context: conditionValue)
         let explainer = DecisionExplainer(
-            caller: caller, action: action, resource: QueriedResource(key), explanation: explanation, arn: rights.arn,
-            value: value)
+            caller: caller, action: action, resource: QueriedResource(key), explanation: explanation,
+            callerARN: permissions.arn,
+            conditionValue: conditionValue)
         var answer = AccessAnswer(
             decision: AccessAnswer.Decision(verdict.decision), principal: caller.principal.arn, action: action.name,
             resource: key.arn,
-            reason: explainer.reason, decidedBy: explainer.decidedBy, changes: explainer.changes,
+            reason: explainer.reason, decidedBy: explainer.decidedBy, changes: explainer.suggestedChanges,
             statements: explanation.statements.map(explainer.statement))
         if let grant = verdict.grant {
             answer.reason = "The grant \(grant.id) allows it, and nothing forbids it."
@@ -126,7 +129,7 @@ struct KeyAccessEvaluator {
             answer.decidedBy = nil
             answer.changes = []
             answer.reason = "The root of an account can always read and replace the policies of its keys."
-        } else if key.id.account != rights.basis.account, !action.isAllowedCrossAccount {
+        } else if key.id.account != permissions.basis.account, !action.isAllowedCrossAccount {
             return answer.refused(
                 "Only the key's own account can do this.", "Call as somebody of the account \(key.id.account).")
         }

@@ -10,10 +10,11 @@ internal import Secrets
 internal import State
 
 extension Service {
-    static let conclaveOwnRights = Service(
+    /// The part of the service `conclave` through which callers check their own permissions.
+    static let conclavePermissionCheck = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListMissingRights.self],
-        writes: .afterBarrier,
-        recorded: RecordedParameters(""), secretMembers: [], components: [])
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [])
 }
 
 /// Tells a caller which of the given calls would certainly be refused, so that the console can disable their buttons.
@@ -38,26 +39,27 @@ enum ListMissingRights: Operation {
     }
 
     struct Input: InputStructure {
-        let questions: [Query]
+        let queries: [Query]
 
         init(reading members: inout Members) {
-            questions = members.required("Questions", StructureListShape(Query.self, count: 1...100))
+            queries = members.required("Questions", StructureListShape(Query.self, count: 1...100))
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        try call.upToDateDirectory().flatMap { _ throws(APIError) in
+        try call.upToDateIdentities().flatMap { _ throws(APIError) in
             let check = try call.services.authorizer.check(.any, call)
             let ownAction = Action("conclave:\(name)")
             if try check.isDenied(ownAction) { try check.require(ownAction) }
             return try call.offload {
-                let answers = try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
-                    let caller = try CallerRightsChecker(of: call, rights)
-                    do { return try input.questions.map { try answer($0, caller) } } catch { throw APIError(error) }
+                let answers = try call.services.authorizer.withStablePermissions(of: call) {
+                    permissions throws(APIError) in
+                    let checker = try CallerPermissionChecker(of: call, permissions)
+                    do { return try input.queries.map { try answer($0, checker) } } catch { throw APIError(error) }
                 }
-                return PlainOutput { $0.member("Answers", objects: answers) }.encoded
+                return ClosureOutput { $0.member("Answers", objects: answers) }.encoded
             }
         }
     }
@@ -66,38 +68,38 @@ enum ListMissingRights: Operation {
 
     static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
 
-    private static func answer(_ question: Query, _ caller: CallerRightsChecker) throws -> PlainOutput {
+    private static func answer(_ query: Query, _ checker: CallerPermissionChecker) throws -> ClosureOutput {
         let action: QueriedAction
         do throws(OperatorError) {
             action = try QueriedAction(
-                question.action, on: question.resource ?? "*", among: caller.call.services.offered)
+                query.action, on: query.resource ?? "*", among: checker.call.services.offeredServices)
         } catch {
-            return PlainOutput { $0.member("Problem", "\(error)") }
+            return ClosureOutput { $0.member("Problem", "\(error)") }
         }
-        let missing = try caller.missingRight(for: action, on: question.resource)
-        return PlainOutput { $0.member("Missing", ifAny: missing) }
+        let missingPermission = try checker.missingPermission(for: action, on: query.resource)
+        return ClosureOutput { $0.member("Missing", ifPresent: missingPermission) }
     }
 }
 
-/// Evaluates the rights of the actual caller, including its session policies, tags and source address.
-private struct CallerRightsChecker: Sendable {
-    private static let describe = Action("secretsmanager:DescribeSecret")
+/// Evaluates the permissions of the actual caller, including its session policies, tags and source address.
+private struct CallerPermissionChecker: Sendable {
+    private static let describeSecretAction = Action("secretsmanager:DescribeSecret")
 
     let call: Call
-    private let rights: CallerRights
+    private let permissions: CallerPermissions
     private let queriedCaller: QueriedCaller
 
-    init(of call: Call, _ rights: CallerRights) throws(APIError) {
-        guard let account = try call.services.identities.current(call.account) else { throw .unrecognizedClient }
+    init(of call: Call, _ permissions: CallerPermissions) throws(APIError) {
+        guard let account = try call.services.identities.currentAccount(call.account) else { throw .unrecognizedClient }
         self.call = call
-        self.rights = rights
+        self.permissions = permissions
         queriedCaller = QueriedCaller(of: call, in: account)
     }
 
     /// - Returns: The name of a missing permission, or nil if the call may be allowed.
-    func missingRight(for action: QueriedAction, on text: String?) throws -> String? {
+    func missingPermission(for action: QueriedAction, on text: String?) throws -> String? {
         guard let text = action.isAccountLevel ? "*" : text else {
-            return isAllowedSomewhere(action) ? nil : action.action.name
+            return isAllowedOnAnyResource(action) ? nil : action.action.name
         }
         let resource: QueriedResource
         do {
@@ -105,68 +107,76 @@ private struct CallerRightsChecker: Sendable {
         } catch is OperatorError { return nil }
         // Do not let the caller probe the policies of another account.
         guard resource.name.account == call.principal.account else { return nil }
-        guard let absent = resource.asIfAbsent(in: call.services.scope) else {
-            return try firstMissing(for: action, on: resource)
+        guard let absentResource = resource.asIfAbsent(in: call.services.scope) else {
+            return try firstMissingPermission(for: action, on: resource)
         }
         // A secret's policy and tags do not affect a call that does not target a secret.
-        guard action.needsSecret || action.isAboutSecrets else { return try firstMissing(for: action, on: absent) }
-        guard let missing = try firstMissing(for: action, on: resource) else { return nil }
+        guard action.needsSecret || action.isSecretsManagerAction else {
+            return try firstMissingPermission(for: action, on: absentResource)
+        }
+        guard let missing = try firstMissingPermission(for: action, on: resource) else { return nil }
         // As in a real call, a caller who would also be refused if the secret did not exist gets that refusal instead.
-        return try firstMissing(for: action, on: absent) ?? missing
+        return try firstMissingPermission(for: action, on: absentResource) ?? missing
     }
 
-    private func firstMissing(for action: QueriedAction, on resource: QueriedResource) throws -> String? {
-        let needed = [action.action] + (action.additionalAction.map { [Action($0)] } ?? [])
-        return try needed.first { try !mayBeAllowed($0, as: action, on: resource) }?.name
+    private func firstMissingPermission(for action: QueriedAction, on resource: QueriedResource) throws -> String? {
+        let requiredActions = [action.action] + (action.additionalAction.map { [Action($0)] } ?? [])
+        return try requiredActions.first { try !mayBeAllowed($0, as: action, on: resource) }?.name
     }
 
-    private func isAllowedSomewhere(_ action: QueriedAction) -> Bool {
+    private func isAllowedOnAnyResource(_ action: QueriedAction) -> Bool {
         if action.needsNoAllow || action.needsNoPermission { return true }
-        let policies = rights.policies
-        let limits = [policies.permissionsBoundary, policies.session].compactMap { $0 }
-        return (call.principal.isRoot ? limits : limits + [policies.identity]).allSatisfy {
+        let policies = permissions.policies
+        let limitingPolicies = [policies.permissionsBoundary, policies.session].compactMap { $0 }
+        return (call.principal.isRoot ? limitingPolicies : limitingPolicies + [policies.identity]).allSatisfy {
             !CallerPolicies(identity: $0).allowedResourcePrefixes(of: action.action).isEmpty
         }
     }
 
-    private func mayBeAllowed(_ right: Action, as action: QueriedAction, on resource: QueriedResource) throws -> Bool {
-        let (decision, dependsOnRequest) = decide(right, as: action, on: resource)
+    private func mayBeAllowed(_ permission: Action, as action: QueriedAction, on resource: QueriedResource) throws
+        -> Bool
+    {
+        let (decision, dependsOnRequest) = decide(permission, as: action, on: resource)
         if decision.isAllowed || action.needsNoAllow && !decision.isForbidden { return true }
-        if let absent = resource.asIfAbsent(in: call.services.scope),
-            !decide(Self.describe, as: action, on: resource).decision.isAllowed
+        if let absentResource = resource.asIfAbsent(in: call.services.scope),
+            !decide(Self.describeSecretAction, as: action, on: resource).decision.isAllowed
         {
             // A condition that involves the secret's policy or tags must not reveal that the secret exists, unless a
             // real call would.
-            let unseen = decide(right, as: action, on: absent)
-            if unseen.decision.isAllowed ? dependsOnRequest : unseen.dependsOnRequest { return true }
+            let resultIfAbsent = decide(permission, as: action, on: absentResource)
+            if resultIfAbsent.decision.isAllowed ? dependsOnRequest : resultIfAbsent.dependsOnRequest { return true }
         } else if dependsOnRequest {
             guard let policy = resource.policy, policy.hasDeny else { return true }
             // A Deny's condition must not reveal that the resource exists to a caller who has no Allow.
-            let best = decide(right, as: action, on: resource, by: policy.withoutDenies)
-            if best.decision.isAllowed || best.dependsOnRequest { return true }
+            let resultWithoutDenies = decide(permission, as: action, on: resource, by: policy.withoutDenies)
+            if resultWithoutDenies.decision.isAllowed || resultWithoutDenies.dependsOnRequest { return true }
         }
         guard let key = resource.key else {
-            return Authorizer.isLockoutExemption(right, of: call.principal, resource.name)
+            return Authorizer.isLockoutExemption(permission, of: call.principal, resource.name)
         }
         // A KMS grant may allow the call.
-        return try Authorizer.isLockoutExemption(right, of: call.principal, to: key)
-            || KeyCheck(queriedCaller, rights, key, KeyUse(context: nil)).decide(right).isAllowed
+        return try Authorizer.isLockoutExemption(permission, of: call.principal, to: key)
+            || KeyCheck(queriedCaller, permissions, key, KeyUse(context: nil)).decide(permission).isAllowed
     }
 
     /// - Parameter policy: Overrides the resource's own policy.
     private func decide(
-        _ right: Action, as action: QueriedAction, on resource: QueriedResource, by policy: Policy? = nil
+        _ permission: Action, as action: QueriedAction, on resource: QueriedResource, by policy: Policy? = nil
     ) -> (decision: Decision, dependsOnRequest: Bool) {
-        let facts = RequestFacts(call: call, rights: rights, resource: resource.secretFacts) { _ in nil }
+        let requestAttributes = RequestAttributes(
+            call: call, permissions: permissions, resource: resource.secretAttributes
+        ) { _ in nil }
         var dependsOnRequest = false
-        let request = AccessRequest(caller: rights.caller, action: right, resource: resource.name)
-        let decision = rights.policies.decide(request, resourcePolicy: policy ?? resource.policy) { key in
-            let value = resource.value(key) ?? facts.value(key)
-            if value == nil, key.mayComeWithRequest(hasUnknownTags: action.createsResource || resource.key != nil) {
+        let request = AccessRequest(caller: permissions.caller, action: permission, resource: resource.name)
+        let decision = permissions.policies.decide(request, resourcePolicy: policy ?? resource.policy) { key in
+            let value = resource.conditionValue(key) ?? requestAttributes.value(key)
+            if value == nil, key.mayBeSetByRequest(hasUnknownTags: action.createsResource || resource.key != nil) {
                 dependsOnRequest = true
             }
             // PutParameter creates or overwrites, so the tags of an existing parameter must not reveal that it exists.
-            if action.createsResource, resource.guided != nil, case .resourceTag = key { dependsOnRequest = true }
+            if action.createsResource, resource.serviceDetails != nil, case .resourceTag = key {
+                dependsOnRequest = true
+            }
             return value
         }
         return (decision, dependsOnRequest)
@@ -182,7 +192,7 @@ extension ConditionKey {
     ///
     /// - Parameter hasUnknownTags: Whether the resource's tags are unknown here, because it does not exist yet or is a
     ///   KMS key.
-    fileprivate func mayComeWithRequest(hasUnknownTags: Bool) -> Bool {
+    fileprivate func mayBeSetByRequest(hasUnknownTags: Bool) -> Bool {
         switch self {
         case .known(.tagKeys), .requestTag, .other, .permissionsBoundary: true
         case .known(let key): !key.rawValue.hasPrefix("aws:")

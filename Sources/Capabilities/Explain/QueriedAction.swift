@@ -34,13 +34,14 @@ struct QueriedAction {
     /// - Parameter resource: Selects the service if several have an action of that name.
     /// - Parameter services: The services that this node offers.
     init(_ text: String, on resource: String, among services: [Service]) throws(OperatorError) {
-        let typed = ActionName(text)
-        let text = typed.service == nil ? Self.withService(typed.name, on: resource, among: services) : text
+        let parsedName = ActionName(text)
+        let text =
+            parsedName.service == nil ? Self.addingServicePrefix(parsedName.name, on: resource, among: services) : text
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        let characters = CharacterSet128(CharacterSet128.alphanumerics + "-")
+        let characters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-")
         if parts.count == 1, !text.isEmpty, text.utf8.allSatisfy(characters.contains) {
             let advice =
-                Self.suggestion(for: typed, among: services)
+                Self.suggestion(for: parsedName, among: services)
                 ?? "write it as policies do, like secretsmanager:GetSecretValue"
             throw OperatorError("there is no action '\(text)': \(advice)")
         }
@@ -48,7 +49,7 @@ struct QueriedAction {
             throw OperatorError(
                 "'\(text)' is not one action: write it as policies do, like secretsmanager:GetSecretValue")
         }
-        let name = typed.name.lowercased()
+        let name = parsedName.name.lowercased()
         service = parts[0].lowercased()
         guard name != "assumerolewithwebidentity" else {
             throw OperatorError(
@@ -60,28 +61,28 @@ struct QueriedAction {
                 "\(text) is decided by the grant: 'aws kms list-grants' shows its retiring principal, its issuer and its grantee"
             )
         }
-        let known = services.filter { [service] in $0.name == service }
-        operation = known.flatMap(\.operations).first { $0.action.lowercased() == name }
+        let matchingServices = services.filter { [service] in $0.name == service }
+        operation = matchingServices.flatMap(\.operations).first { $0.action.lowercased() == name }
         let reEncryptAction = Self.reEncryptActions[text.lowercased()]
         guard
-            known.isEmpty || operation != nil || reEncryptAction != nil
+            matchingServices.isEmpty || operation != nil || reEncryptAction != nil
                 || Self.permissionOnlyActions.contains(text.lowercased())
         else {
             throw OperatorError(
-                "\(service) has no action '\(parts[1])': \(Self.suggestion(for: typed, among: known) ?? "check the spelling")"
+                "\(service) has no action '\(parts[1])': \(Self.suggestion(for: parsedName, among: matchingServices) ?? "check the spelling")"
             )
         }
         action = Action(operation.map { [service] in "\(service):\($0.action)" } ?? reEncryptAction ?? text)
     }
 
-    private static func suggestion(for typed: ActionName, among services: [Service]) -> String? {
-        let nearest = typed.nearest(among: services.flatMap(\.operations).map { $0.action })
+    private static func suggestion(for parsedName: ActionName, among services: [Service]) -> String? {
+        let nearest = parsedName.suggestions(among: services.flatMap(\.operations).map { $0.action })
         return nearest.isEmpty ? nil : "did you mean \(nearest.joined(separator: " or "))?"
     }
 
     /// Adds the service prefix. If several services have the action, prefers the resource's service, then Secrets
     /// Manager, then the first match.
-    private static func withService(_ name: String, on resource: String, among services: [Service]) -> String {
+    private static func addingServicePrefix(_ name: String, on resource: String, among services: [Service]) -> String {
         let actions = ([Service.secretsManager] + services).flatMap { service in
             service.operations.map { "\(service.name):\($0.action)" }
         }
@@ -97,7 +98,7 @@ struct QueriedAction {
         statement.actions(notMatching: secretsManagerActions).filter { $0.prefix { $0 != ":" }.contains("secret") }
     }
 
-    var isAboutSecrets: Bool { service == Service.secretsManager.name }
+    var isSecretsManagerAction: Bool { service == Service.secretsManager.name }
     /// Whether the action targets a secret that must be named.
     var needsSecret: Bool { operation is any SecretIDOperation.Type }
     /// Whether policies can allow the action only on `*`.
@@ -109,7 +110,8 @@ struct QueriedAction {
     var readsValue: Bool { operation is GetSecretValue.Type }
     /// Whether the action creates the secret that it names.
     var createsSecret: Bool { action.name == "secretsmanager:CreateSecret" }
-    /// The AWS action whose Deny also blocks this action. See ``Call/requireNoDeny(of:condition:)``.
+    /// The AWS action whose Deny also blocks this action, as ``Call/requireNoDeny(of:condition:)`` enforces for real
+    /// calls.
     var awsCounterpart: Action? {
         if operation is SearchSecrets.Type { return Action("secretsmanager:ListSecrets") }
         if action.name == "conclave:SearchParameters" { return Action("ssm:DescribeParameters") }
@@ -117,7 +119,8 @@ struct QueriedAction {
         return operation is RetryRotation.Type || operation is TestRotation.Type
             ? Action("secretsmanager:\(RotateSecret.name)") : nil
     }
-    /// A second action that the call always needs on the same secret. See ``Operation/additionalPermissions(_:_:)``.
+    /// A second action that the call always needs on the same secret. It mirrors
+    /// ``Operation/additionalPermissions(_:_:)`` of the operation.
     var additionalAction: String? {
         if operation is ValidateResourcePolicy.Type { return "secretsmanager:\(PutResourcePolicy.name)" }
         return operation is AssociateCrossAccountReplica.Type ? "secretsmanager:\(GetSecretValue.name)" : nil

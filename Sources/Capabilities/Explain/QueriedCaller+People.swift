@@ -13,9 +13,9 @@ extension QueriedCaller {
         guard !name.hasPrefix("arn:"), try arn(ofName: name, services, in: account) == nil,
             let settings = try services.state.store.signInSettings()
         else { return [] }
-        var roles: Set<String> = []
+        var seenRoleARNs: Set<String> = []
         let partition = services.scope.partition
-        return try services.signIns(of: name, in: account).filter { roles.insert($0.role.arn).inserted }.map {
+        return try services.signIns(of: name, in: account).filter { seenRoleARNs.insert($0.role.arn).inserted }.map {
             session in
             let role = session.role
             let person = session.person
@@ -23,7 +23,7 @@ extension QueriedCaller {
             return try QueriedCaller(
                 "arn:\(partition):sts::\(role.account):assumed-role/\(role.name)/\(person.name)", services
             ).signedIn(
-                as: person.facts, session.reference,
+                as: person.attributes, session.reference,
                 Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),
                 partition: partition)
         }
@@ -31,16 +31,16 @@ extension QueriedCaller {
 }
 
 extension Services {
-    /// Returns the sessions of the person with that name, newest first. A verified name takes precedence over one that
-    /// somebody else only claims.
+    /// Returns the sessions of the person with that name, newest first. If any session has the name verified, sessions
+    /// with the same name unverified are ignored.
     ///
     /// - Throws: ``OperatorError`` if several people have the name.
     func signIns(of name: String, in account: AccountID?) throws -> [SignInSession] {
-        let all = try state.store.signIns(at: now()) {
+        let matchingSessions = try state.store.signIns(at: now()) {
             $0.person.hasName(name) && [nil, $0.role.account].contains(account)
         }
-        let verified = all.filter { $0.person.hasVerifiedName(name) }
-        let sessions = verified.isEmpty ? all : verified
+        let verifiedSessions = matchingSessions.filter { $0.person.hasVerifiedName(name) }
+        let sessions = verifiedSessions.isEmpty ? matchingSessions : verifiedSessions
         let subjects = Set(sessions.map(\.person.subject)).sorted()
         guard subjects.count <= 1 else {
             throw OperatorError(

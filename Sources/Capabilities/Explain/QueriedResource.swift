@@ -16,10 +16,10 @@ struct QueriedResource {
     let name: ResourceName
     /// The name to show to users: the full ARN, or `*`.
     let text: String
-    /// If the resource is a secret: the facts about it that policy evaluation needs.
-    private(set) var secretFacts: SecretFacts?
-    /// The facts about a resource other than a secret, such as a role.
-    private var facts: IAMResourceAttributes?
+    /// If the resource is a secret: the attributes that policy evaluation needs.
+    private(set) var secretAttributes: ParsedSecretAttributes?
+    /// The attributes of a resource other than a secret, such as a role.
+    private var iamAttributes: IAMResourceAttributes?
     /// The resource's own policy, such as a secret's policy or a role's trust policy.
     private(set) var policy: Policy?
     /// How sentences refer to ``policy``.
@@ -35,7 +35,7 @@ struct QueriedResource {
     private var function: LambdaFunction?
     private var newSecretName: String?
     /// The resource as described by its service's ``ResourceExplainer``.
-    private(set) var guided: ResourceAccessDetails?
+    private(set) var serviceDetails: ResourceAccessDetails?
     /// A reason why the call is refused regardless of policies, and how to fix it.
     private(set) var blocker: (reason: String, change: String)?
     /// A permission that the same call needs on another resource.
@@ -56,15 +56,17 @@ struct QueriedResource {
             return
         }
         guard !action.isAccountLevel else {
-            let noun = action.isAboutSecrets ? "secret" : "key"
+            let noun = action.isSecretsManagerAction ? "secret" : "key"
             throw OperatorError("\(action.action.name) concerns no \(noun) in particular: ask with --resource '*'")
         }
-        if let guide = services.state.components(of: (any ResourceExplainer).self).first(where: {
+        if let explainer = services.state.components(of: (any ResourceExplainer).self).first(where: {
             $0.service == action.service
         }) {
             self = QueriedResource(
-                try guide.resource(named: text, for: action.action, of: caller.account.basis.account))
-        } else if action.isAboutSecrets || action.needsSecret || Self.service(of: text) == Service.secretsManager.name {
+                try explainer.resource(named: text, for: action.action, of: caller.account.basis.account))
+        } else if action.isSecretsManagerAction || action.needsSecret
+            || Self.service(of: text) == Service.secretsManager.name
+        {
             self = try Self.secret(text, for: action, by: caller, services)
         } else if action.service == Service.kms.name {
             // An alias operation targets the alias itself, not its key.
@@ -79,7 +81,7 @@ struct QueriedResource {
         } else if action.usesTrustPolicy, action.assumesRole || text.contains(":role/") {
             self = try Self.role(text, for: action, services)
         } else {
-            self = try Self.other(text, for: action, by: caller)
+            self = try Self.otherResource(text, for: action, by: caller)
         }
     }
 
@@ -97,15 +99,16 @@ struct QueriedResource {
         self.text = text
     }
 
-    /// As in ``AccessCheck``, the resource counts as the caller's own, whatever account its ARN names: AWS's managed
-    /// policies have the account `aws`.
-    private static func other(_ text: String, for action: QueriedAction, by caller: QueriedCaller) throws(OperatorError)
+    /// Resolves a resource of any other kind, such as an IAM user or policy. As in ``AccessCheck``, it counts as the
+    /// caller's own, whatever account its ARN names: AWS's managed policies have the account `aws`.
+    private static func otherResource(_ text: String, for action: QueriedAction, by caller: QueriedCaller)
+        throws(OperatorError)
         -> QueriedResource
     {
-        let facts = caller.account.identities.resourceAttributes(of: text)
+        let attributes = caller.account.identities.resourceAttributes(of: text)
         var resource = try QueriedResource(
-            AccessCheck.name(ofIdentity: facts.arn, owner: caller.principal.account), facts.arn, for: action)
-        resource.facts = facts
+            AccessCheck.name(ofIdentity: attributes.arn, owner: caller.principal.account), attributes.arn, for: action)
+        resource.iamAttributes = attributes
         if let owner = ResourceName(arn: text).flatMap({ AccountID($0.account) }), owner != caller.account.basis.account
         {
             resource.blocker = ("No call reaches this in another account.", "Call as somebody of the account \(owner).")
@@ -115,17 +118,17 @@ struct QueriedResource {
 
     private static func role(_ arn: String, for action: QueriedAction, _ services: Services) throws -> QueriedResource {
         var resource = try QueriedResource(ResourceName(arn: arn), arn, for: action)
-        let owner = try AccountID(resource.name.account).flatMap(services.identities.account)?.identities
-        resource.facts = owner?.resourceAttributes(of: arn)
+        let ownerIdentities = try AccountID(resource.name.account).flatMap(services.identities.account)?.identities
+        resource.iamAttributes = ownerIdentities?.resourceAttributes(of: arn)
         resource.policyLabel = "the role's trust policy"
-        resource.policy = owner.flatMap { AssumableRole(arn, in: $0) }?.trustPolicy
+        resource.policy = ownerIdentities.flatMap { AssumableRole(arn, in: $0) }?.trustPolicy
         guard resource.policy == nil else { return resource }
-        if owner?.isDisabled == true {
+        if ownerIdentities?.isDisabled == true {
             resource.blocker = (
                 "The role's account is disabled.",
                 "Enable the account: conclave account enable \(resource.name.account)"
             )
-        } else if let fullARN = resource.facts?.arn, fullARN != arn {
+        } else if let fullARN = resource.iamAttributes?.arn, fullARN != arn {
             resource.blocker = ("There is no role \(arn).", "Name the role by its exact ARN: \(fullARN)")
         } else {
             resource.blocker = (
@@ -157,7 +160,7 @@ struct QueriedResource {
     {
         let account = caller.account.basis.account
         let arn = text.hasPrefix("alias/") ? services.scope.kmsARN(account: account, text) : text
-        var resource = try other(arn, for: action, by: caller)
+        var resource = try otherResource(arn, for: action, by: caller)
         let name = String(arn.split(separator: ":").last ?? "")
         if name.hasPrefix(KMS.reservedAliasPrefix) {
             resource.blocker = (
@@ -175,11 +178,12 @@ struct QueriedResource {
         return resource
     }
 
-    /// Returns the resource's value for a condition key. Values of existing secrets come from ``secretFacts`` instead.
-    func value(_ key: ConditionKey) -> ContextValue? {
-        if let value = guided?.conditions(key) { return value }
+    /// Returns the resource's value for a condition key. Values of existing secrets come from ``secretAttributes``
+    /// instead.
+    func conditionValue(_ key: ConditionKey) -> ContextValue? {
+        if let value = serviceDetails?.conditions(key) { return value }
         return switch key {
-        case .resourceTag, .permissionsBoundary: facts?.condition(key) ?? function?.condition(key)
+        case .resourceTag, .permissionsBoundary: iamAttributes?.condition(key) ?? function?.condition(key)
         case .known(.resourceAccount): .text(name.account)
         case .known(.secretName): newSecretName.map { .text($0) }
         default: nil
@@ -189,23 +193,23 @@ struct QueriedResource {
     /// Returns the resource as it would appear if the secret did not exist. Nil unless the resource is an existing
     /// secret.
     func asIfAbsent(in scope: ARNScope) -> QueriedResource? {
-        secretAddress.map { QueriedResource(SecretFacts(missing: $0, in: scope)) }
+        secretAddress.map { QueriedResource(ParsedSecretAttributes(missing: $0, in: scope)) }
     }
 
-    private init(_ guided: ResourceAccessDetails) {
-        name = guided.name
-        text = guided.arn
-        self.guided = guided
-        blocker = guided.obstacle
-        dependency = guided.dependency
-        note = guided.note
+    private init(_ serviceDetails: ResourceAccessDetails) {
+        name = serviceDetails.name
+        text = serviceDetails.arn
+        self.serviceDetails = serviceDetails
+        blocker = serviceDetails.blocker
+        dependency = serviceDetails.dependentPermission
+        note = serviceDetails.caveat
     }
 
-    private init(_ secretFacts: SecretFacts) {
-        name = secretFacts.name
-        text = secretFacts.arn
-        self.secretFacts = secretFacts
-        policy = secretFacts.policy
+    private init(_ secretAttributes: ParsedSecretAttributes) {
+        name = secretAttributes.name
+        text = secretAttributes.arn
+        self.secretAttributes = secretAttributes
+        policy = secretAttributes.policy
     }
 
     init(_ key: LoadedKey) {
@@ -229,7 +233,7 @@ struct QueriedResource {
         return resource
     }
 
-    private init(newSecret name: ResourceName, arn: String, called secretName: String) {
+    private init(newSecret name: ResourceName, arn: String, secretName: String) {
         self.name = name
         text = arn
         newSecretName = secretName
@@ -251,15 +255,15 @@ struct QueriedResource {
         if action.createsSecret {
             return QueriedResource(
                 newSecret: newName, arn: services.scope.arn(ofSecret: text, in: account),
-                called: address.key.name.rawValue)
+                secretName: address.key.name.rawValue)
         }
-        if let stored = try services.state.store.protection(of: address) {
-            var resource = QueriedResource(services.identities.facts(of: stored))
+        if let storedAttributes = try services.state.store.accessAttributes(of: address) {
+            var resource = QueriedResource(services.identities.attributes(of: storedAttributes))
             resource.secretAddress = address
             if action.needsValue { resource.valueAddress = address }
             return resource
         }
-        var resource = QueriedResource(SecretFacts(missing: address, in: services.scope))
+        var resource = QueriedResource(ParsedSecretAttributes(missing: address, in: services.scope))
         resource.note =
             "The account \(address.key.account) has no secret '\(text)' now. One of that name may have tags and a policy that change the answer."
         return resource

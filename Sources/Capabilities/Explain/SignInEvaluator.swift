@@ -25,56 +25,60 @@ struct SignInEvaluator {
             throw OperatorError(SignInFailure.disabled.message)
         }
         let (person, note) = try person(settings)
-        let admission = try admission(of: person, settings)
-        let issuer = Issuer(url: settings.issuer)?.spelling ?? settings.issuer
+        let trustCheck = try checkRoleTrust(of: person, settings)
+        let issuer = Issuer(url: settings.issuer)?.nameAsWritten ?? settings.issuer
         var answer = AccessAnswer(
-            decision: .implicitDeny, principal: query.principal, action: "SignIn", resource: admission.role.arn,
+            decision: .implicitDeny, principal: query.principal, action: "SignIn", resource: trustCheck.role.arn,
             reason: "", notes: [note])
-        let grant =
-            "Admit them, with a key of account \(admission.role.account): conclave sign-in grant --role \(admission.role.name.asShellWord) "
+        let grantAdvice =
+            "Admit them, with a key of account \(trustCheck.role.account): conclave sign-in grant --role \(trustCheck.role.name.asShellWord) "
             + (person.groups.isEmpty
                 ? person.email.map { "--email \($0.asShellWord)" } ?? "--group GROUP" : "--group GROUP")
-        guard admission.isListed else {
+        guard trustCheck.isAllowedByToken else {
             return answer.refused("The provider's token lists other roles.", "List this role at the provider.")
         }
-        guard let trust = admission.trust else {
+        guard let trustPolicy = trustCheck.trustPolicy else {
             return answer.refused(
-                "No Allow in \(Self.policyLabel) requires conclave:SignIn, so nobody can sign in to the role.", grant)
+                "No Allow in \(Self.policyLabel) requires conclave:SignIn, so nobody can sign in to the role.",
+                grantAdvice)
         }
-        var given: [ConditionKey: ContextValue] = [:]
+        var contextOverrides: [ConditionKey: ContextValue] = [:]
         for (key, texts) in query.context {
-            given[ConditionKey(key.contains(":") ? key : "\(issuer):\(key)")] =
+            contextOverrides[ConditionKey(key.contains(":") ? key : "\(issuer):\(key)")] =
                 texts.count == 1 ? .text(texts[0]) : .texts(texts)
         }
-        let value = { (key: ConditionKey) in given[key] ?? admission.value(key) }
-        let explanation = CallerPolicies.none.explain(admission.request, resourcePolicy: trust, context: value)
-        let locator = StatementLocator(caller: person.name, sources: [], resourcePolicy: Self.policyLabel)
+        let conditionValue = { (key: ConditionKey) in contextOverrides[key] ?? trustCheck.value(key) }
+        let explanation = CallerPolicies.none.explain(
+            trustCheck.request, resourcePolicy: trustPolicy, context: conditionValue)
+        let locator = StatementLocator(callerName: person.name, sources: [], resourcePolicyLabel: Self.policyLabel)
         answer.decision = AccessAnswer.Decision(explanation.decision)
         answer.statements = explanation.statements.map(locator.statement)
         let usesSourceIP = explanation.statements.contains {
             $0.conditionKeys.contains { ConditionKey($0) == .known(.sourceIP) }
         }
-        if usesSourceIP, given[.known(.sourceIP)] == nil { answer.missingContext = ["aws:SourceIp"] }
+        if usesSourceIP, contextOverrides[.known(.sourceIP)] == nil { answer.missingContext = ["aws:SourceIp"] }
         answer.decidedBy = answer.statements.first { $0.applies && $0.effect == (answer.allowed ? "Allow" : "Deny") }
         if let place = answer.decidedBy?.place {
             answer.reason =
                 "\(place) \(answer.allowed ? "admits them, and nothing forbids it." : "forbids it. A Deny overrides any Allow.")"
-                .asSentence
+                .capitalizingFirstLetter
             answer.changes = answer.allowed ? [] : ["Remove \(place), or exclude this person from it."]
             return answer
         }
         answer.reason = "No statement of \(Self.policyLabel) admits them."
-        for other in admission.otherIssuers {
+        for otherIssuer in trustCheck.otherIssuers {
             answer.changes.append(
-                "The role has a grant for the issuer \(other), but people now sign in through \(issuer). Grant it again."
+                "The role has a grant for the issuer \(otherIssuer), but people now sign in through \(issuer). Grant it again."
             )
         }
         for statement in answer.statements where statement.effect == "Allow" {
             guard let condition = statement.condition else { continue }
-            let fact = DecisionExplainer.describeValue(testedBy: condition, value)
-            answer.changes.append("\(statement.place) admits them only if this holds: \(condition). \(fact)".asSentence)
+            let valueDescription = DecisionExplainer.describeValue(testedBy: condition, conditionValue)
+            answer.changes.append(
+                "\(statement.place) admits them only if this holds: \(condition). \(valueDescription)"
+                    .capitalizingFirstLetter)
         }
-        answer.changes.append(grant)
+        answer.changes.append(grantAdvice)
         return answer
     }
 
@@ -83,40 +87,42 @@ struct SignInEvaluator {
     private func person(_ settings: SignInSettings) throws -> (Person, note: String) {
         let name = query.principal
         let now = services.now()
-        if let last = try services.signIns(of: name, in: onlyAccount).first {
-            return (last.person, "Groups and other claims are those of their newest session.")
+        if let newestSession = try services.signIns(of: name, in: onlyAccount).first {
+            return (newestSession.person, "Groups and other claims are those of their newest session.")
         }
         var token: [String: Claims.Value] = [
-            "sub": .one(name), "aud": .one(settings.clientId), "email": .one(name), "email_verified": .one("true"),
+            "sub": .single(name), "aud": .single(settings.clientId), "email": .single(name),
+            "email_verified": .single("true"),
         ]
-        if let claim = settings.nameClaim?.lowercased() { token[claim] = .one(name) }
-        token["hd"] = name.split(separator: "@").dropFirst().last.map { .one(String($0)) }
+        if let claim = settings.nameClaim?.lowercased() { token[claim] = .single(name) }
+        token["hd"] = name.split(separator: "@").dropFirst().last.map { .single(String($0)) }
         guard let person = try? Person(token: token, settings: settings, at: now) else {
             throw OperatorError("name the person by an address, or by the provider's subject")
         }
         let hasGroups = query.context.contains { key, _ in key.lowercased().split(separator: ":").last == "groups" }
-        let unknown = hasGroups ? "." : " and their groups are not known. Give each: --context groups=GROUP"
-        return (person, "They have no session, so an address counts as verified\(unknown)")
+        let groupsNote = hasGroups ? "." : " and their groups are not known. Give each: --context groups=GROUP"
+        return (person, "They have no session, so an address counts as verified\(groupsNote)")
     }
 
-    private func admission(of person: Person, _ settings: SignInSettings) throws -> RoleTrustCheck {
+    private func checkRoleTrust(of person: Person, _ settings: SignInSettings) throws -> RoleTrustCheck {
         let text = query.resource
         let name = String(text.split(separator: "/").last ?? "")
-        var found: [RoleTrustCheck] = []
+        var matches: [RoleTrustCheck] = []
         for id in try onlyAccount.map({ [$0] }) ?? services.identities.accountIDs() {
             guard let account = try services.identities.account(id),
-                let admission = RoleTrustCheck(
+                let trustCheck = RoleTrustCheck(
                     of: person, toRole: name, in: account, from: SignInOrigin(address: nil, userAgent: nil), settings,
                     services),
-                !text.contains(":") || admission.role.arn == text
+                !text.contains(":") || trustCheck.role.arn == text
             else { continue }
-            found.append(admission)
+            matches.append(trustCheck)
         }
-        guard let first = found.first else {
+        guard let first = matches.first else {
             throw OperatorError("no enabled account has the role '\(text)'; 'aws iam list-roles' lists the roles")
         }
-        guard found.count == 1 else {
-            throw OperatorError("\(found.count) roles have the name '\(name)': give an ARN, such as \(first.role.arn)")
+        guard matches.count == 1 else {
+            throw OperatorError(
+                "\(matches.count) roles have the name '\(name)': give an ARN, such as \(first.role.arn)")
         }
         return first
     }

@@ -6,12 +6,12 @@ package import State
 
 /// Accounts, their users, roles and policies, and the sessions of STS.
 package struct IAMCapability: Capability {
-    package static var state: StateDescription { StateDescription(salvage: { try $0.salvageIdentities() }) }
+    package static var stateDescription: StateDescription { StateDescription(salvage: { try $0.salvageIdentities() }) }
     package static var services: [Service] { [.iam, .securityTokens] }
     package static var commands: [any ParsableCommand.Type] { [AccountCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(AccountRequest.self) { try await $0.handler.answer($1) },
             AdminRoute(ProviderRequest.self) { try await $0.handler.answer($1) },

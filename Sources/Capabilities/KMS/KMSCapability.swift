@@ -7,11 +7,11 @@ package import State
 
 /// Customer-managed keys, served through the AWS KMS API.
 package struct KMSCapability: Capability {
-    package static var state: StateDescription { KMSState.description }
+    package static var stateDescription: StateDescription { KMSState.description }
     package static var services: [Service] { [.kms] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
 
     private let node: NodeContext
 

@@ -62,20 +62,24 @@ package struct ChartPlan: Decodable, Sendable {
         return plan
     }
 
-    func check(region actual: String) throws(CommandFailure) {
-        guard let region, region != actual else { return }
+    func check(region actualRegion: String) throws(CommandFailure) {
+        guard let region, region != actualRegion else { return }
         throw CommandFailure(
-            description: "the cluster's region is \(actual), and cannot change to \(region); set region to \(actual)")
+            description:
+                "the cluster's region is \(actualRegion), and cannot change to \(region); set region to \(actualRegion)"
+        )
     }
 
     /// Checks that the plan's account is one of the cluster's. An adopted cluster may have several.
-    func check(accounts actual: [String]) throws(CommandFailure) {
-        guard let account, !account.isEmpty, !actual.contains(account) else { return }
-        let listed =
-            actual.isEmpty ? "none" : actual.prefix(3).joined(separator: ", ") + (actual.count > 3 ? " and others" : "")
+    func check(accounts actualAccounts: [String]) throws(CommandFailure) {
+        guard let account, !account.isEmpty, !actualAccounts.contains(account) else { return }
+        let accountList =
+            actualAccounts.isEmpty
+            ? "none"
+            : actualAccounts.prefix(3).joined(separator: ", ") + (actualAccounts.count > 3 ? " and others" : "")
         throw CommandFailure(
             description:
-                "only a new cluster gets the account \(account), and this one has \(listed); leave account empty")
+                "only a new cluster gets the account \(account), and this one has \(accountList); leave account empty")
     }
 
     /// The ordinal of the pod with this name; nil if the pod is not part of the StatefulSet.

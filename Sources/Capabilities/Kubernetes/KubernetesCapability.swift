@@ -6,11 +6,11 @@ package import State
 /// Support for the Helm chart, built into the executable because the image has neither a shell nor kubectl. It is
 /// inactive on a node that the chart did not start.
 package struct KubernetesCapability: Capability {
-    package static var state: StateDescription { .none }
+    package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [] }
     package static var commands: [any ParsableCommand.Type] { [KubernetesCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
 
     private let releaseReconciler: ReleaseReconciler?
     private let podReconciler: Task<Void, Never>?

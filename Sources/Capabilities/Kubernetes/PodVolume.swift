@@ -21,7 +21,7 @@ package struct PodVolume: Sendable {
     /// attempt leaves the volume empty.
     ///
     /// - Parameter command: `operator init` or `operator snapshot restore`, with its options.
-    func makeNode(by command: [String]) async throws {
+    func makeNode(running command: [String]) async throws {
         let staging = directory.path + ".new"
         try Self.remove(staging)
         try await ConclaveSubprocess.run(command + ["--data-dir=\(staging)"])
@@ -33,7 +33,7 @@ package struct PodVolume: Sendable {
     /// its audit trail.
     ///
     /// - Returns: The new path of the data.
-    package func setNodeAside() throws -> String {
+    package func moveRemovedNodeAside() throws -> String {
         let destination = directory.path + ".removed"
         try Self.remove(destination)
         try DurableFile.rename(directory.path, to: destination)

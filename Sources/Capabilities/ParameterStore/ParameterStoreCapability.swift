@@ -8,11 +8,11 @@ package import State
 /// AWS Systems Manager's Parameter Store: parameters with their versions, labels and policies, and references to
 /// secrets.
 package struct ParameterStoreCapability: Capability {
-    package static var state: StateDescription { ParameterState.description }
+    package static var stateDescription: StateDescription { ParameterState.description }
     package static var services: [Service] { [.parameterStore, .parameterSearch] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
 
     private let node: NodeContext
 
@@ -22,7 +22,7 @@ package struct ParameterStoreCapability: Capability {
         let findings = ResourceFindings<Self>(codes: ParameterFindings.codes) { [node] in
             try ParameterFindings(store: node.store, now: node.member.node.clock.now, scope: $0).all()
         }
-        return [ParameterGuide(store: node.store), findings]
+        return [ParameterExplainer(store: node.store), findings]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] { [PolicyEnforcer(logger: node.logger)] }

@@ -8,11 +8,11 @@ internal import Synchronization
 
 /// The identity providers that nodes may call, and the keys that are fetched from them.
 package struct ProvidersCapability: Capability {
-    package static var state: StateDescription { StateDescription(commands: [ProviderCommand.self]) }
+    package static var stateDescription: StateDescription { StateDescription(commands: [ProviderCommand.self]) }
     package static var services: [Service] { [] }
     package static var commands: [any ParsableCommand.Type] { [ProviderCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [AdminRoute(IssuerRequest.self) { try await $1.answer($0.providers, on: $0.node) }]
     }
 
@@ -21,7 +21,7 @@ package struct ProvidersCapability: Capability {
 
     package init(on node: NodeContext) {
         self.node = node
-        providers = IdentityProviders(handle: node.member.handle, logger: node.logger)
+        providers = IdentityProviders(handle: node.member.stateHandle, logger: node.logger)
         node.member.keyFetcher.setSource { [providers] in try await providers.keys(for: $0) }
     }
 
@@ -36,15 +36,18 @@ package struct ProvidersCapability: Capability {
     }
 
     package func findings() async throws -> [Finding] {
-        let stale = try node.store.providerRecords().compactMap { $0.record.finding(at: providers.handle.now) }
-        guard let pods = try node.store.podTrust(), pods.usesFetchedKeys, try !providers.allows(pods.issuer) else {
-            return stale
+        let staleKeyFindings = try node.store.providerRecords().compactMap {
+            $0.record.finding(at: providers.handle.now)
+        }
+        guard let podTrust = try node.store.podTrust(), podTrust.usesFetchedKeys, try !providers.allows(podTrust.issuer)
+        else {
+            return staleKeyFindings
         }
         let podsBlocked = Finding(
             "provider-not-allowed", .warning, subject: "pods",
-            text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(pods.issuer).",
+            text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(podTrust.issuer).",
             advice: "Run 'conclave provider allow' for that issuer, or give its keys to 'conclave cluster pods trust'.")
-        return stale + [podsBlocked]
+        return staleKeyFindings + [podsBlocked]
     }
 
     package func close() async {}

@@ -10,29 +10,29 @@ internal import Telemetry
 /// Replicates secrets to other regions and other accounts. The API operations are registered in the SecretsManager
 /// module.
 ///
-/// The executable prepares the ``RegionListener``, which shares the peer port.
+/// The executable creates the ``RegionListener`` before the node starts, because it shares the peer port.
 package struct ReplicasCapability: Capability {
-    package static var state: StateDescription { ReplicasState.description }
+    package static var stateDescription: StateDescription { ReplicasState.description }
     package static var services: [Service] { [.adminQueries(ListRegions.self)] }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) }]
     }
 
     private let node: NodeContext
     private let listener: RegionListener
-    private let contacts = RegionContactTracker()
+    private let contactTracker = RegionContactTracker()
 
     package init(on node: NodeContext) {
         self.node = node
-        listener = node.prepared(RegionListener.self)
+        listener = node.dependency(RegionListener.self)
     }
 
     package func makeComponents() -> [any Component] {
         let findings = ResourceFindings<Self>(codes: ["replica-failed", "account-replica-failed"]) {
-            [store = node.store, contacts] in
-            try ReplicaFindings(store: store, contacts: contacts, scope: $0).findings(at: WallClock.now)
+            [store = node.store, contactTracker] in
+            try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
         }
         return [findings]
     }
@@ -45,7 +45,7 @@ package struct ReplicasCapability: Capability {
         ) { try await member.credential() }
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)
-        replicator.contacts = contacts
+        replicator.contactTracker = contactTracker
         return [AccountReplicator(services), replicator]
     }
 
@@ -68,7 +68,9 @@ package struct ReplicasCapability: Capability {
     }
 
     package func findings() async throws -> [Finding] {
-        try await runBlocking { try ReplicaFindings(store: node.store, contacts: contacts).findings(at: WallClock.now) }
+        try await runBlocking {
+            try ReplicaFindings(store: node.store, contactTracker: contactTracker).findings(at: WallClock.now)
+        }
     }
 
     package func close() async {}

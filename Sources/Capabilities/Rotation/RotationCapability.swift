@@ -10,11 +10,11 @@ internal import Telemetry
 
 /// Secret rotation, and the functions that perform it, which are managed through the Lambda API.
 package struct RotationCapability: Capability {
-    package static var state: StateDescription { RotationState.description }
+    package static var stateDescription: StateDescription { RotationState.description }
     package static var services: [Service] { [.lambda, .conclaveRotation] }
     package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) }]
     }
 
@@ -28,7 +28,7 @@ package struct RotationCapability: Capability {
 
     package func makeComponents() -> [any Component] {
         let runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }
-        node.member.handleWorkerQueries { [weak runners] in runners?.answer($0) ?? ByteBuffer() }
+        node.member.handleWorkerQueries { [weak runners] in runners?.handlePeerRequest($0) ?? ByteBuffer() }
         let findings = ResourceFindings<Self>(codes: ["rotation-failing", "rotation-overdue"]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }
@@ -40,9 +40,11 @@ package struct RotationCapability: Capability {
     package func addMetrics(to page: inout MetricsPage) {
         guard let counts = try? node.store.rotationProblemCounts(at: WallClock.now) else { return }
         page.add(
-            "conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or is stuck.", counts.failing)
+            "conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or is stuck.", counts.failingCount
+        )
         page.add(
-            "conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.", counts.overdue)
+            "conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.",
+            counts.overdueCount)
         guard let isPaused = try? node.store.areRotationsPaused() else { return }
         page.add(
             "conclave_rotations_paused", .gauge,

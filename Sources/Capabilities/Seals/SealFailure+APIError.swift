@@ -1,6 +1,6 @@
 package import API
 
-/// No API call changes a seal, so a seal failure there is an internal error.
+/// Maps every seal failure to an internal error, since no API call changes a seal.
 extension SealFailure: APIRefusal {
     package var apiError: APIError { .internalFailure }
 }

@@ -6,16 +6,16 @@ package import State
 
 /// Seals, which unlock a node's root key, and the closing of a cluster.
 ///
-/// The executable creates ``SealKeyProvider`` and ``NodeCloser`` before this capability: the first opens the keyring,
-/// and the second must answer peers from their first message on.
+/// The executable creates two objects before this capability: ``SealKeyProvider``, which opens the keyring, and
+/// ``NodeCloser``, which must answer peers from their first message on.
 package struct SealsCapability: Capability {
-    package static var state: StateDescription { SealsState.description }
+    package static var stateDescription: StateDescription { SealsState.description }
     package static var services: [Service] { [.adminQueries(ListSeals.self)] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] {
         [SealCommands.self, OperatorClose.self, OperatorOpen.self]
     }
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }, .adminQuery(ListSeals.self)]
     }
 
@@ -23,11 +23,12 @@ package struct SealsCapability: Capability {
     private let backgroundTasks: [Task<Void, Never>]
 
     package init(on node: NodeContext) {
-        let task = SealTask(node, keys: node.prepared(SealKeyProvider.self))
-        let closer = node.prepared(NodeCloser.self)
+        let task = SealTask(node, keyProvider: node.dependency(SealKeyProvider.self))
+        let closer = node.dependency(NodeCloser.self)
         handler = SealHandler(task: task, closer: closer)
         backgroundTasks = [
-            Task { await task.run() }, Task { await closer.watch(as: node.member.node.id, by: node.member.node.clock) },
+            Task { await task.run() },
+            Task { await closer.pollForMissedClose(as: node.member.node.id, by: node.member.node.clock) },
         ]
     }
 

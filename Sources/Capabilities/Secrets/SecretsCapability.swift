@@ -16,26 +16,26 @@ package protocol SecretObserverProvider: Sendable {
 
 /// Secrets with their versions and values. Their API is in the SecretsManager module.
 package struct SecretsCapability<Main: SecretObserverProvider>: Capability {
-    package static var state: StateDescription { SecretsState.description(observers: Main.secretObservers) }
+    package static var stateDescription: StateDescription { SecretsState.description(observers: Main.secretObservers) }
     package static var services: [Service] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
 
     private let node: NodeContext
 
     package init(on node: NodeContext) { self.node = node }
 
     package func makeComponents() -> [any Component] {
-        let log = node.member.node
+        let logNode = node.member.node
         let keyTerm = node.store.keyring.currentTerm
-        let applier = log.applier
-        let clock = log.clock
-        let recorder = AccessRecorder(log: log, keyTerm: keyTerm, clock: { clock.now }) {
+        let applier = logNode.applier
+        let clock = logNode.clock
+        let recorder = AccessRecorder(log: logNode, keyTerm: keyTerm, clock: { clock.now }) {
             applier.whenEverythingIsVisible($0)
         }
         let findings = ResourceFindings<Self>(codes: ExpiryFindings.codes) { [store = node.store] in
-            try ExpiryFindings(store: store, now: clock.now, scope: $0).all()
+            try ExpiryFindings(store: store, now: clock.now, scope: $0).collectFindings()
         }
         return [
             recorder, SecretPolicyPresenceCache(store: node.store, applier: applier), SecretFindingPermissions(),
@@ -48,8 +48,8 @@ package struct SecretsCapability<Main: SecretObserverProvider>: Capability {
 
     package func findings() async throws -> [Finding] {
         let findings = ExpiryFindings(store: node.store, now: node.member.node.clock.now)
-        // Blocks, because the first query reads the record of every secret that has an expiry.
-        return try await runBlocking { try findings.all() }
+        // Runs on a blocking thread, because the first query reads the record of every secret that has an expiry.
+        return try await runBlocking { try findings.collectFindings() }
     }
 
     package func close() async {}

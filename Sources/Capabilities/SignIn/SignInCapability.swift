@@ -7,14 +7,14 @@ internal import Synchronization
 
 /// Lets people sign in with their company's OpenID Connect provider and get a role session.
 package struct SignInCapability: Capability {
-    package static var state: StateDescription { SignInState.description }
+    package static var stateDescription: StateDescription { SignInState.description }
     package static var services: [Service] {
         [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions]
     }
     package static var commands: [any ParsableCommand.Type] { [SignInCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
-    package static var requests: [AdminRoute<Self>] {
+    package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(SignInRequest.self) { try await $1.answer(on: $0.node) },
             AdminRoute(CheckSignIn.self) { try await $1.answer(on: $0.node) },
@@ -30,19 +30,19 @@ package struct SignInCapability: Capability {
         site = SignInSite(logger: node.logger)
     }
 
-    package func makeComponents() -> [any Component] { [SignInDirectory(store: node.store), site] }
+    package func makeComponents() -> [any Component] { [SignInLookupCache(store: node.store), site] }
     package func serve(_ services: Services) -> [any LeaderTask] { [SignInSweeper(logger: node.logger)] }
     package func addMetrics(to page: inout MetricsPage) { site.addMetrics(to: &page) }
 
     package func findings() async throws -> [Finding] {
-        guard let stored = try node.store.storedSignInSettings() else { return [] }
-        let settings = stored.settings
+        guard let storedSettings = try node.store.storedSignInSettings() else { return [] }
+        let settings = storedSettings.settings
         let providers = try node.services().state.component(IdentityProviders.self)
         do throws(ProviderFailure) {
             try providers.checkEndpoints(of: settings.issuer) {
                 [$0.tokenEndpoint, settings.asksUserinfo ? $0.userinfoEndpoint : nil]
             }
-            return site.failures.withLock { $0.findings(under: stored, at: .now) }
+            return site.failureTracker.withLock { $0.findings(under: storedSettings, at: .now) }
         } catch {
             guard error.kind == .notAllowed else { throw error }
             let advice = "Run 'conclave sign-in enable' again, with --allow-host for each other host of the provider."

@@ -14,9 +14,11 @@ struct WatchSet: Sendable {
     init(_ secrets: WatchedSecrets, _ parameters: WatchedParameters) {
         self.secrets = secrets
         self.parameters = parameters
-        let one = secrets.filter
-        let other = parameters.filter
-        filter = ResourceFilter(names: one.names.union(other.names), prefixes: one.prefixes + other.prefixes)
+        let secretFilter = secrets.filter
+        let parameterFilter = parameters.filter
+        filter = ResourceFilter(
+            names: secretFilter.names.union(parameterFilter.names),
+            prefixes: secretFilter.prefixes + parameterFilter.prefixes)
     }
 
     /// The memory that a watcher holds for these resources. Its other memory, such as its connection, is bounded by the
@@ -34,6 +36,7 @@ struct VisibleChanges: Sendable {
     var parameters: [ChangedParameter] = []
     /// The log index up to which both lists are complete.
     var position: UInt64
+    /// Set if the changes in the range have been pruned, so the client must read its resources again.
     var mustReadAgain = false
 
     var count: Int { secrets.count + parameters.count }
@@ -44,33 +47,37 @@ struct VisibleChanges: Sendable {
     /// - Parameters:
     ///   - end: At most ``Applier/visibleIndex``.
     ///   - limit: The maximum number of changes to authorize.
-    /// - Returns: Nil if the search would take more than about `effortMax` microseconds.
+    /// - Returns: Nil if the search would take more than about `costMax` microseconds.
     static func search(
-        _ watched: WatchSet, after position: UInt64, through end: UInt64, limit: Int, effortMax: Int, _ call: Call
+        _ watched: WatchSet, after position: UInt64, through end: UInt64, limit: Int, costMax: Int, _ call: Call
     ) throws(APIError) -> VisibleChanges? {
         // An unbounded scan skips what the caller cannot read. These permissions are also at least as new as `end`.
-        let rights = effortMax == .max ? try WatchSecrets.rights(of: call) : nil
-        let reach = (secrets: rights?.readableSecretPrefixes, parameters: rights?.parameterReach)
-        let found = try call.store.runQuery { store in
+        let permissions = costMax == .max ? try WatchSecrets.currentPermissions(of: call) : nil
+        let readablePrefixes = (
+            secrets: permissions?.readableSecretPrefixes, parameters: permissions?.readableParameterPrefixes
+        )
+        let results = try call.store.runQuery { store in
             (
                 try store.changes(
-                    of: watched.secrets, after: position, through: end, limit: limit, reach: reach.secrets,
-                    costMax: effortMax),
+                    of: watched.secrets, after: position, through: end, limit: limit,
+                    readablePrefixes: readablePrefixes.secrets,
+                    costMax: costMax),
                 try store.changes(
-                    of: watched.parameters, after: position, through: end, limit: limit, reach: reach.parameters,
-                    costMax: effortMax)
+                    of: watched.parameters, after: position, through: end, limit: limit,
+                    readablePrefixes: readablePrefixes.parameters,
+                    costMax: costMax)
             )
         }
-        switch found {
+        switch results {
         case (.pruned, _), (_, .pruned): return VisibleChanges(position: end, mustReadAgain: true)
         case (.tooCostly, _), (_, .tooCostly): return nil
-        case (.found(let secrets, let one), .found(let parameters, let other)):
-            return try readable(secrets[...], parameters[...], through: min(one, other), call)
+        case (.found(let secrets, let secretsEnd), .found(let parameters, let parametersEnd)):
+            return try filterReadable(secrets[...], parameters[...], through: min(secretsEnd, parametersEnd), call)
         }
     }
 
     /// Merges both lists in log order and keeps the changes that the caller may read.
-    private static func readable(
+    private static func filterReadable(
         _ secrets: ArraySlice<ChangedSecret>, _ parameters: ArraySlice<ChangedParameter>, through end: UInt64,
         _ call: Call
     ) throws(APIError) -> VisibleChanges {
@@ -78,14 +85,16 @@ struct VisibleChanges: Sendable {
         var secrets = secrets
         var parameters = parameters
         guard !secrets.isEmpty || !parameters.isEmpty else { return visible }
-        let rights = try WatchSecrets.rights(of: call)
+        let permissions = try WatchSecrets.currentPermissions(of: call)
         while case let index = min(secrets.first?.index ?? .max, parameters.first?.index ?? .max), index <= end {
             while secrets.first?.index == index {
-                if let shown = try call.readable(secrets.removeFirst(), by: rights) { visible.secrets.append(shown) }
+                if let readableSecret = try call.filterReadable(secrets.removeFirst(), by: permissions) {
+                    visible.secrets.append(readableSecret)
+                }
             }
             while parameters.first?.index == index {
                 let parameter = parameters.removeFirst()
-                if try call.mayRead(parameter, by: rights) { visible.parameters.append(parameter) }
+                if try call.mayRead(parameter, by: permissions) { visible.parameters.append(parameter) }
             }
             guard visible.count < changesMax else {
                 visible.position = index

@@ -8,11 +8,11 @@ package import State
 /// Provides the long-poll call that waits for changes. The data that `apply` keeps for it belongs to the capabilities
 /// whose resources change.
 package struct WatchCapability: Capability {
-    package static var state: StateDescription { StateDescription(observers: [LogHistory()]) }
+    package static var stateDescription: StateDescription { StateDescription(observers: [LogHistory()]) }
     package static var services: [Service] { [.watch] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
 
     private let watchers: WatcherRegistry
 
@@ -39,6 +39,7 @@ extension Service {
     /// everything that it watched.
     static let watch = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [WatchSecrets.self],
-        writes: .afterBarrier,
-        recorded: RecordedParameters(""), secretMembers: [], components: secretComponents + [WatcherRegistry.self])
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters(""), secretMembers: [],
+        requiredComponents: secretComponents + [WatcherRegistry.self])
 }

@@ -14,7 +14,7 @@ enum WatchSecrets: Operation {
     static let cost = CostClass.watch
     /// The call reveals nothing that the caller could not learn by polling, so it needs no Allow of its own.
     static let isSelfAuthorizing = true
-    static let isRecordedAsRead = true
+    static let isAuditedAsRead = true
 
     struct Input: InputStructure {
         let secretIDs: [String]
@@ -66,34 +66,39 @@ enum WatchSecrets: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        let watched = try watched(input, call)
+        let watchSet = try makeWatchSet(input, call)
         let cursor = input.cursor
         let waitSeconds = input.waitSeconds
-        return try call.current().flatMap { call throws(APIError) in
+        return try call.whenCurrent().flatMap { call throws(APIError) in
             guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
                 throw APIError(
                     .unknownOperation,
                     "WatchSecrets works once every node of the cluster runs release 0.9 or later. Poll until then.")
             }
-            _ = try rights(of: call)
-            let cursors = WatchCursorCodec(
+            _ = try currentPermissions(of: call)
+            let cursorCodec = WatchCursorCodec(
                 of: call.account, history: try call.store.runQuery(LogHistory.currentID), call.services.pageTokens)
             // After the read barrier, this node has applied every index that a cursor of this history can refer to.
-            let applied = call.services.state.applier.appliedIndex
+            let appliedIndex = call.services.state.applier.appliedIndex
             let scope = call.services.scope
-            guard let cursor, let position = try cursors.index(of: cursor, now: call.now), position <= applied else {
-                let changes = VisibleChanges(position: applied, mustReadAgain: true)
-                return .now(Output(changes: changes, cursor: cursors.cursor(at: applied, now: call.now), scope: scope))
+            guard let cursor, let position = try cursorCodec.index(of: cursor, now: call.now), position <= appliedIndex
+            else {
+                let changes = VisibleChanges(position: appliedIndex, mustReadAgain: true)
+                return .now(
+                    Output(changes: changes, cursor: cursorCodec.cursor(at: appliedIndex, now: call.now), scope: scope))
             }
             // Stop waiting when the session expires; the client then calls again with its next session.
             let wait = TimeAmount.milliseconds(min(waitSeconds * 1_000, call.sessionMillisecondsLeft ?? .max))
-            return try Watcher(call, watched, after: position, acknowledged: applied).run(for: wait).map { found in
-                let call = call.resumed()
+            return try Watcher(call, watchSet, after: position, acknowledgedIndex: appliedIndex).run(for: wait).map {
+                visibleChanges in
+                let call = call.withCurrentTime()
                 call.state.audit?.add { fields in
-                    for secret in found.secrets { fields.add(secret: secret.arn) }
-                    for parameter in found.parameters { fields.add(.resource, parameter.id.arn(in: scope)) }
+                    for secret in visibleChanges.secrets { fields.add(secret: secret.arn) }
+                    for parameter in visibleChanges.parameters { fields.add(.resource, parameter.id.arn(in: scope)) }
                 }
-                return Output(changes: found, cursor: cursors.cursor(at: found.position, now: call.now), scope: scope)
+                return Output(
+                    changes: visibleChanges, cursor: cursorCodec.cursor(at: visibleChanges.position, now: call.now),
+                    scope: scope)
             }
         }
     }
@@ -102,15 +107,15 @@ enum WatchSecrets: Operation {
     ///
     /// - Throws: UnrecognizedClientException if the caller no longer exists; AccessDeniedException if a policy denies
     ///   the call itself.
-    static func rights(of call: Call) throws(APIError) -> CallerRights {
-        let rights = try call.services.authorizer.rights(of: call)
+    static func currentPermissions(of call: Call) throws(APIError) -> CallerPermissions {
+        let permissions = try call.services.authorizer.permissions(of: call)
         let action = Action(call.endpoint.action)
-        let check = try AccessCheck(call, rights, on: .any) { _ in nil }
+        let check = try AccessCheck(call, permissions, on: .any) { _ in nil }
         if try check.isDenied(action) { try check.require(action) }
-        return rights
+        return permissions
     }
 
-    private static func watched(_ input: Input, _ call: Call) throws(APIError) -> WatchSet {
+    private static func makeWatchSet(_ input: Input, _ call: Call) throws(APIError) -> WatchSet {
         guard ![input.secretIDs, input.prefixes, input.parameterNames, input.parameterPaths].allSatisfy(\.isEmpty)
         else {
             throw APIError(
@@ -128,9 +133,9 @@ enum WatchSecrets: Operation {
             }
             addresses.append(address)
         }
-        let ids = input.parameterNames.compactMap { ParameterID(watched: $0, call) }
+        let parameterIDs = input.parameterNames.compactMap { ParameterID(watched: $0, call) }
         let paths = input.parameterPaths.compactMap(ParameterPath.init)
-        guard ids.count == input.parameterNames.count else {
+        guard parameterIDs.count == input.parameterNames.count else {
             throw APIError(
                 .invalidParameter,
                 "ParameterNames takes names and ARNs of this account's parameters, without a version or label. Watch a secret by SecretIds."
@@ -143,7 +148,7 @@ enum WatchSecrets: Operation {
         }
         return WatchSet(
             WatchedSecrets(addresses, prefixes: input.prefixes, in: call.account),
-            WatchedParameters(ids, paths: paths, in: call.account))
+            WatchedParameters(parameterIDs, paths: paths, in: call.account))
     }
 }
 
@@ -155,7 +160,7 @@ private struct Change: OutputStructure {
         json.member("Name", secret.arn.name.rawValue)
         json.member("ChangedDate", secret.changedAt)
         guard !secret.isDeleted else { return json.member("Deleted", true) }
-        json.member("VersionId", ifAny: secret.versions.first { $0.labels.contains(.current) }?.id.rawValue)
+        json.member("VersionId", ifPresent: secret.versions.first { $0.labels.contains(.current) }?.id.rawValue)
         json.object("VersionIdsToStages") { json in
             for version in secret.versions {
                 json.name(version.id.rawValue)

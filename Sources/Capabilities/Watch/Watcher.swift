@@ -11,7 +11,7 @@ internal import Synchronization
 /// Sendable because, except for `isFinished`, it is only used on its call's event loop.
 final class Watcher: @unchecked Sendable {
     /// The maximum work for one search on the event loop, roughly in microseconds.
-    private static let effortMax = 1_000
+    private static let inlineSearchCostMax = 1_000
     /// The delay after a change that the caller may not see. Without it, a stream of such changes would cost a search
     /// and a commit each.
     private static let hiddenChangeDelay = TimeAmount.milliseconds(50)
@@ -28,24 +28,24 @@ final class Watcher: @unchecked Sendable {
     private static let gracePeriod = TimeAmount.seconds(2)
 
     private let call: Call
-    private let watched: WatchSet
+    private let watchSet: WatchSet
     /// The log index acknowledged before the call began. The response covers all changes up to it, however short the
     /// wait.
-    private let acknowledged: UInt64
+    private let acknowledgedIndex: UInt64
     private let isFinished = Atomic(false)
     /// The caller has been told of all changes up to this log index.
     private var position: UInt64
     /// The resources held while the call is waiting; nil once it has ended.
-    private var active:
+    private var activeWait:
         (promise: EventLoopPromise<VisibleChanges>, poll: LongPoll, subscription: ChangeFeed.Subscription)?
     private var timer: Scheduled<Void>?
     private var delayTimer: Scheduled<Void>?
     private var hasTimedOut = false
-    /// Whether a change that the caller may not see has woken the call. Its searches then queue for the caller's turn
-    /// instead of running on the event loop.
+    /// Whether a change that the caller may not see has woken the call. Its searches are then offloaded, and queue with
+    /// the caller's other work instead of running on the event loop.
     private var hadHiddenChange = false
     private var deadline = NIODeadline.distantFuture
-    private var limit = Watcher.searchLimits.first
+    private var searchLimit = Watcher.searchLimits.first
     /// The error to return, such as the loss of the caller's credentials. It is held until the deadline, since an
     /// immediate error would reveal the change that woke the call.
     private var deferredError: APIError?
@@ -55,28 +55,30 @@ final class Watcher: @unchecked Sendable {
     private var watchers: WatcherRegistry { call.services.state.component(WatcherRegistry.self) }
 
     /// - Parameter call: A call that has passed the read barrier.
-    init(_ call: Call, _ watched: WatchSet, after position: UInt64, acknowledged: UInt64) {
+    init(_ call: Call, _ watchSet: WatchSet, after position: UInt64, acknowledgedIndex: UInt64) {
         self.call = call
-        self.watched = watched
+        self.watchSet = watchSet
         self.position = position
-        self.acknowledged = acknowledged
+        self.acknowledgedIndex = acknowledgedIndex
     }
 
     /// - Throws: ThrottlingException if the node has no room for another watcher.
     func run(for wait: TimeAmount) throws(APIError) -> Reply<VisibleChanges> {
         let poll = try LongPoll(
-            call, byteCount: watched.byteCount, interrupt: { self.interrupt() }, evict: { self.displace() })
-        let subscription = feed.subscribe(to: watched.filter, appliedIndex: applier.appliedIndex)
+            call, byteCount: watchSet.byteCount, interrupt: { self.interrupt() }, evict: { self.evict() })
+        let subscription = feed.subscribe(to: watchSet.filter, appliedIndex: applier.appliedIndex)
         let promise = call.eventLoop.makePromise(of: VisibleChanges.self)
-        active = (promise, poll, subscription)
+        activeWait = (promise, poll, subscription)
         deadline = .now() + wait
         let isLong = wait >= Self.longWaitThreshold
         watchers.add(self, expiring: isLong ? deadline : .distantFuture)
         if !isLong { timer = call.eventLoop.scheduleTask(deadline: deadline) { self.handleTimeout() } }
-        let visible = max(position, applier.visibleIndex)
-        if visible < acknowledged, feed.changed(watched.filter, after: visible)?.isEmpty != true {
+        let visibleIndex = max(position, applier.visibleIndex)
+        if visibleIndex < acknowledgedIndex,
+            feed.changedResources(watchSet.filter, after: visibleIndex)?.isEmpty != true
+        {
             // Searching now would miss a change that is already acknowledged.
-            whenVisible(through: acknowledged) { $0.searchForChanges() }
+            whenVisible(through: acknowledgedIndex) { $0.searchForChanges() }
         } else {
             searchForChanges()
         }
@@ -89,72 +91,77 @@ final class Watcher: @unchecked Sendable {
     /// Responds immediately, with no changes and the current position. Callable from any thread.
     func interrupt() { onEventLoop { $0.answerWithoutChanges() } }
 
-    private func displace() { onEventLoop { $0.end(.failure(APIError.tooManyWatchers)) } }
+    private func evict() { onEventLoop { $0.end(.failure(APIError.tooManyWatchers)) } }
 
-    private func onEventLoop(_ step: @escaping @Sendable (Watcher) -> Void) {
+    private func onEventLoop(_ body: @escaping @Sendable (Watcher) -> Void) {
         guard !isFinished.load(ordering: .relaxed) else { return }
-        call.eventLoop.execute { if self.active != nil { step(self) } }
+        call.eventLoop.execute { if self.activeWait != nil { body(self) } }
     }
 
     // MARK: Steps
 
     private func searchForChanges(afterWakeUp: Bool = false) {
-        let call = call.resumed()
-        let watched = watched
+        let call = call.withCurrentTime()
+        let watched = watchSet
         let position = position
         let end = applier.visibleIndex
-        let limit = limit
-        @Sendable func search(effortMax: Int) -> Result<VisibleChanges?, APIError> {
+        let limit = searchLimit
+        @Sendable func search(costMax: Int) -> Result<VisibleChanges?, APIError> {
             Result { () throws(APIError) in
                 try VisibleChanges.search(
-                    watched, after: position, through: end, limit: limit, effortMax: effortMax, call)
+                    watched, after: position, through: end, limit: limit, costMax: costMax, call)
             }
         }
-        let found = hadHiddenChange ? .success(nil) : search(effortMax: Self.effortMax)
-        guard case .success(nil) = found else { return handleSearchResult(found, through: end, afterWakeUp) }
-        let searched = Reply.result { [watchers] () throws(APIError) in
-            try call.offload(holding: watched.byteCount) {
-                watchers.search { self.isFinished.load(ordering: .relaxed) ? .success(nil) : search(effortMax: .max) }
+        let searchResult = hadHiddenChange ? .success(nil) : search(costMax: Self.inlineSearchCostMax)
+        guard case .success(nil) = searchResult else {
+            return handleSearchResult(searchResult, through: end, afterWakeUp)
+        }
+        let offloadedSearch = Reply.result { [watchers] () throws(APIError) in
+            try call.offload(extraByteCount: watched.byteCount) {
+                watchers.trackSearch {
+                    self.isFinished.load(ordering: .relaxed) ? .success(nil) : search(costMax: .max)
+                }
             }
         }
-        _ = searched.map { result in
-            guard self.active != nil else { return }
+        _ = offloadedSearch.map { result in
+            guard self.activeWait != nil else { return }
             switch result {
-            case .success(let found): self.handleSearchResult(found, through: end, afterWakeUp)
+            case .success(let searchResult): self.handleSearchResult(searchResult, through: end, afterWakeUp)
             case .failure(let error) where !afterWakeUp: self.end(.failure(error))
             // An error now would reveal the time of a change that may be hidden from the caller.
             case .failure where self.hasTimedOut: self.answerWithoutChanges()
-            case .failure: self.delayTimer = call.eventLoop.scheduleTask(in: Self.hiddenChangeDelay) { self.wait() }
+            case .failure:
+                self.delayTimer = call.eventLoop.scheduleTask(in: Self.hiddenChangeDelay) { self.waitForChange() }
             }
         }
     }
 
     private func handleSearchResult(
-        _ found: Result<VisibleChanges?, APIError>, through end: UInt64, _ afterWakeUp: Bool
+        _ searchResult: Result<VisibleChanges?, APIError>, through end: UInt64, _ afterWakeUp: Bool
     ) {
         do throws(APIError) {
-            guard let changes = try found.get() else { throw .internalFailure }
+            guard let changes = try searchResult.get() else { throw .internalFailure }
             guard changes.count == 0, !changes.mustReadAgain else { return try answer(changes) }
             position = changes.position
             if position < end {
-                limit = Self.searchLimits.later
+                searchLimit = Self.searchLimits.later
                 return .now() < deadline + Self.gracePeriod
                     ? onEventLoop { $0.searchForChanges(afterWakeUp: afterWakeUp) } : answerWithoutChanges()
             }
-            if hasTimedOut, position >= acknowledged { return answerWithoutChanges() }
-            guard afterWakeUp else { return wait() }
+            if hasTimedOut, position >= acknowledgedIndex { return answerWithoutChanges() }
+            guard afterWakeUp else { return waitForChange() }
             hadHiddenChange = true
-            delayTimer = call.eventLoop.scheduleTask(in: Self.hiddenChangeDelay) { self.wait() }
+            delayTimer = call.eventLoop.scheduleTask(in: Self.hiddenChangeDelay) { self.waitForChange() }
         } catch {
-            refuse(error)
+            deferFailure(error)
         }
     }
 
-    private func wait() {
+    private func waitForChange() {
         delayTimer = nil
-        guard let active else { return }
+        guard let activeWait else { return }
         if let notification = feed.wait(
-            active.subscription, after: position, { notification in self.wakeUp(notification) })
+            activeWait.subscription, after: position, { notification in self.wakeUp(notification) })
         {
             return wakeUp(notification)
         }
@@ -165,26 +172,26 @@ final class Watcher: @unchecked Sendable {
     private func wakeUp(_ notification: ChangeFeed.ChangeNotice) {
         watchers.countWakeUp()
         whenVisible(through: notification.index) {
-            $0.position = max($0.position, notification.unchangedThrough)
+            $0.position = max($0.position, notification.unchangedUpToIndex)
             $0.searchForChanges(afterWakeUp: true)
         }
     }
 
-    /// Runs `step` once the entries up to `index` are visible. They are committed immediately, as they are for a read.
-    private func whenVisible(through index: UInt64, _ step: @escaping @Sendable (Watcher) -> Void) {
+    /// Runs `body` once the entries up to `index` are visible. They are committed immediately, as they are for a read.
+    private func whenVisible(through index: UInt64, _ body: @escaping @Sendable (Watcher) -> Void) {
         applier.whenVisibleOrStalled(through: index) { isVisible in
-            self.onEventLoop { isVisible ? step($0) : $0.refuse(APIError(StateFailure.storageFull)) }
+            self.onEventLoop { isVisible ? body($0) : $0.deferFailure(APIError(StateFailure.storageFull)) }
         }
     }
 
     /// Handles the deadline. If a search is in progress, that search ends the call instead.
     private func handleTimeout() {
         hasTimedOut = true
-        guard let active else { return }
-        let visible = applier.visibleIndex
-        if feed.stopWaiting(active.subscription) {
-            position = max(position, visible)
-        } else if deferredError == nil, delayTimer == nil || position < acknowledged {
+        guard let activeWait else { return }
+        let visibleIndex = applier.visibleIndex
+        if feed.stopWaiting(activeWait.subscription) {
+            position = max(position, visibleIndex)
+        } else if deferredError == nil, delayTimer == nil || position < acknowledgedIndex {
             return
         }
         answerWithoutChanges()
@@ -193,12 +200,12 @@ final class Watcher: @unchecked Sendable {
     // MARK: Completion
 
     private func answer(_ changes: VisibleChanges) throws(APIError) {
-        switch try active?.poll.revalidateSession(call.resumed()) {
+        switch try activeWait?.poll.revalidateSession(call.withCurrentTime()) {
         case nil, .now?: end(.success(changes))
-        case .later(let confirmed)?:
-            confirmed.whenComplete { result in
+        case .later(let revalidation)?:
+            revalidation.whenComplete { result in
                 if case .failure(let error) = result {
-                    self.refuse(APIError(error))
+                    self.deferFailure(APIError(error))
                 } else {
                     self.end(.success(changes))
                 }
@@ -206,7 +213,8 @@ final class Watcher: @unchecked Sendable {
         }
     }
 
-    private func refuse(_ error: APIError) {
+    /// Fails the call with `error`, but not before the deadline unless it is a server error.
+    private func deferFailure(_ error: APIError) {
         deferredError = error
         // Server errors reveal nothing about changes, and another node may succeed, so they are returned immediately.
         if hasTimedOut || error.code.wire.status >= 500 { answerWithoutChanges() }
@@ -217,7 +225,7 @@ final class Watcher: @unchecked Sendable {
     }
 
     private func end(_ result: Result<VisibleChanges, any Error>) {
-        guard let (promise, poll, subscription) = active.take() else { return }
+        guard let (promise, poll, subscription) = activeWait.take() else { return }
         isFinished.store(true, ordering: .relaxed)
         timer.take()?.cancel()
         delayTimer.take()?.cancel()

@@ -13,7 +13,7 @@ final class WatcherRegistry: Component {
 
     private let feed: ChangeFeed
     private let log: any ReplicatedLog
-    private let waiting = Mutex<[ObjectIdentifier: (watcher: Watcher, expiry: NIODeadline)]>([:])
+    private let watchers = Mutex<[ObjectIdentifier: (watcher: Watcher, expiry: NIODeadline)]>([:])
     private let wakeUps = Atomic<Int>(0)
     /// How many seconds the node has been waiting for its read barrier; 0 if it is not waiting.
     private let barrierWaitSeconds = Atomic<Int>(0)
@@ -25,17 +25,17 @@ final class WatcherRegistry: Component {
         self.log = log
     }
 
-    var count: Int { waiting.withLock(\.count) }
+    var count: Int { watchers.withLock(\.count) }
     var wakeUpCount: Int { wakeUps.load(ordering: .relaxed) }
 
     func add(_ watcher: Watcher, expiring expiry: NIODeadline) {
-        waiting.withLock { $0[ObjectIdentifier(watcher)] = (watcher, expiry) }
+        watchers.withLock { $0[ObjectIdentifier(watcher)] = (watcher, expiry) }
     }
-    func remove(_ watcher: Watcher) { waiting.withLock { $0[ObjectIdentifier(watcher)] = nil } }
+    func remove(_ watcher: Watcher) { watchers.withLock { $0[ObjectIdentifier(watcher)] = nil } }
     func countWakeUp() { wakeUps.add(1, ordering: .relaxed) }
 
     /// Runs a search on the current thread and registers it, so that ``finishSearches()`` waits for it.
-    func search<Value>(_ job: () -> Value) -> Value {
+    func trackSearch<Value>(_ job: () -> Value) -> Value {
         searches.enter()
         defer { searches.leave() }
         return job()
@@ -50,13 +50,13 @@ final class WatcherRegistry: Component {
     func everySecond() {
         feed.tick()
         guard count > 0 else { return }
-        let soon = NIODeadline.now() + .seconds(1)
-        for watcher in waiting.withLock({ $0.values.compactMap { $0.expiry < soon ? $0.watcher : nil } }) {
+        let nextTick = NIODeadline.now() + .seconds(1)
+        for watcher in watchers.withLock({ $0.values.compactMap { $0.expiry < nextTick ? $0.watcher : nil } }) {
             watcher.expire()
         }
-        let seconds = barrierWaitSeconds.add(1, ordering: .relaxed).oldValue
-        if seconds >= Self.barrierWaitSecondsMax { interruptAll() }
-        guard seconds == 0 else { return }
+        let waitedSeconds = barrierWaitSeconds.add(1, ordering: .relaxed).oldValue
+        if waitedSeconds >= Self.barrierWaitSecondsMax { interruptAll() }
+        guard waitedSeconds == 0 else { return }
         log.readBarrier { [self] result in
             barrierWaitSeconds.store(0, ordering: .relaxed)
             if case .failure = result { interruptAll() }
@@ -64,6 +64,6 @@ final class WatcherRegistry: Component {
     }
 
     private func interruptAll() {
-        for watcher in waiting.withLock({ $0.values.map(\.watcher) }) { watcher.interrupt() }
+        for watcher in watchers.withLock({ $0.values.map(\.watcher) }) { watcher.interrupt() }
     }
 }

@@ -23,21 +23,21 @@ package struct NewRequests<Client> {
         @usableFromInline init() {}
     }
 
-    package enum AddResult: Sendable { case first, more, refusedFull, refusedClosed }
+    package enum AddResult: Sendable { case needsWakeUp, wakeUpPending, refusedFull, refusedClosed }
 
     @usableFromInline var batch = Batch()
     /// Whether the driver has already been woken to take the batch.
     @usableFromInline var isWakeUpPending = false
     @usableFromInline var isClosed = false
     @usableFromInline let readCountMax: Int
-    @usableFromInline let flaw: RequestFlaw
+    @usableFromInline let faultInjector: RequestFaultInjector
 
-    package init(readCountMax: Int, flaw: RequestFlaw = RequestFlaw()) {
+    package init(readCountMax: Int, faultInjector: RequestFaultInjector = RequestFaultInjector()) {
         self.readCountMax = readCountMax
-        self.flaw = flaw
+        self.faultInjector = faultInjector
     }
 
-    /// - Returns: ``AddResult/first`` if the caller must wake the driver.
+    /// - Returns: ``AddResult/needsWakeUp`` if the caller must wake the driver.
     @inlinable
     package mutating func add(_ id: ProposalID, deadline: Instant) -> AddResult {
         guard !isClosed else { return .refusedClosed }
@@ -55,9 +55,9 @@ package struct NewRequests<Client> {
 
     @inlinable
     mutating func markWakeUpPending() -> AddResult {
-        guard !isWakeUpPending else { return .more }
+        guard !isWakeUpPending else { return .wakeUpPending }
         isWakeUpPending = true
-        return .first
+        return .needsWakeUp
     }
 
     /// Takes all requests added since the last call.
@@ -65,7 +65,7 @@ package struct NewRequests<Client> {
     package mutating func take() -> Batch {
         defer {
             batch = Batch()
-            if !flaw.isPlanted(.wokenOnce) { isWakeUpPending = false }
+            if !faultInjector.isPlanted(.wokenOnce) { isWakeUpPending = false }
         }
         return batch
     }

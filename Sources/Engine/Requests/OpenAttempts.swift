@@ -16,44 +16,44 @@ package struct OpenAttempts: Sendable {
         case refused(ProposalID, ProposalFailure)
     }
 
-    private var gathering = GatheringProposals()
+    private var batcher = GatheringProposals()
     private var attempts: [Ticket: ProposalID] = [:]
     /// Committed at an index that this node has not applied yet.
-    private var committed: [(id: ProposalID, index: LogIndex)] = []
+    private var committedUnapplied: [(id: ProposalID, index: LogIndex)] = []
     /// Proposals that wait to be retried.
-    private var parked: [ProposalID] = []
+    private var pendingRetries: [ProposalID] = []
     /// Sorted by deadline. All proposals have the same timeout, so they arrive in this order.
     private var deadlines: [(id: ProposalID, deadline: Instant)] = []
     private var firstDeadlineIndex = 0
     private let batchByteCountMax: Int
-    private let flaw: RequestFlaw
+    private let faultInjector: RequestFaultInjector
 
     /// - Parameter batchByteCountMax: The maximum bytes of proposals in a batch, not counting its last proposal. The
     ///   default is a quarter of what a link to the leader can queue.
-    package init(batchByteCountMax: Int = 4 << 20, flaw: RequestFlaw = RequestFlaw()) {
+    package init(batchByteCountMax: Int = 4 << 20, faultInjector: RequestFaultInjector = RequestFaultInjector()) {
         self.batchByteCountMax = batchByteCountMax
-        self.flaw = flaw
+        self.faultInjector = faultInjector
     }
 
     /// Adds new proposals with their deadlines.
     package mutating func add(_ proposals: [(id: ProposalID, deadline: Instant)]) {
         deadlines += proposals
-        for proposal in proposals { gathering.add(proposal.id) }
+        for proposal in proposals { batcher.add(proposal.id) }
     }
 
     /// Returns the next batch for the core; empty if nothing is waiting, or enough batches are in flight.
     ///
     /// - Parameter ticket: Returns a new ticket.
     /// - Parameter command: Returns a proposal's command, or nil if the proposal is no longer open.
-    package mutating func next(ticket: () -> Ticket, command: (ProposalID) -> Command?) -> [Proposal] {
-        let ids = gathering.take()
+    package mutating func nextBatch(ticket: () -> Ticket, command: (ProposalID) -> Command?) -> [Proposal] {
+        let ids = batcher.take()
         guard !ids.isEmpty else { return [] }
         var proposals: [Proposal] = []
         proposals.reserveCapacity(ids.count)
         var byteCount = 0
         for (offset, id) in ids.enumerated() {
             guard byteCount < batchByteCountMax else {
-                if !flaw.isPlanted(.restOfBatchForgotten) { gathering.putBack(ids[offset...]) }
+                if !faultInjector.isPlanted(.restOfBatchForgotten) { batcher.putBack(ids[offset...]) }
                 break
             }
             // Skips a proposal that an earlier attempt has answered, or that has timed out.
@@ -63,7 +63,7 @@ package struct OpenAttempts: Sendable {
             attempts[proposal.ticket] = id
             proposals.append(proposal)
         }
-        if let last = proposals.last { gathering.began(through: last.ticket) }
+        if let last = proposals.last { batcher.began(through: last.ticket) }
         return proposals
     }
 
@@ -71,18 +71,18 @@ package struct OpenAttempts: Sendable {
     ///
     /// - Parameter applied: This node's applied index.
     /// - Returns: The update for the proposal's client, to deliver now or later; nil if nothing changes for the client.
-    package mutating func conclude(_ result: ProposalResult, applied: LogIndex) -> ProposalUpdate? {
-        gathering.concluded(result.ticket)
+    package mutating func handleResult(_ result: ProposalResult, applied: LogIndex) -> ProposalUpdate? {
+        batcher.concluded(result.ticket)
         guard let id = attempts.removeValue(forKey: result.ticket) else { return nil }
         switch result.outcome {
         case .committed(let entry):
-            if entry.index > applied { committed.append((id, entry.index)) } else { retryForOutcome(of: id) }
-            return flaw.isPlanted(.committedCalledUndone) ? nil : .mayBeInLog(id)
+            if entry.index > applied { committedUnapplied.append((id, entry.index)) } else { retryForOutcome(of: id) }
+            return faultInjector.isPlanted(.committedCalledUndone) ? nil : .mayBeInLog(id)
         case .unknown:
-            park(id)
-            return flaw.isPlanted(.unknownCalledUndone) ? nil : .mayBeInLog(id)
+            scheduleRetry(id)
+            return faultInjector.isPlanted(.unknownCalledUndone) ? nil : .mayBeInLog(id)
         case .refused(.notLeader), .refused(.transferring), .refused(.diskStalled), .refused(.superseded):
-            park(id)
+            scheduleRetry(id)
             return nil
         // Nothing that a node proposes is too large. `wrongTerm` marks the late work of a deposed leader, which nobody
         // waits for.
@@ -91,54 +91,56 @@ package struct OpenAttempts: Sendable {
         }
     }
 
-    private mutating func park(_ id: ProposalID) {
-        if !flaw.isPlanted(.parkedProposalForgotten) { parked.append(id) }
+    private mutating func scheduleRetry(_ id: ProposalID) {
+        if !faultInjector.isPlanted(.parkedProposalForgotten) { pendingRetries.append(id) }
     }
 
     /// Records that this node has applied all entries up to `index`.
     ///
     /// Applying a proposal's entry answers its client. Entries that arrive in a snapshot are never applied
     /// individually, so their proposals are retried to fetch the remembered outcome.
-    package mutating func applied(_ index: LogIndex) {
-        guard let first = committed.first, first.index <= index else { return }
-        for attempt in committed where attempt.index <= index { retryForOutcome(of: attempt.id) }
-        committed.removeAll { $0.index <= index }
+    package mutating func recordApplied(_ index: LogIndex) {
+        guard let first = committedUnapplied.first, first.index <= index else { return }
+        for attempt in committedUnapplied where attempt.index <= index { retryForOutcome(of: attempt.id) }
+        committedUnapplied.removeAll { $0.index <= index }
     }
 
     private mutating func retryForOutcome(of id: ProposalID) {
-        if !flaw.isPlanted(.committedProposalForgotten) { parked.append(id) }
+        if !faultInjector.isPlanted(.committedProposalForgotten) { pendingRetries.append(id) }
     }
 
-    /// Queues the parked proposals for the next batch. Call it when there is a leader.
-    package mutating func retryParked() {
-        for id in parked { gathering.add(id) }
-        parked.removeAll(keepingCapacity: true)
+    /// Queues the proposals that wait for a retry for the next batch. Call it when there is a leader.
+    package mutating func requeueRetries() {
+        for id in pendingRetries { batcher.add(id) }
+        pendingRetries.removeAll(keepingCapacity: true)
     }
 
     /// Allows the next batch to be sent, even if earlier batches have no result.
-    package mutating func release() {
-        if !flaw.isPlanted(.lostBatchesNotReleased) { gathering.release() }
+    package mutating func unblockNextBatch() {
+        if !faultInjector.isPlanted(.lostBatchesNotReleased) { batcher.release() }
     }
 
     /// The proposals whose latest attempt has no result yet.
-    package var inFlight: Set<ProposalID> { flaw.isPlanted(.inFlightForgottenAtStop) ? [] : Set(attempts.values) }
+    package var inFlight: Set<ProposalID> {
+        faultInjector.isPlanted(.inFlightForgottenAtStop) ? [] : Set(attempts.values)
+    }
 
     /// Removes and returns the proposals whose deadline has passed, including already answered ones. They are never
     /// retried, however long there is no leader.
-    package mutating func takeOverdue(at now: Instant) -> [(id: ProposalID, isInFlight: Bool)] {
+    package mutating func takeExpired(at now: Instant) -> [(id: ProposalID, isInFlight: Bool)] {
         let end = deadlines[firstDeadlineIndex...].firstIndex { $0.deadline > now } ?? deadlines.endIndex
-        guard end > firstDeadlineIndex, !flaw.isPlanted(.deadlineIgnored) else { return [] }
-        let inFlight = flaw.isPlanted(.inFlightCalledUndone) ? [] : Set(attempts.values)
-        let overdue = deadlines[firstDeadlineIndex..<end].map { (id: $0.id, isInFlight: inFlight.contains($0.id)) }
-        if !parked.isEmpty {
-            let ids = Set(overdue.map(\.id))
-            parked.removeAll(where: ids.contains)
+        guard end > firstDeadlineIndex, !faultInjector.isPlanted(.deadlineIgnored) else { return [] }
+        let inFlight = faultInjector.isPlanted(.inFlightCalledUndone) ? [] : Set(attempts.values)
+        let expired = deadlines[firstDeadlineIndex..<end].map { (id: $0.id, isInFlight: inFlight.contains($0.id)) }
+        if !pendingRetries.isEmpty {
+            let ids = Set(expired.map(\.id))
+            pendingRetries.removeAll(where: ids.contains)
         }
         firstDeadlineIndex = end
         if firstDeadlineIndex > 1_024, firstDeadlineIndex * 2 > deadlines.count {
             deadlines.removeFirst(firstDeadlineIndex)
             firstDeadlineIndex = 0
         }
-        return overdue
+        return expired
     }
 }

@@ -24,14 +24,14 @@ package struct OpenProposals<Client> {
     @usableFromInline var byteCount = 0
     @usableFromInline let countMax: Int
     @usableFromInline let byteCountMax: Int
-    @usableFromInline let flaw: RequestFlaw
+    @usableFromInline let faultInjector: RequestFaultInjector
 
     /// - Parameter countMax: The maximum number of open proposals.
     /// - Parameter byteCountMax: Their maximum total size. A single proposal is accepted even if it is larger.
-    package init(countMax: Int, byteCountMax: Int, flaw: RequestFlaw = RequestFlaw()) {
+    package init(countMax: Int, byteCountMax: Int, faultInjector: RequestFaultInjector = RequestFaultInjector()) {
         self.countMax = countMax
         self.byteCountMax = byteCountMax
-        self.flaw = flaw
+        self.faultInjector = faultInjector
     }
 
     package var count: Int { proposals.count }
@@ -63,8 +63,8 @@ package struct OpenProposals<Client> {
     /// - Returns: The client to notify of the outcome; nil if the proposal is from another node or was already
     ///   answered.
     @inlinable
-    package mutating func applied(_ id: ProposalID) -> Client? {
-        if flaw.isPlanted(.answeredTwice) { return proposals[id]?.client }
+    package mutating func removeApplied(_ id: ProposalID) -> Client? {
+        if faultInjector.isPlanted(.answeredTwice) { return proposals[id]?.client }
         return take(id)?.client
     }
 

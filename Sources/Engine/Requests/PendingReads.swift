@@ -17,7 +17,7 @@ package struct PendingReads<Client> {
 
     /// A struct rather than a tuple, since unspecialised code would look up a tuple's layout on each use.
     @usableFromInline
-    struct Confirmed {
+    struct ConfirmedRead {
         @usableFromInline let index: LogIndex
         @usableFromInline let request: ReadRequest
 
@@ -28,52 +28,54 @@ package struct PendingReads<Client> {
         }
     }
 
-    @usableFromInline var requested: [Ticket: ReadRequest] = [:]
+    @usableFromInline var requestsByTicket: [Ticket: ReadRequest] = [:]
     /// Confirmed at an index that is not applied yet.
-    @usableFromInline var ready: [Confirmed] = []
+    @usableFromInline var confirmedReads: [ConfirmedRead] = []
     /// Reads that wait to be retried.
-    @usableFromInline var parked: [ClientRead<Client>] = []
+    @usableFromInline var pendingRetries: [ClientRead<Client>] = []
     @usableFromInline var newestServedRequestTime: Instant?
-    @usableFromInline let flaw: RequestFlaw
+    @usableFromInline let faultInjector: RequestFaultInjector
 
-    package init(flaw: RequestFlaw = RequestFlaw()) { self.flaw = flaw }
+    package init(faultInjector: RequestFaultInjector = RequestFaultInjector()) { self.faultInjector = faultInjector }
 
     /// Every write acknowledged before this instant has been applied here. Nil until a read has been served.
     package var currentAsOf: Instant? { newestServedRequestTime }
 
     /// Whether any confirmed reads are still waiting for their index to be applied.
-    package var areWaitingForState: Bool { !ready.isEmpty }
+    package var areWaitingForState: Bool { !confirmedReads.isEmpty }
 
     package var count: Int {
-        requested.values.reduce(parked.count) { $0 + $1.reads.count } + ready.reduce(0) { $0 + $1.request.reads.count }
+        requestsByTicket.values.reduce(pendingRetries.count) { $0 + $1.reads.count }
+            + confirmedReads.reduce(0) { $0 + $1.request.reads.count }
     }
 
     @inlinable
     package mutating func add(_ reads: [ClientRead<Client>], under ticket: Ticket, at now: Instant) {
-        requested[ticket] = ReadRequest(requestedAt: now, reads: reads)
+        requestsByTicket[ticket] = ReadRequest(requestedAt: now, reads: reads)
     }
 
     /// Handles the core's result for some read requests.
     @inlinable
-    package mutating func conclude(_ result: ReadResult) {
+    package mutating func handleResult(_ result: ReadResult) {
         switch result {
         case .ready(let tickets, let index): for ticket in tickets { confirm(ticket, at: index) }
         // Failed reads were promised nothing, so they can be retried.
         case .failed(let tickets, _):
             for ticket in tickets {
-                if flaw.isPlanted(.failedReadServed) { confirm(ticket, at: .zero) }
-                guard let failedRequest = requested.removeValue(forKey: ticket), !flaw.isPlanted(.parkedReadForgotten)
+                if faultInjector.isPlanted(.failedReadServed) { confirm(ticket, at: .zero) }
+                guard let failedRequest = requestsByTicket.removeValue(forKey: ticket),
+                    !faultInjector.isPlanted(.parkedReadForgotten)
                 else { continue }
-                parked += failedRequest.reads
+                pendingRetries += failedRequest.reads
             }
         }
     }
 
     @inlinable
     mutating func confirm(_ ticket: Ticket, at index: LogIndex) {
-        guard let confirmedRequest = requested.removeValue(forKey: ticket) else { return }
-        ready.append(Confirmed(confirmedRequest, at: index))
-        if flaw.isPlanted(.freshBeforeApplied) { advanceFreshness(confirmedRequest.requestedAt) }
+        guard let confirmedRequest = requestsByTicket.removeValue(forKey: ticket) else { return }
+        confirmedReads.append(ConfirmedRead(confirmedRequest, at: index))
+        if faultInjector.isPlanted(.freshBeforeApplied) { advanceFreshness(confirmedRequest.requestedAt) }
     }
 
     @inlinable
@@ -83,55 +85,59 @@ package struct PendingReads<Client> {
 
     /// Removes and returns the reads whose read index has been applied.
     @inlinable
-    package mutating func take(through applied: LogIndex) -> [ClientRead<Client>] {
-        let applied = flaw.isPlanted(.readBeforeApplied) ? LogIndex(.max) : applied
-        var taken: [ClientRead<Client>] = []
+    package mutating func takeServable(through applied: LogIndex) -> [ClientRead<Client>] {
+        let applied = faultInjector.isPlanted(.readBeforeApplied) ? LogIndex(.max) : applied
+        var servableReads: [ClientRead<Client>] = []
         var keptCount = 0
-        for position in 0..<ready.count {
-            let waiting = ready[position]
-            if waiting.index <= applied {
-                if taken.isEmpty { taken = waiting.request.reads } else { taken += waiting.request.reads }
-                advanceFreshness(waiting.request.requestedAt)
+        for position in 0..<confirmedReads.count {
+            let confirmedRead = confirmedReads[position]
+            if confirmedRead.index <= applied {
+                if servableReads.isEmpty {
+                    servableReads = confirmedRead.request.reads
+                } else {
+                    servableReads += confirmedRead.request.reads
+                }
+                advanceFreshness(confirmedRead.request.requestedAt)
             } else {
-                ready[keptCount] = waiting
+                confirmedReads[keptCount] = confirmedRead
                 keptCount += 1
             }
         }
-        while ready.count > keptCount { ready.removeLast() }
-        return taken
+        while confirmedReads.count > keptCount { confirmedReads.removeLast() }
+        return servableReads
     }
 
     /// Removes and returns the reads to retry.
     @inlinable
-    package mutating func takeParked() -> [ClientRead<Client>] {
-        defer { parked = [] }
-        return parked
+    package mutating func takeRetries() -> [ClientRead<Client>] {
+        defer { pendingRetries = [] }
+        return pendingRetries
     }
 
     /// Removes and returns the reads whose deadline has passed.
     @inlinable
-    package mutating func takeOverdue(at now: Instant) -> [ClientRead<Client>] {
-        var overdue: [ClientRead<Client>] = []
-        parked.removeAll { read in
+    package mutating func takeExpired(at now: Instant) -> [ClientRead<Client>] {
+        var expiredReads: [ClientRead<Client>] = []
+        pendingRetries.removeAll { read in
             guard read.deadline <= now else { return false }
-            overdue.append(read)
+            expiredReads.append(read)
             return true
         }
         // Reads under one ticket arrived at about the same time, so they expire together.
-        for position in ready.indices.reversed() where ready[position].request.reads.allSatisfy({ $0.deadline <= now })
-        {
-            overdue += ready.remove(at: position).request.reads
+        for position in confirmedReads.indices.reversed()
+        where confirmedReads[position].request.reads.allSatisfy({ $0.deadline <= now }) {
+            expiredReads += confirmedReads.remove(at: position).request.reads
         }
-        return overdue
+        return expiredReads
     }
 
     /// Removes and returns all reads, in no particular order.
     package mutating func takeAll() -> [ClientRead<Client>] {
         defer {
-            requested = [:]
-            ready = []
-            parked = []
+            requestsByTicket = [:]
+            confirmedReads = []
+            pendingRetries = []
         }
-        return requested.values.flatMap(\.reads) + ready.flatMap(\.request.reads) + parked
+        return requestsByTicket.values.flatMap(\.reads) + confirmedReads.flatMap(\.request.reads) + pendingRetries
     }
 }

@@ -1,7 +1,7 @@
 /// Deliberate bugs in this module's logic, to prove that its tests and the simulator detect them (`reference/raft.md`
 /// §3.4).
 ///
-/// Each is injected at the one place that enforces the rule, as `if flaw.isPlanted(.theFault)`.
+/// Each is injected at the one place that enforces the rule, as `if faultInjector.isPlanted(.theFault)`.
 package enum PlantedRequestFault: String, CaseIterable, Sendable {
     // Deduplication in the state machine
     /// A proposal that was executed is executed again.
@@ -52,7 +52,7 @@ package enum PlantedRequestFault: String, CaseIterable, Sendable {
 
 /// Holds the injected fault, if any. Only builds that define `CONCLAVE_MUTANTS` can have one; in other builds this type
 /// costs no space or time.
-package struct RequestFlaw: Hashable, Sendable {
+package struct RequestFaultInjector: Hashable, Sendable {
     #if CONCLAVE_MUTANTS
         private let fault: PlantedRequestFault?
 

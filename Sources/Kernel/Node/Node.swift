@@ -94,8 +94,8 @@ package final class Node: ReplicatedLog {
         // What waits for the disk is bounded by the core: by what a leader leaves uncommitted, and by what it has under way to a follower.
         let log = LogThread(opened.take(), byteCountMax: .max) { event in post.run { $0.logSays(event) } }
         var applied = Applier.Listener(
-            applied: { book.applied($0, $1) }, advanced: { post.run { $0.applierAdvanced() } }, hashed: { hashes.add($1, at: $0) })
-        applied.checksummed = { hashes.add(checksum: $1, at: $0, isPeriodic: $2) }
+            onApplied: { book.complete($0, $1) }, advanced: { post.run { $0.applierAdvanced() } }, hashed: { hashes.add($1, at: $0) })
+        applied.onChecksum = { hashes.add(checksum: $1, at: $0, isPeriodic: $2) }
         applied.handleFailure = listener.handleApplyFailure
         let applier = Applier(stateMachine: store, appliedIndex: opened.state.applied.raw, logger: logger, listener: applied, fatal: fatal)
         let snapshots = SnapshotDepot(
@@ -158,7 +158,7 @@ package final class Node: ReplicatedLog {
     private func openAnchor() -> ProposalID? {
         guard let trail = settings.trail, board.featureLevel >= .v0_8, let (requests, former) = trail.receipts.takeBatch() else { return nil }
         let head = trail.head
-        let anchor = AnchorTrail(of: id, from: former, to: head, loss: nil, cleared: requests.map { PendingAuditRecords.Key(node: id, request: $0) })
+        let anchor = AnchorTrailCommand(of: id, from: former, to: head, missingRange: nil, clearedKeys: requests.map { PendingAuditRecords.Key(node: id, requestID: $0) })
         let mutation = Mutation(account: .nobody, at: WallClock.now, keyTerm: keyring.currentTerm, command: .anchorTrail(anchor))
         return open(mutation, onlyIn: nil) { trail.receipts.endAnchor(at: (try? $0.get()) == .done ? head : nil) }
     }
@@ -182,16 +182,16 @@ package final class Node: ReplicatedLog {
         mutation.level = board.featureLevel
         guard mutation.command.level <= mutation.level else { return refuse(.needsUpgrade) }
         mutation.origin = settings.trail.flatMap { trail in
-            let call = mutation.origin?.call ?? AuditRecordBuilder.current?.record
+            let call = mutation.origin?.callRecord ?? AuditRecordBuilder.current?.record
             guard call != nil || trail.recording.isOn, !trail.hasExceededPendingLimit else { return nil }
-            return Origin(node: id, recordCount: trail.head.count, call: call)
+            return MutationOrigin(node: id, trailLength: trail.head.count, callRecord: call)
         }
         let sealed = keyring.sealLogEntry(mutation.encode().span.bytes)
         if needsReserve, !takeFromReserve(sealed.count, for: mutation) { return refuse(.diskFull) }
         let command = Raft.Command(sealed, onlyIfTerm: term, featureLevel: mutation.level.rawValue)
-        guard book.open(mutation.id, command, completion: completion) else { return refuse(.overloaded) }
-        if clock.verdict(on: mutation.claimedCurrentTime) == .confirmed { return mutation.id }
-        hold(mutation.id, untilConfirmed: mutation.claimedCurrentTime)
+        guard book.add(mutation.id, command, completion: completion) else { return refuse(.overloaded) }
+        if clock.verdict(on: mutation.timeToConfirm) == .confirmed { return mutation.id }
+        hold(mutation.id, untilConfirmed: mutation.timeToConfirm)
         return nil
     }
 
@@ -199,7 +199,7 @@ package final class Node: ReplicatedLog {
     private func hold(_ id: ProposalID, untilConfirmed time: Timestamp?) {
         let deadline = BootClock.now + .milliseconds(settings.requestMilliseconds)
         clock.whenDecided(on: time, until: deadline) { [self] verdict in
-            guard verdict == .confirmed else { return book.giveUp(id, verdict.isContradicted ? .clocksDiffer : .unavailable) }
+            guard verdict == .confirmed else { return book.fail(id, verdict.isContradicted ? .clocksDiffer : .unavailable) }
             submit([id], until: deadline)
         }
     }
@@ -208,10 +208,10 @@ package final class Node: ReplicatedLog {
     private func submit(_ ids: [ProposalID], until deadline: Instant? = nil) {
         for (id, added) in zip(ids, intake.add(ids, deadline: deadline ?? BootClock.now + .milliseconds(settings.requestMilliseconds))) {
             switch added {
-            case .first: wake()
-            case .more: break
-            case .refusedFull: book.giveUp(id, .overloaded)
-            case .refusedClosed: book.giveUp(id, .stopping)
+            case .needsWakeUp: wake()
+            case .wakeUpPending: break
+            case .refusedFull: book.fail(id, .overloaded)
+            case .refusedClosed: book.fail(id, .stopping)
             }
         }
     }
@@ -221,8 +221,8 @@ package final class Node: ReplicatedLog {
         if board.isReadableNow { return completion(.success(())) }
         let deadline = BootClock.now + .milliseconds(settings.requestMilliseconds)
         switch intake.add(ClientRead(deadline: deadline, client: completion)) {
-        case .first: wake()
-        case .more: break
+        case .needsWakeUp: wake()
+        case .wakeUpPending: break
         case .refusedFull: completion(.failure(.overloaded))
         case .refusedClosed: completion(.failure(.stopping))
         }
@@ -337,7 +337,7 @@ package final class Node: ReplicatedLog {
             return false
         }
         let account = mutation.account
-        if reserve.withLock({ $0.allowance.take(entryByteCount: entryByteCount, for: kind, of: account) }) { return true }
+        if reserve.withLock({ $0.allowance.tryCharge(entryByteCount: entryByteCount, for: kind, of: account) }) { return true }
         if !reserve.withLock({ exchange(&$0.hasWarned, with: true) }) {
             logger.error(
                 "a disk is low, and revocations through this node have used up their part of the reserve; free some space, or use another node",

@@ -8,7 +8,7 @@ package import State
 /// thread. No member has a default, so a new capability must consider each one.
 package protocol Capability: Sendable {
     /// The capability's commands and tables in the replicated state; `.none` if it has none.
-    static var state: StateDescription { get }
+    static var stateDescription: StateDescription { get }
     /// The AWS services that the capability offers to clients.
     static var services: [Service] { get }
     /// Subcommands of `conclave`.
@@ -16,7 +16,7 @@ package protocol Capability: Sendable {
     /// Subcommands of `conclave operator`.
     static var operatorCommands: [any ParsableCommand.Type] { get }
     /// The requests that the capability handles on the admin socket.
-    static var requests: [AdminRoute<Self>] { get }
+    static var adminRoutes: [AdminRoute<Self>] { get }
 
     /// Starts the work that runs on every node. The node's peer links are up by now, but it may not have caught up yet.
     init(on node: NodeContext)

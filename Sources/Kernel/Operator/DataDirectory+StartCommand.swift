@@ -7,23 +7,24 @@ internal import Glibc
 extension DataDirectory {
     /// Returns the command that starts the node that was just created in this directory.
     ///
-    /// - Parameter key: The path of the node's seal key.
+    /// - Parameter keyFile: The path of the node's seal key.
     /// - Parameter api: The address that clients connect to.
     /// - Parameter peers: The address that other nodes connect to.
-    package func startCommand(sealKeyFile key: String, api: NodeAddress, peers: NodeAddress) -> String {
+    package func startCommand(sealKeyFile keyFile: String, api: NodeAddress, peers: NodeAddress) -> String {
         "conclave serve --data-dir \(path.shellQuoted)"
-            + (key == sealKeyFile ? "" : " --seal-key-file \(key.shellQuoted)")
+            + (keyFile == sealKeyFile ? "" : " --seal-key-file \(keyFile.shellQuoted)")
             + Self.addressFlags("listen", "api-advertise", api)
             + Self.addressFlags("peer-listen", "peer-advertise", peers)
     }
 
-    /// A host name may resolve to a loopback address on the host itself (Debian's /etc/hosts maps it to 127.0.1.1). For
-    /// a DNS name, the node therefore listens on all interfaces and advertises the name.
-    private static func addressFlags(_ listen: String, _ advertise: String, _ address: NodeAddress) -> String {
+    /// Returns the flags that make the node reachable at `address`. A host name may resolve to a loopback address on
+    /// the host itself (Debian's /etc/hosts maps it to 127.0.1.1). For a DNS name, the node therefore listens on all
+    /// interfaces and advertises the name.
+    private static func addressFlags(_ listenFlag: String, _ advertiseFlag: String, _ address: NodeAddress) -> String {
         guard case .dns = SubjectAlternativeName(host: address.host), address.host != "localhost" else {
-            return " --\(listen) \(address)"
+            return " --\(listenFlag) \(address)"
         }
-        return " --\(listen) 0.0.0.0:\(address.port) --\(advertise) \(address)"
+        return " --\(listenFlag) 0.0.0.0:\(address.port) --\(advertiseFlag) \(address)"
     }
 
     /// The start command for an existing node, as far as it can be derived from the directory.

@@ -26,18 +26,18 @@ package struct DataDirectory: Sendable {
 
     /// Resolves the seal key file from the flag, the environment or the default; compare ``init(flag:)``.
     package func sealKeyFile(flag: String?) throws(CommandFailure) -> String {
-        try Self.givenSealKeyFile(flag: flag) ?? defaultSealKeyFile
+        try Self.explicitSealKeyFile(flag: flag) ?? defaultSealKeyFile
     }
 
     /// Returns the seal key file that the operator named by flag or environment variable, if any.
-    package static func givenSealKeyFile(flag: String?) throws(CommandFailure) -> String? {
+    package static func explicitSealKeyFile(flag: String?) throws(CommandFailure) -> String? {
         guard let path = flag ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "seal-key-file")) else {
             return nil
         }
         return try RawSetting(text: path, origin: "--seal-key-file").parse(SettingParser.path)
     }
 
-    /// Wrapped keys; see `Keyring`.
+    /// The node's keys, wrapped by its seals, in the format of `Keyring`.
     package var keyringFile: String { path + "/keyring" }
     /// The seal key's path inside the directory. In production the key belongs on another disk.
     var sealKeyFile: String { path + "/seal.key" }
@@ -55,7 +55,7 @@ package struct DataDirectory: Sendable {
     package var newStateDirectory: String { path + "/state.new" }
     /// The state that the last repair replaced.
     package var damagedStateDirectory: String { path + "/state.damaged" }
-    /// Records that the node found its state damaged, and how it was repaired. See ``DamageRecord``.
+    /// Holds a ``DamageRecord``: that the node found its state damaged, and how it was repaired.
     package var damageFile: String { path + "/state-damage" }
     /// Created by a crash inside a transaction, and kept until the next start has determined the cause.
     package var crashMarkerFile: String { path + "/state-crash" }
@@ -71,10 +71,10 @@ package struct DataDirectory: Sendable {
     package var regionFile: String { path + "/region" }
     var tlsDirectory: String { path + "/tls" }
     /// The cluster's CA certificate, for clients to trust.
-    package var authorityCertificateFile: String { tlsDirectory + "/ca.pem" }
+    package var caFile: String { tlsDirectory + "/ca.pem" }
     /// The names and addresses that the node's certificate covers, one per line.
     var certificateNamesFile: String { tlsDirectory + "/names" }
-    /// Identifies the node and its cluster; see `NodeIdentity`.
+    /// Holds the `NodeIdentity`, which identifies the node and its cluster.
     package var identityFile: String { path + "/identity" }
     /// A counter that increases with each start of the node.
     var incarnationFile: String { path + "/incarnation" }
@@ -86,16 +86,16 @@ package struct DataDirectory: Sendable {
     package var removedMarkerFile: String { path + "/removed" }
     /// Exists once this node has found that the leader's log contradicts an entry that it had committed.
     package var logConflictFile: String { path + "/log-conflict" }
-    /// Snapshot images, both those created here and those being received.
+    /// Holds snapshots, both those created here and those being received.
     package var snapshotDirectory: String { path + "/snapshots" }
     /// The key of a node whose join request has not been answered yet.
     package var pendingJoinKeyFile: String { path + "/joining.key" }
     /// The socket on which commands such as `conclave cluster` reach the running node.
     package var adminSocket: String { path + "/admin.sock" }
-    /// `host:port` of health and metrics while the node serves.
+    /// Holds the `host:port` of the health and metrics endpoints while the node serves.
     package var opsAddressFile: String { path + "/ops-address" }
-    /// `host:port` of the API while the node serves.
-    package var addressFile: String { path + "/address" }
+    /// Holds the `host:port` of the API while the node serves.
+    package var apiAddressFile: String { path + "/address" }
     var lockFile: String { DirectoryLock.file(in: path) }
 
     /// Whether a node was initialized in this directory, or has joined a cluster from it.
@@ -123,7 +123,7 @@ package struct DataDirectory: Sendable {
     }
 
     /// Returns the entries other than `lost+found` and the seal key, which the operator may have put there beforehand.
-    package func entryNames(besides sealKeyFile: String) -> Set<String> {
+    package func entryNames(excluding sealKeyFile: String) -> Set<String> {
         entryNames.filter { $0 != "lost+found" && !Self.isSameFile("\(path)/\($0)", sealKeyFile) }
     }
 
@@ -172,10 +172,12 @@ package struct DataDirectory: Sendable {
 
     /// Locks a directory that may have no node yet.
     ///
-    /// - Parameter what: Describes what the lock's holder is running, for the error message.
+    /// - Parameter holderDescription: Describes what the lock's holder is running, for the error message.
     /// - Parameter remedy: The advice to give if the lock is already held.
-    package func takeLock(of what: String = "the node", else remedy: String = "stop it first") throws(CommandFailure) {
-        try DirectoryLock.take(in: path, of: what, else: remedy)
+    package func takeLock(of holderDescription: String = "the node", else remedy: String = "stop it first")
+        throws(CommandFailure)
+    {
+        try DirectoryLock.acquire(in: path, of: holderDescription, else: remedy)
     }
 
     /// Reads the region that the node was created for.
@@ -193,11 +195,11 @@ package struct DataDirectory: Sendable {
 
     /// Rewrites the CA certificate file, which clients read, if it is missing or incomplete. Releases that did not sync
     /// the file could lose its content in a power cut.
-    package func repairAuthorityCertificate(_ authorityPEM: String) throws(CommandFailure) {
-        if let text = try? TextFile.read(authorityCertificateFile), text.contains("-----END CERTIFICATE-----") {
+    package func repairCAFile(_ caPEM: String) throws(CommandFailure) {
+        if let text = try? TextFile.read(caFile), text.contains("-----END CERTIFICATE-----") {
             return
         }
-        try TextFile.write(authorityPEM, to: authorityCertificateFile)
+        try TextFile.write(caPEM, to: caFile)
     }
 
     /// Restricts the directory to its owner, if that is the current user. `mkdir` leaves it accessible to others, and

@@ -10,7 +10,7 @@ extension JSONWebKeySet {
         do throws(JSONWebKeySetError) { keySet = try JSONWebKeySet(text) } catch {
             throw CommandFailure(description: "\(file == "-" ? "standard input" : "'\(file)'") is of no use: \(error)")
         }
-        for omission in keySet.omissions { FileHandles.printToStandardError(omission) }
+        for omission in keySet.skippedKeyMessages { FileHandles.printToStandardError(omission) }
         return keySet
     }
 }

@@ -27,24 +27,24 @@ package struct NodeCertificate {
     ///
     /// - Throws: `KeyringError` if the key file is missing or accessible to others; ``CommandFailure`` that names the
     ///   faulty file and the problem.
-    package static func load(certificate: String, key: String) throws -> Credential {
-        let certificatePEM = try TextFile.readPEM(certificate)
+    package static func load(certificateFile: String, keyFile: String) throws -> Credential {
+        let certificatePEM = try TextFile.readPEM(certificateFile)
         // Detects swapped files first. Otherwise the certificate, given as the key, would be rejected for being
         // readable by others.
         guard !certificatePEM.contains("PRIVATE KEY-----") || certificatePEM.contains("BEGIN CERTIFICATE") else {
             throw CommandFailure(
-                description: "'\(certificate)' cannot be used for TLS: it holds a key and no certificate; "
+                description: "'\(certificateFile)' cannot be used for TLS: it holds a key and no certificate; "
                     + "perhaps the two files were given the wrong way round")
         }
-        let credential = Credential(certificatePEM: certificatePEM, privateKeyPEM: try PrivateFile.readText(key))
+        let credential = Credential(certificatePEM: certificatePEM, privateKeyPEM: try PrivateFile.readText(keyFile))
         do throws(CredentialError) {
             try credential.checkHandshake()
         } catch {
             let files =
                 switch error.part {
-                case .certificate: "'\(certificate)'"
-                case .key: "'\(key)'"
-                case .both: "'\(certificate)' and '\(key)'"
+                case .certificate: "'\(certificateFile)'"
+                case .key: "'\(keyFile)'"
+                case .both: "'\(certificateFile)' and '\(keyFile)'"
                 }
             throw CommandFailure(description: "\(files) cannot be used for TLS: \(error.reason)")
         }
@@ -54,18 +54,18 @@ package struct NodeCertificate {
 
 /// The certificate that is currently served to clients, for monitoring and logging. Thread-safe.
 package final class ServedCertificate: Sendable {
-    private let served = Mutex<Certificate?>(nil)
+    private let current = Mutex<Certificate?>(nil)
 
     package init() {}
 
     /// The expiry time in seconds since 1970; nil until a certificate is set.
-    package var notAfter: Int64? { served.withLock { $0 }?.notAfter }
+    package var notAfter: Int64? { current.withLock { $0 }?.notAfter }
 
-    var validity: (notBefore: Int64, notAfter: Int64)? { served.withLock { $0 }.map { ($0.notBefore, $0.notAfter) } }
+    var validity: (notBefore: Int64, notAfter: Int64)? { current.withLock { $0 }.map { ($0.notBefore, $0.notAfter) } }
 
     /// The DNS names and IP addresses that the certificate covers.
     package var hosts: [String] {
-        (served.withLock { $0 }?.names ?? []).compactMap { name in
+        (current.withLock { $0 }?.names ?? []).compactMap { name in
             switch name {
             case .dns(let host), .ip(let host): host
             case .uri: nil
@@ -73,11 +73,13 @@ package final class ServedCertificate: Sendable {
         }
     }
 
-    func isIssued(by authority: Certificate) -> Bool { served.withLock { $0 }?.isIssued(by: authority) ?? false }
+    func isIssued(by caCertificate: Certificate) -> Bool {
+        current.withLock { $0 }?.isIssued(by: caCertificate) ?? false
+    }
 
     package func update(_ credential: Credential) throws {
         let certificate = try Certificate(pem: credential.certificatePEM)
-        served.withLock { $0 = certificate }
+        current.withLock { $0 = certificate }
     }
 }
 
@@ -89,11 +91,11 @@ package enum CertificateNames {
             to: directory.certificateNamesFile)
     }
 
-    /// Returns the stored names followed by `more`, without duplicates.
-    package static func read(_ directory: DataDirectory, more: [String]) throws(CommandFailure) -> [String] {
-        let stored = try TextFile.read(directory.certificateNamesFile).split(whereSeparator: \.isNewline).map(
+    /// Returns the stored names followed by `additionalNames`, without duplicates.
+    package static func read(_ directory: DataDirectory, additionalNames: [String]) throws(CommandFailure) -> [String] {
+        let storedNames = try TextFile.read(directory.certificateNamesFile).split(whereSeparator: \.isNewline).map(
             String.init)
-        guard stored.contains(where: \.isVisibleASCII) else {
+        guard storedNames.contains(where: \.isVisibleASCII) else {
             throw CommandFailure(
                 description:
                     "'\(directory.certificateNamesFile)' holds no names: a power cut may have emptied it; write the names and addresses "
@@ -101,7 +103,7 @@ package enum CertificateNames {
                     + "printf 'localhost\\n127.0.0.1\\n' > '\(directory.certificateNamesFile)'")
         }
         var names: [String] = []
-        for name in stored + more where !names.contains(name) { names.append(name) }
+        for name in storedNames + additionalNames where !names.contains(name) { names.append(name) }
         return names
     }
 }

@@ -16,41 +16,42 @@ package final class NodeContext: Sendable {
     package let counters: RequestCounters
     package let logger: Logger
     package let findings: FindingRegistry
-    let flags: [StatusFlag]
+    let statusFlags: [StatusFlag]
     let isCompacting = Atomic(false)
-    private let preparedValues: [any Sendable]
-    private let openServices = Mutex<Services?>(nil)
+    private let dependencyValues: [any Sendable]
+    private let activeServices = Mutex<Services?>(nil)
 
-    /// - Parameter prepared: See ``prepared(_:)``.
+    /// - Parameter dependencies: The values that the executable created for capabilities before the node started, which
+    ///   ``dependency(_:)`` looks up by type.
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
-        flags: [StatusFlag],
-        findings: FindingRegistry, prepared: [any Sendable], logger: Logger
+        statusFlags: [StatusFlag],
+        findings: FindingRegistry, dependencies: [any Sendable], logger: Logger
     ) {
         self.member = member
         self.store = store
         self.directory = directory
         self.trail = trail
         self.counters = counters
-        self.flags = flags
+        self.statusFlags = statusFlags
         self.findings = findings
-        preparedValues = prepared
+        dependencyValues = dependencies
         self.logger = logger
     }
 
     /// Returns a value that the executable created for a capability before the node started, such as its settings or
     /// its listener on the peer port.
-    package func prepared<Value>(_ type: Value.Type) -> Value {
-        for case let value as Value in preparedValues { return value }
+    package func dependency<Value>(_ type: Value.Type) -> Value {
+        for case let value as Value in dependencyValues { return value }
         preconditionFailure("the executable prepares no \(type)")
     }
 
     /// Marks the node as serving clients.
-    package func open(_ services: Services) { openServices.withLock { $0 = services } }
+    package func startServing(_ services: Services) { activeServices.withLock { $0 = services } }
 
     /// - Throws: ``CommandFailure`` before the node serves clients.
     package func services() throws -> Services {
-        guard let services = openServices.withLock({ $0 }) else { throw CommandFailure.notServingYet }
+        guard let services = activeServices.withLock({ $0 }) else { throw CommandFailure.notServingYet }
         return services
     }
 }

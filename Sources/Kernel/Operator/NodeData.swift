@@ -28,11 +28,11 @@ package struct NodeData {
 extension DataDirectory {
     /// Builds the node's settings. This increments the incarnation counter on disk.
     package func nodeSettings(keyring: Keyring, node: NodeID, reserveFreeByteCount: Int = 0) throws -> NodeSettings {
-        guard let tag = UInt64(keyring.clusterID.prefix(16), radix: 16) else {
+        guard let clusterTag = UInt64(keyring.clusterID.prefix(16), radix: 16) else {
             preconditionFailure("a cluster id is 32 hexadecimal digits")
         }
         var settings = NodeSettings(
-            logDirectory: logDirectory, snapshotDirectory: snapshotDirectory, clusterTag: tag, id: node,
+            logDirectory: logDirectory, snapshotDirectory: snapshotDirectory, clusterTag: clusterTag, id: node,
             incarnation: try IncarnationCounter.next(path: incarnationFile),
             // Node 1 founded the cluster; every other node joined later.
             founding: node == NodeID(1) ? Membership(voters: [node]) : .none)

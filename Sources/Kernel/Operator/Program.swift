@@ -12,7 +12,7 @@ package protocol Program: Sendable {
 }
 
 extension Program {
-    package static var schema: Schema { Schema(capabilities.map { $0.state }) }
+    package static var schema: Schema { Schema(capabilities.map { $0.stateDescription }) }
     package static var services: [Service] { capabilities.flatMap { $0.services } + [KernelQueries.service] }
 
     /// Whether the line is an ``AdminRequest`` of the kernel or of a capability.

@@ -87,7 +87,7 @@ package struct AgentCommands: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let source = try identity.source(extraFlags: [
+            let source = try identity.settingsSource(extraFlags: [
                 "listen": once ? "none" : listen, "token-file": tokenFile, "token-owner": tokenOwner,
                 "refresh-seconds": refreshSeconds,
                 "reload-pid-file": reloadPidFile, "reload-signal": reloadSignal, "reload-command": reloadCommand,
@@ -96,10 +96,10 @@ package struct AgentCommands: AsyncParsableCommand {
             if once, secret.isEmpty, template.isEmpty,
                 source.file.map({ $0.secrets.isEmpty && $0.templates.isEmpty }) ?? true
             {
-                throw source.missing("file to write", advice: "give --secret or --template")
+                throw source.missingSettingError("file to write", advice: "give --secret or --template")
             }
             let configuration = try AgentConfiguration(source, files: FileFlags(secrets: secret, templates: template))
-            try await AgentProcess(initial: configuration, isSingleRun: once).run()
+            try await AgentProcess(initialConfiguration: configuration, isSingleRun: once).run()
         }
     }
 
@@ -113,10 +113,10 @@ package struct AgentCommands: AsyncParsableCommand {
         @OptionGroup var identity: IdentityOptions
 
         func run() async throws {
-            let source = try identity.source()
+            let source = try identity.settingsSource()
             var nodes = try Failover(source)
             let settings = try nodes.settings(source)
-            var schedule = RetrySchedule(due: .now)
+            var schedule = RetrySchedule(nextRunAt: .now)
             for attempt in 1... {
                 do throws(ClientFailure) {
                     let text = try await nodes.fetchCredentials(settings, logger: nil).processJSON
@@ -129,7 +129,7 @@ package struct AgentCommands: AsyncParsableCommand {
                     guard error.isRetryable, attempt < Self.attemptsMax else { throw error }
                     schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
                 }
-                try await Task.sleep(until: schedule.due)
+                try await Task.sleep(until: schedule.nextRunAt)
             }
         }
     }

@@ -25,24 +25,24 @@ struct AgentConfiguration: Sendable {
     /// Reloads the configuration file and the templates. Settings that require a restart keep their current values.
     ///
     /// - Throws: The same errors as at startup, for unusable settings and paths.
-    func reread(logger: Logger) throws -> AgentConfiguration {
+    func reloaded(logger: Logger) throws -> AgentConfiguration {
         let path = (file?.path).flatMap { Self.canBeReadAgain($0) ? $0 : nil }
         guard path != nil || agentSettings.files.contains(where: { $0.templatePath != nil }) else { return self }
         let source = ClientSettingsSource(
             flags: flags, variable: EnvironmentVariables.text,
             file: try path.map { try AgentConfigFile(path: $0) } ?? file)
-        var next = try AgentConfiguration(source, files: fileFlags)
+        var newConfiguration = try AgentConfiguration(source, files: fileFlags)
         let needsRestart =
-            next.agentSettings.listener != agentSettings.listener
-            || next.agentSettings.logLevel != agentSettings.logLevel
-        next.agentSettings.listener = agentSettings.listener
-        next.agentSettings.logLevel = agentSettings.logLevel
-        try next.check(logger: logger)
+            newConfiguration.agentSettings.listener != agentSettings.listener
+            || newConfiguration.agentSettings.logLevel != agentSettings.logLevel
+        newConfiguration.agentSettings.listener = agentSettings.listener
+        newConfiguration.agentSettings.logLevel = agentSettings.logLevel
+        try newConfiguration.checkPaths(logger: logger)
         if needsRestart {
             logger.warning("a change of listen, token-file, token-owner or log-level takes effect at the next start")
         }
         logger.notice("read the configuration again", metadata: path.map { ["file": "\($0)"] })
-        return next
+        return newConfiguration
     }
 
     /// False for standard input and pipes, which cannot be read a second time.
@@ -53,7 +53,7 @@ struct AgentConfiguration: Sendable {
 
     /// Rejects paths that the agent must not write to. A missing directory is tolerated, since it may appear later;
     /// each refresh reports it.
-    func check(logger: Logger) throws(ClientFailure) {
+    func checkPaths(logger: Logger) throws(ClientFailure) {
         let conflicts = self.conflicts
         for (file, _) in writtenFiles {
             do throws(ClientFailure) { _ = try file.locate() } catch { if !error.isRetryable { throw error } }
@@ -65,10 +65,10 @@ struct AgentConfiguration: Sendable {
     }
 
     /// Inspects the file system on every access.
-    var conflicts: FileConflicts { FileConflicts(written: writtenFiles, read: readFiles) }
+    var conflicts: FileConflicts { FileConflicts(writtenFiles: writtenFiles, read: readFiles) }
 
     private var writtenFiles: [(file: OutputFile, use: String)] {
-        var files: [(file: OutputFile, use: String)] = agentSettings.files.map { ($0.file, $0.use) }
+        var files: [(file: OutputFile, use: String)] = agentSettings.files.map { ($0.file, $0.usageDescription) }
         if let listener = agentSettings.listener { files.append((listener.token, "the token file")) }
         return files
     }
@@ -85,14 +85,14 @@ extension ClientSettings {
     /// The files that a client with these settings reads, each with a description of its purpose.
     var files: [(path: String, use: String)] {
         var files: [(path: String, use: String)] = []
-        if let path = authoritiesFile { files.append((path, "the CA bundle")) }
+        if let path = caFile { files.append((path, "the CA bundle")) }
         switch identity {
         case .webIdentity(let path): files.append((path, "the web identity token file"))
         case .profile(_, let path): files.append((path, "the credentials file"))
         case .login(let profile):
             files.append((profile.configFile, "AWS's configuration file"))
             if let cache = profile.cache { files.append((cache.path, "the cache of the session")) }
-        case .variables, .external: break
+        case .environmentVariables, .external: break
         }
         return files
     }

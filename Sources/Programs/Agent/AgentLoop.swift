@@ -13,28 +13,31 @@ struct AgentLoop: Sendable {
     private static let refreshSecondsDefault = 60
 
     private let configuration: AgentConfiguration
-    private let served: ServedCredentials
+    private let servedCredentials: ServedCredentials
     private let logger: Logger
     private var nodes: Failover
-    private var files: FileUpdater
-    private var renewalSchedule = RetrySchedule(due: .now)
+    private var fileUpdater: FileUpdater
+    private var renewalSchedule = RetrySchedule(nextRunAt: .now)
     /// When the files are next checked. The check also polls the secrets only if `refresh-seconds` is set.
-    private var checkSchedule = RetrySchedule(due: .now)
+    private var checkSchedule = RetrySchedule(nextRunAt: .now)
     /// When the failed files are next retried.
-    private var retrySchedule = RetrySchedule(due: .now)
+    private var retrySchedule = RetrySchedule(nextRunAt: .now)
     private var failedFiles: Set<OutputFile> = []
     /// The last known good content of each file. It is only compared and never rewritten, since the agent may have lost
     /// access to the secret.
     private var contents: [OutputFile: SecretBytes] = [:]
-    private var reloadSchedule = RetrySchedule(due: .now)
+    private var reloadSchedule = RetrySchedule(nextRunAt: .now)
 
-    /// - Parameter files: The updater that the previous run returned.
-    init(_ configuration: AgentConfiguration, served: ServedCredentials, files: FileUpdater, logger: Logger) {
+    /// - Parameter fileUpdater: The updater that the previous run returned.
+    init(
+        _ configuration: AgentConfiguration, servedCredentials: ServedCredentials, fileUpdater: FileUpdater,
+        logger: Logger
+    ) {
         self.configuration = configuration
-        self.served = served
+        self.servedCredentials = servedCredentials
         self.logger = logger
         self.nodes = configuration.nodes
-        self.files = files
+        self.fileUpdater = fileUpdater
     }
 
     private var agentSettings: AgentSettings { configuration.agentSettings }
@@ -42,118 +45,123 @@ struct AgentLoop: Sendable {
     /// Runs until the task is cancelled.
     mutating func run() async -> FileUpdater {
         let managedFiles = agentSettings.files
-        let application = agentSettings.reload
-        files.adopt(managedFiles.map(\.file), reload: application)
-        checkSchedule.recordSuccess(at: .now, pause: refreshInterval, jitter: 0)
+        let reloadAction = agentSettings.reload
+        fileUpdater.adopt(managedFiles.map(\.file), reload: reloadAction)
+        checkSchedule.recordSuccess(at: .now, interval: refreshInterval, jitter: 0)
         let inbox = ChangeInbox()
         var watchTask: Task<Void, Never>?
         while !Task.isCancelled {
-            if renewalSchedule.due <= .now { await renew() }
+            if renewalSchedule.nextRunAt <= .now { await renewCredentials() }
             // Secrets cannot be read without credentials, so the renewal must succeed first.
-            if !managedFiles.isEmpty, let credentials = served.current {
+            if !managedFiles.isEmpty, let credentials = servedCredentials.current {
                 if watchTask == nil {
-                    watchTask = watch(into: inbox)
+                    watchTask = startWatch(into: inbox)
                     // The first event requests a read of all secrets, so no change is missed between the first read and
                     // the start of the watch.
-                    await inbox.wait(until: min(renewalSchedule.due, .now + Self.sleepMax))
+                    await inbox.wait(until: min(renewalSchedule.nextRunAt, .now + Self.sleepMax))
                 }
                 await refresh(dueFiles(after: inbox.take()), as: credentials)
             }
-            if files.needsReload, reloadSchedule.due <= .now { await reloadApplication(application) }
-            var next = min(renewalSchedule.due, .now + Self.sleepMax)
-            if !managedFiles.isEmpty, served.current != nil {
-                next = min(next, failedFiles.isEmpty ? checkSchedule.due : min(checkSchedule.due, retrySchedule.due))
+            if fileUpdater.needsReload, reloadSchedule.nextRunAt <= .now { await reloadApplication(reloadAction) }
+            var nextWakeUp = min(renewalSchedule.nextRunAt, .now + Self.sleepMax)
+            if !managedFiles.isEmpty, servedCredentials.current != nil {
+                nextWakeUp = min(
+                    nextWakeUp,
+                    failedFiles.isEmpty
+                        ? checkSchedule.nextRunAt : min(checkSchedule.nextRunAt, retrySchedule.nextRunAt))
             }
-            if files.needsReload { next = min(next, reloadSchedule.due) }
-            await inbox.wait(until: next)
+            if fileUpdater.needsReload { nextWakeUp = min(nextWakeUp, reloadSchedule.nextRunAt) }
+            await inbox.wait(until: nextWakeUp)
         }
         watchTask?.cancel()
         await watchTask?.value
-        return files
+        return fileUpdater
     }
 
     private var refreshInterval: Swift.Duration { .seconds(agentSettings.refreshSeconds ?? Self.refreshSecondsDefault) }
 
-    private func watch(into inbox: ChangeInbox) -> Task<Void, Never> {
+    private func startWatch(into inbox: ChangeInbox) -> Task<Void, Never> {
         let references = agentSettings.files.flatMap(\.references)
         guard !references.isEmpty else { return Task { inbox.add(.readAgain) } }
         // If the agent polls by itself, the watcher does not need to.
         let pollInterval = agentSettings.refreshSeconds == nil ? refreshInterval : .seconds(86_400)
         let watcher = SecretWatcher(
-            WatchTargets(references), settings: configuration.settings, nodes: nodes, pollInterval: pollInterval,
+            WatchTargets(references), settings: configuration.settings, failover: nodes, pollInterval: pollInterval,
             logger: logger,
-            credentials: { [served] in served.current })
+            credentials: { [servedCredentials] in servedCredentials.current })
         return Task { await inbox.fill(from: watcher) }
     }
 
-    private mutating func renew() async {
+    private mutating func renewCredentials() async {
         let settings = configuration.settings
         let logger = self.logger
         do throws(ClientFailure) {
             let credentials = try await nodes.fetchCredentials(settings, logger: logger)
-            let isNew = credentials.expiry != nil || credentials.accessKeyID != served.current?.accessKeyID
-            served.replace(with: credentials)
+            let isNew = credentials.expiry != nil || credentials.accessKeyID != servedCredentials.current?.accessKeyID
+            servedCredentials.replace(with: credentials)
             renewalSchedule.recordSuccess(
                 at: .now,
-                pause: RetrySchedule.renewalPause(lifetime: credentials.expiry.map { $0 - WallClock.seconds }),
+                interval: RetrySchedule.renewalPause(lifetime: credentials.expiry.map { $0 - WallClock.seconds }),
                 jitter: .random(in: 0...1))
             if isNew { logger.notice("have new credentials", metadata: credentials.logMetadata) }
         } catch {
             renewalSchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
-            if error.isCallerRejected { served.withdraw(because: error) }
-            logFailure("cannot get new credentials; retrying", error, ["old_ones_are_good": "\(served.current != nil)"])
+            if error.isCallerRejected { servedCredentials.withdraw(because: error) }
+            logFailure(
+                "cannot get new credentials; retrying", error,
+                ["old_ones_are_good": "\(servedCredentials.current != nil)"])
         }
     }
 
     /// Returns the files whose secrets have changed, that were modified externally, or that are due for a retry.
     private mutating func dueFiles(after changes: ChangeInbox.PendingChanges) -> [ManagedFile] {
-        let isCheck = checkSchedule.due <= .now
-        let isRetry = retrySchedule.due <= .now
-        if isCheck { checkSchedule.recordSuccess(at: .now, pause: refreshInterval, jitter: .random(in: 0...1)) }
-        if isCheck, agentSettings.refreshSeconds != nil { return agentSettings.files }
-        let due = agentSettings.files.filter { managed in
+        let isCheckDue = checkSchedule.nextRunAt <= .now
+        let isRetryDue = retrySchedule.nextRunAt <= .now
+        if isCheckDue { checkSchedule.recordSuccess(at: .now, interval: refreshInterval, jitter: .random(in: 0...1)) }
+        if isCheckDue, agentSettings.refreshSeconds != nil { return agentSettings.files }
+        let directlyDueFiles = agentSettings.files.filter { managed in
             if changes.affects(managed) { return true }
-            if failedFiles.contains(managed.file) { return isRetry || isCheck }
-            return isCheck && contents[managed.file].map { files.isIntact(managed.file, content: $0) } != true
+            if failedFiles.contains(managed.file) { return isRetryDue || isCheckDue }
+            return isCheckDue && contents[managed.file].map { fileUpdater.isIntact(managed.file, content: $0) } != true
         }
         // Include the other files that use the same secrets, so that all members of a secret move to a new version
         // together.
-        let dueFiles = Set(due.map(\.file))
-        let ids = Set(due.flatMap(\.secretIDs))
+        let dueFiles = Set(directlyDueFiles.map(\.file))
+        let ids = Set(directlyDueFiles.flatMap(\.secretIDs))
         return agentSettings.files.filter { dueFiles.contains($0.file) || !ids.isDisjoint(with: $0.secretIDs) }
     }
 
     /// Reads all secrets before writing the first file, so that values that change together cause one reload.
-    private mutating func refresh(_ due: [ManagedFile], as credentials: AccessCredentials) async {
-        guard !due.isEmpty else { return }
+    private mutating func refresh(_ managedFiles: [ManagedFile], as credentials: AccessCredentials) async {
+        guard !managedFiles.isEmpty else { return }
         var client = FailoverClient(
-            nodes: nodes, settings: configuration.settings, credentials: credentials, logger: logger)
-        let dueFiles = Set(due.map(\.file))
+            failover: nodes, settings: configuration.settings, credentials: credentials, logger: logger)
+        let dueFiles = Set(managedFiles.map(\.file))
         failedFiles.subtract(dueFiles)
         do throws(ClientFailure) {
-            write(due, from: try await client.read(due.flatMap(\.references)))
+            write(managedFiles, from: try await client.read(managedFiles.flatMap(\.references)))
         } catch {
             failedFiles.formUnion(dueFiles)
             logFailure("cannot refresh the files of secrets; retrying", error)
         }
         await client.close()
-        nodes = client.nodes
+        nodes = client.failover
         if failedFiles.isEmpty {
-            retrySchedule = RetrySchedule(due: .now)
-        } else if retrySchedule.due <= .now {
+            retrySchedule = RetrySchedule(nextRunAt: .now)
+        } else if retrySchedule.nextRunAt <= .now {
             retrySchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
         }
     }
 
-    private mutating func write(_ due: [ManagedFile], from readings: FetchedVersions) {
-        let application = agentSettings.reload
+    private mutating func write(_ managedFiles: [ManagedFile], from fetchedVersions: FetchedVersions) {
+        let reloadAction = agentSettings.reload
         let logger = self.logger
         var conflicts = configuration.conflicts
-        let incomplete = Self.incompleteVersions(for: due, in: readings)
-        for managed in due where !Task.isCancelled {
+        let incompleteVersions = Self.incompleteVersions(for: managedFiles, in: fetchedVersions)
+        for managed in managedFiles where !Task.isCancelled {
             do throws(ClientFailure) {
-                let content = try managed.content(from: readings)
-                guard incomplete.isDisjoint(with: managed.memberVersions(in: readings)) else {
+                let content = try managed.content(from: fetchedVersions)
+                guard incompleteVersions.isDisjoint(with: managed.memberVersions(in: fetchedVersions)) else {
                     throw ClientFailure(
                         "another file with a member of the same secret cannot be filled, and the members must stay of one version"
                     )
@@ -162,13 +170,13 @@ struct AgentLoop: Sendable {
                 // A directory may have appeared, or a link may have changed, since the conflicts were computed.
                 if !conflicts.covers(managed.file, at: location) { conflicts = configuration.conflicts }
                 try conflicts.check(managed.file)
-                let isWritten = try files.update(
-                    content, in: managed.file, at: location, reload: application, logger: logger)
+                let isWritten = try fileUpdater.update(
+                    content, in: managed.file, at: location, reload: reloadAction, logger: logger)
                 contents[managed.file] = content
                 guard isWritten else { continue }
-                managed.logWrite(from: readings, to: logger)
+                managed.logWrite(from: fetchedVersions, to: logger)
                 // Retry a failing reload immediately, since the new value may fix it.
-                reloadSchedule = RetrySchedule(due: .now)
+                reloadSchedule = RetrySchedule(nextRunAt: .now)
             } catch {
                 failedFiles.insert(managed.file)
                 logFailure("cannot refresh the file of a secret; retrying", error, managed.logMetadata)
@@ -178,21 +186,25 @@ struct AgentLoop: Sendable {
 
     /// Returns the secret versions that cannot be written completely: a file with one of their members fails, or is
     /// held back by a file that fails.
-    private static func incompleteVersions(for due: [ManagedFile], in readings: FetchedVersions) -> Set<[String]> {
+    private static func incompleteVersions(for managedFiles: [ManagedFile], in fetchedVersions: FetchedVersions) -> Set<
+        [String]
+    > {
         var incomplete = Set(
-            due.filter { (try? $0.content(from: readings)) == nil }.flatMap { $0.memberVersions(in: readings) })
-        let groups = due.map { $0.memberVersions(in: readings) }
+            managedFiles.filter { (try? $0.content(from: fetchedVersions)) == nil }.flatMap {
+                $0.memberVersions(in: fetchedVersions)
+            })
+        let groups = managedFiles.map { $0.memberVersions(in: fetchedVersions) }
         while let group = groups.first(where: { !$0.isDisjoint(with: incomplete) && !$0.isSubset(of: incomplete) }) {
             incomplete.formUnion(group)
         }
         return incomplete
     }
 
-    private mutating func reloadApplication(_ application: ReloadAction) async {
+    private mutating func reloadApplication(_ reloadAction: ReloadAction) async {
         let logger = self.logger
         do throws(ClientFailure) {
-            try await files.runPendingReload(application, logger: logger)
-            reloadSchedule = RetrySchedule(due: .now)
+            try await fileUpdater.runPendingReload(reloadAction, logger: logger)
+            reloadSchedule = RetrySchedule(nextRunAt: .now)
         } catch {
             reloadSchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
             logFailure("the application was not told of new values; retrying", error)
@@ -200,16 +212,16 @@ struct AgentLoop: Sendable {
     }
 
     /// Logs a failure as a warning, unless the task was cancelled and the failure is only a result of that.
-    private func logFailure(_ message: Logger.Message, _ failure: ClientFailure, _ more: Logger.Metadata = [:]) {
-        if !Task.isCancelled { logger.warning(message, metadata: more.merging(["reason": "\(failure)"]) { $1 }) }
+    private func logFailure(_ message: Logger.Message, _ failure: ClientFailure, _ metadata: Logger.Metadata = [:]) {
+        if !Task.isCancelled { logger.warning(message, metadata: metadata.merging(["reason": "\(failure)"]) { $1 }) }
     }
 }
 
 extension AccessCredentials {
     /// Log metadata that identifies the credentials.
     fileprivate var logMetadata: Logger.Metadata {
-        var facts: Logger.Metadata = ["access_key_id": "\(accessKeyID)"]
-        if let expiry { facts["until"] = "\(UTCTime(millisecondsSince1970: expiry * 1_000).text)" }
-        return facts
+        var metadata: Logger.Metadata = ["access_key_id": "\(accessKeyID)"]
+        if let expiry { metadata["until"] = "\(UTCTime(millisecondsSince1970: expiry * 1_000).text)" }
+        return metadata
     }
 }

@@ -5,12 +5,12 @@ internal import Processes
 
 /// Runs the agent from startup to shutdown.
 struct AgentProcess {
-    let initial: AgentConfiguration
-    /// `--once`.
+    let initialConfiguration: AgentConfiguration
+    /// Whether `--once` was given: the agent writes the files and exits.
     let isSingleRun: Bool
 
     func run() async throws {
-        let level = initial.agentSettings.logLevel
+        let level = initialConfiguration.agentSettings.logLevel
         let logger = Logger(label: "conclave.agent") { _ in JSONLogHandler(logLevel: level) }
         let unknownNames = ClientSettingsSource.unknownVariables(among: EnvironmentVariables.names).map {
             Logger.MetadataValue.string($0)
@@ -19,34 +19,40 @@ struct AgentProcess {
             logger.warning(
                 "environment variables that are no settings are ignored", metadata: ["variables": .array(unknownNames)])
         }
-        try initial.check(logger: logger)
-        if isSingleRun { return try await SingleRun(configuration: initial, logger: logger).run() }
+        try initialConfiguration.checkPaths(logger: logger)
+        if isSingleRun { return try await SingleRun(configuration: initialConfiguration, logger: logger).run() }
         let process = ProcessEvents()
-        let served = ServedCredentials()
+        let servedCredentials = ServedCredentials()
         var server: CredentialsServer?
-        if let listener = initial.agentSettings.listener {
-            let started = try await CredentialsServer.start(listener, served: served, logger: logger)
-            server = started
+        if let listener = initialConfiguration.agentSettings.listener {
+            let startedServer = try await CredentialsServer.start(listener, served: servedCredentials, logger: logger)
+            server = startedServer
             FileHandles.print(
-                ApplicationExports(settings: initial.settings, url: started.url, tokenFile: listener.tokenFile).text)
+                ApplicationExports(
+                    settings: initialConfiguration.settings, url: startedServer.url, tokenFile: listener.tokenFile
+                ).text)
             logger.notice(
-                "giving out credentials", metadata: ["url": "\(started.url)", "token_file": "\(listener.tokenFile)"])
+                "giving out credentials",
+                metadata: ["url": "\(startedServer.url)", "token_file": "\(listener.tokenFile)"])
         }
-        var configuration = initial
-        var files = FileUpdater()
+        var configuration = initialConfiguration
+        var fileUpdater = FileUpdater()
         while !process.isStopping {
-            let work = AgentLoop(configuration, served: served, files: files, logger: logger)
-            files = await withTaskGroup(of: FileUpdater.self) { [files] group in
+            let agentLoop = AgentLoop(
+                configuration, servedCredentials: servedCredentials, fileUpdater: fileUpdater, logger: logger)
+            fileUpdater = await withTaskGroup(of: FileUpdater.self) { [fileUpdater] group in
                 group.addTask {
-                    var running = work
-                    return await running.run()
+                    var runningLoop = agentLoop
+                    return await runningLoop.run()
                 }
                 // SIGHUP restarts the loop, which fetches new credentials and rereads every secret.
                 for await event in process.events where event != .hour { break }
                 group.cancelAll()
-                return await group.next() ?? files
+                return await group.next() ?? fileUpdater
             }
-            if !process.isStopping { configuration = reread(configuration, served: served, logger: logger) }
+            if !process.isStopping {
+                configuration = reloadConfiguration(configuration, served: servedCredentials, logger: logger)
+            }
         }
         await server?.close()
         logger.notice("stopped")
@@ -54,16 +60,20 @@ struct AgentProcess {
 
     /// Reloads the configuration. On an error it keeps the old one, so that a mistake in the file does not cut off a
     /// running application's credentials.
-    private func reread(_ old: AgentConfiguration, served: ServedCredentials, logger: Logger) -> AgentConfiguration {
+    private func reloadConfiguration(_ oldConfiguration: AgentConfiguration, served: ServedCredentials, logger: Logger)
+        -> AgentConfiguration
+    {
         do {
-            let new = try old.reread(logger: logger)
-            if new.settings.roleARN != old.settings.roleARN || new.settings.identity != old.settings.identity {
+            let newConfiguration = try oldConfiguration.reloaded(logger: logger)
+            if newConfiguration.settings.roleARN != oldConfiguration.settings.roleARN
+                || newConfiguration.settings.identity != oldConfiguration.settings.identity
+            {
                 served.clear()
             }
-            return new
+            return newConfiguration
         } catch {
             logger.error("cannot use the changed configuration; keeping the old one", metadata: ["reason": "\(error)"])
-            return old
+            return oldConfiguration
         }
     }
 }
@@ -80,7 +90,7 @@ struct ApplicationExports {
             ("AWS_ENDPOINT_URL", settings.endpoint.url), ("AWS_REGION", settings.region),
             ("AWS_DEFAULT_REGION", settings.region),
         ]
-        if let file = settings.authoritiesFile { variables.append(("AWS_CA_BUNDLE", file)) }
+        if let file = settings.caFile { variables.append(("AWS_CA_BUNDLE", file)) }
         return variables.map { "export \($0)=\($1.shellQuoted)\n" }.joined()
     }
 }

@@ -25,7 +25,7 @@ struct AgentSettings: Sendable {
     /// `log-level`. Default info.
     var logLevel = Logger.Level.info
 
-    /// Reads the templates.
+    /// Parses the settings, and reads the template files that they name.
     ///
     /// - Throws: ``CommandFailure`` for an unusable setting or template.
     init(_ source: ClientSettingsSource, flags: FileFlags) throws(CommandFailure) {
@@ -33,10 +33,10 @@ struct AgentSettings: Sendable {
         var secrets = source.file?.secrets ?? []
         var templates = source.file?.templates ?? []
         for text in flags.secrets {
-            secrets.append(try RawSetting(text: text, origin: "--secret").parse(SecretFileSpec.read))
+            secrets.append(try RawSetting(text: text, origin: "--secret").parse(SecretFileSpec.parse))
         }
         for text in flags.templates {
-            templates.append(try RawSetting(text: text, origin: "--template").parse(TemplateFileSpec.read))
+            templates.append(try RawSetting(text: text, origin: "--template").parse(TemplateFileSpec.parse))
         }
         files = secrets.map { ManagedFile($0) }
         for template in templates { files.append(try ManagedFile(template)) }
@@ -54,7 +54,7 @@ struct AgentSettings: Sendable {
         if let level = try source.read("log-level", SettingParser.logLevel) { logLevel = level }
         guard listener != nil || !files.isEmpty else {
             if source.file?.isEmpty == true {
-                throw source.missing("secret to keep in a file", advice: "give --secret")
+                throw source.missingSettingError("secret to keep in a file", advice: "give --secret")
             }
             throw CommandFailure(
                 description: "nothing to do: listen is 'none', and there is no secret to keep in a file")

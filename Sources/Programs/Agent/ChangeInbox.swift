@@ -24,10 +24,10 @@ final class ChangeInbox: Sendable {
     }
 
     func add(_ event: SecretWatcher.Event) {
-        pending.withLock { news in
+        pending.withLock { pendingChanges in
             switch event {
-            case .readAgain: news.affectsAll = true
-            case .changed(let changes): news.names.formUnion(changes.map(\.name))
+            case .readAgain: pendingChanges.affectsAll = true
+            case .changed(let changes): pendingChanges.names.formUnion(changes.map(\.name))
             }
         }
         wakeUps.continuation.yield()

@@ -9,29 +9,29 @@ internal import Telemetry
 /// The credentials that the agent currently serves. Thread-safe.
 final class ServedCredentials: Sendable {
     /// Nil until the first credentials arrive.
-    private let newest = Mutex<Result<AccessCredentials, ClientFailure>?>(nil)
+    private let latestResult = Mutex<Result<AccessCredentials, ClientFailure>?>(nil)
 
     /// Nil until the first credentials arrive, once they have expired, and after ``withdraw(because:)``.
     var current: AccessCredentials? {
-        guard case .success(let credentials) = newest.withLock({ $0 }), credentials.isValid(at: WallClock.seconds)
+        guard case .success(let credentials) = latestResult.withLock({ $0 }), credentials.isValid(at: WallClock.seconds)
         else { return nil }
         return credentials
     }
 
     /// The error with which the cluster rejected the agent, if that is why there are no credentials.
     var refusal: ClientFailure? {
-        guard case .failure(let refusal) = newest.withLock({ $0 }) else { return nil }
+        guard case .failure(let refusal) = latestResult.withLock({ $0 }) else { return nil }
         return refusal
     }
 
-    func replace(with next: AccessCredentials) { newest.withLock { $0 = .success(next) } }
+    func replace(with next: AccessCredentials) { latestResult.withLock { $0 = .success(next) } }
 
     /// Serves nothing until ``replace(with:)``. Used when the agent's identity or role has changed.
-    func clear() { newest.withLock { $0 = nil } }
+    func clear() { latestResult.withLock { $0 = nil } }
 
     /// Serves nothing until ``replace(with:)``: a cluster that rejects the agent also rejects the sessions that the
     /// agent has started.
-    func withdraw(because refusal: ClientFailure) { newest.withLock { $0 = .failure(refusal) } }
+    func withdraw(because refusal: ClientFailure) { latestResult.withLock { $0 = .failure(refusal) } }
 }
 
 /// Authorizes requests to the credentials endpoint. Thread-safe.
@@ -71,7 +71,7 @@ struct CredentialsAuthorizer: Sendable {
     }
 
     let token: SecretBytes
-    let served: ServedCredentials
+    let servedCredentials: ServedCredentials
 
     /// Checks the host and the token first, so that unauthenticated requests learn nothing else.
     func credentials(for head: HTTPRequestHead) throws(Refusal) -> AccessCredentials {
@@ -79,11 +79,13 @@ struct CredentialsAuthorizer: Sendable {
         guard hosts.count == 1, LoopbackHost.isNamed(by: hosts[0]) else { throw .host }
         let tokens = head.headers["authorization"]
         guard tokens.count == 1 else { throw .token }
-        let presented = Array(tokens[0].utf8)
-        guard isEqualInConstantTime(presented.span.bytes, token.bytes) else { throw .token }
+        let presentedToken = Array(tokens[0].utf8)
+        guard isEqualInConstantTime(presentedToken.span.bytes, token.bytes) else { throw .token }
         guard head.uri == Self.path else { throw .path }
         guard head.method == .GET else { throw .method }
-        guard let current = served.current else { throw served.refusal.map(Refusal.agentRefused) ?? .unavailable }
+        guard let current = servedCredentials.current else {
+            throw servedCredentials.refusal.map(Refusal.agentRefused) ?? .unavailable
+        }
         return current
     }
 }

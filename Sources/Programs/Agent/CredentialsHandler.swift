@@ -16,13 +16,13 @@ final class CredentialsHandler: ChannelInboundHandler {
     private static let timeout = TimeAmount.seconds(10)
 
     private let authorizer: CredentialsAuthorizer
-    private let refusals: RefusalLog
+    private let refusalLog: RefusalLog
     private var head: HTTPRequestHead?
     private var deadline: Scheduled<Void>?
 
-    init(authorizer: CredentialsAuthorizer, refusals: RefusalLog) {
+    init(authorizer: CredentialsAuthorizer, refusalLog: RefusalLog) {
         self.authorizer = authorizer
-        self.refusals = refusals
+        self.refusalLog = refusalLog
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
@@ -41,7 +41,7 @@ final class CredentialsHandler: ChannelInboundHandler {
             do throws(CredentialsAuthorizer.Refusal) {
                 send(context, .ok, try authorizer.credentials(for: head).containerJSON(at: WallClock.seconds))
             } catch {
-                refusals.record(error)
+                refusalLog.record(error)
                 send(context, error.status, error.json)
             }
         }

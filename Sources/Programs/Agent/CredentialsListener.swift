@@ -18,21 +18,21 @@ struct CredentialsListener: Equatable, Sendable {
 
     /// Returns nil if `listen` is `none`.
     init?(_ source: ClientSettingsSource) throws(CommandFailure) {
-        if source.given("listen")?.text == "none" { return nil }
+        if source.rawSetting("listen")?.text == "none" { return nil }
         (host, port) = try source.read("listen", Self.address) ?? ("127.0.0.1", Self.portDefault)
-        guard let file = try source.read("token-file", SettingParser.file) ?? Self.tokenFileDefault(source) else {
-            throw source.missing(
+        guard let file = try source.read("token-file", SettingParser.outputFile) ?? Self.tokenFileDefault(source) else {
+            throw source.missingSettingError(
                 "place for the authorization token",
                 advice:
                     "give --token-file, or CONCLAVE_AGENT_TOKEN_FILE, or token-file in the configuration file; for files alone, --listen none"
             )
         }
         tokenFile = file.hasPrefix("/") ? file : Self.workingDirectory + "/" + file
-        tokenOwner = try source.read("token-owner", FileOwner.read)
+        tokenOwner = try source.read("token-owner", FileOwner.parse)
     }
 
     private static func address(_ text: String) throws(InvalidValue) -> (host: String, port: Int) {
-        let address = try SettingParser.listener(text)
+        let address = try SettingParser.listenAddress(text)
         guard LoopbackHost.isLoopback(address.host) else {
             throw InvalidValue(
                 "can be reached from other machines, and credentials are for this one alone; give 127.0.0.1:\(address.port)"

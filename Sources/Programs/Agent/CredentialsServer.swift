@@ -26,9 +26,9 @@ struct CredentialsServer: Sendable {
         -> CredentialsServer
     {
         let token = makeToken()
-        let authorizer = CredentialsAuthorizer(token: token, served: served)
+        let authorizer = CredentialsAuthorizer(token: token, servedCredentials: served)
         let connections = ConnectionSlots(count: connectionsMax)
-        let refusals = RefusalLog(logger)
+        let refusalLog = RefusalLog(logger)
         // Bind by address, since the name could resolve to something other than loopback.
         let host = listener.host.lowercased() == "localhost" ? "127.0.0.1" : listener.host
         let channel: any Channel
@@ -47,7 +47,7 @@ struct CredentialsServer: Sendable {
                         let pipeline = channel.pipeline.syncOperations
                         try pipeline.configureHTTPServerPipeline(
                             withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits)
-                        try pipeline.addHandler(CredentialsHandler(authorizer: authorizer, refusals: refusals))
+                        try pipeline.addHandler(CredentialsHandler(authorizer: authorizer, refusalLog: refusalLog))
                     }
                 }
                 .bind(host: host, port: listener.port).get()
@@ -93,17 +93,17 @@ struct CredentialsServer: Sendable {
 
 /// Limits the number of open connections. Thread-safe.
 private final class ConnectionSlots: Sendable {
-    private let free: Mutex<Int>
+    private let freeCount: Mutex<Int>
 
-    init(count: Int) { free = Mutex(count) }
+    init(count: Int) { freeCount = Mutex(count) }
 
     func tryAcquire() -> Bool {
-        free.withLock { free in
+        freeCount.withLock { free in
             guard free > 0 else { return false }
             free -= 1
             return true
         }
     }
 
-    func release() { free.withLock { $0 += 1 } }
+    func release() { freeCount.withLock { $0 += 1 } }
 }

@@ -13,17 +13,19 @@ extension FailoverClient {
     mutating func readOnce<Contents>(
         _ references: [ValueReference], _ make: (FetchedVersions) throws(ClientFailure) -> Contents
     ) async throws(ClientFailure) -> (contents: Contents, readings: FetchedVersions) {
-        var readings = FetchedVersions()
+        var fetchedVersions = FetchedVersions()
         do throws(ClientFailure) {
-            readings = try await read(references)
-            let contents = try make(readings)
+            fetchedVersions = try await read(references)
+            let contents = try make(fetchedVersions)
             await close()
-            return (contents, readings)
+            return (contents, fetchedVersions)
         } catch {
             var suggestion: String?
-            let failed = references.first { (try? readings.version(of: $0)) == nil }
-            if Self.codesOfMistypedNames.contains(error.code ?? ""), let failed, failed.source.kind == .secret {
-                suggestion = await self.suggestion(for: failed.source.id)
+            let failedReference = references.first { (try? fetchedVersions.version(of: $0)) == nil }
+            if Self.codesOfMistypedNames.contains(error.code ?? ""), let failedReference,
+                failedReference.source.kind == .secret
+            {
+                suggestion = await self.suggestion(for: failedReference.source.id)
             }
             await close()
             throw suggestion.map { ClientFailure("\(error)\n\($0)") } ?? error

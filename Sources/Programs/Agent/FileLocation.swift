@@ -34,16 +34,16 @@ struct FileLocation {
     ///
     /// - Throws: ``ClientFailure``, which is retryable if a directory in the path is missing or inaccessible.
     init(_ path: String) throws(ClientFailure) {
-        var rest = Self.components(in: path)
+        var remainingComponents = Self.components(in: path)
         var directory = try PathDescriptor.start(of: path)
         var foreignLinks: [(link: PathDescriptor, isLast: Bool)] = []
         var linkCount = 0
         var name = ""
         var file: PathDescriptor?
-        while !rest.isEmpty {
-            name = rest.removeFirst()
+        while !remainingComponents.isEmpty {
+            name = remainingComponents.removeFirst()
             guard var entry = try directory.entry(name) else {
-                if rest.isEmpty { break }
+                if remainingComponents.isEmpty { break }
                 throw ClientFailure(
                     "there is no directory '\(directory.path(of: name))' for '\(path)'; create it", isRetryable: true)
             }
@@ -52,21 +52,21 @@ struct FileLocation {
                 guard linkCount <= Self.linkCountMax else {
                     throw ClientFailure("the symbolic links of '\(path)' form a loop; remove one")
                 }
-                if !Self.isTrusted(entry.status.st_uid) { foreignLinks.append((entry, rest.isEmpty)) }
+                if !Self.isTrusted(entry.status.st_uid) { foreignLinks.append((entry, remainingComponents.isEmpty)) }
                 guard entry.isInProc else {
                     let target = try entry.target()
-                    rest = Self.components(in: target) + rest
+                    remainingComponents = Self.components(in: target) + remainingComponents
                     if target.utf8.first == UInt8(ascii: "/") { directory = try PathDescriptor.start(of: target) }
                     continue
                 }
                 // Only the kernel can follow links in /proc: the target of /proc/1/root reads "/", and that of
                 // /dev/stdout may read "pipe:[7]".
-                guard !rest.isEmpty, let followed = try directory.entry(name, followsLink: true) else {
+                guard !remainingComponents.isEmpty, let followed = try directory.entry(name, followsLink: true) else {
                     throw ClientFailure("'\(path)' leads to an open file of a process; give the path of a regular file")
                 }
                 entry = followed
             }
-            if rest.isEmpty { file = entry } else { directory = entry }
+            if remainingComponents.isEmpty { file = entry } else { directory = entry }
         }
         let owners = foreignLinks.isEmpty ? [] : directory.ownersUpToRoot
         self.path = path
@@ -87,16 +87,16 @@ struct FileLocation {
     /// Whether the file itself is a mount point, as with `docker run -v FILE:FILE` or Kubernetes' `subPath`. False if
     /// /proc is unavailable.
     var isMountPoint: Bool {
-        guard let own = file?.mount, let around = directory.mount else { return false }
-        return own != around
+        guard let fileMount = file?.mountID, let parentMount = directory.mountID else { return false }
+        return fileMount != parentMount
     }
 
     /// Calls `body` with a path to `name` in the held directory. If /proc is mounted, the path goes through the
     /// descriptor and cannot be redirected.
     func withPath<Value>(of name: String, _ body: (String) throws -> Value) rethrows -> Value {
         defer { withExtendedLifetime(directory) {} }
-        let held = "/proc/self/fd/\(directory.descriptor)"
-        return try body(access(held, F_OK) == 0 ? "\(held)/\(name)" : directory.path(of: name))
+        let descriptorPath = "/proc/self/fd/\(directory.descriptor)"
+        return try body(access(descriptorPath, F_OK) == 0 ? "\(descriptorPath)/\(name)" : directory.path(of: name))
     }
 
     /// Splits a path into one or more components. A trailing slash requires a directory, so it becomes a final ".".
@@ -158,9 +158,9 @@ private final class PathDescriptor {
 
     /// The owners of this directory and of its accessible ancestors.
     var ownersUpToRoot: [uid_t] {
-        sequence(first: self) { below in
-            (try? below.entry("..")).flatMap {
-                FileLocation.Inode($0.status) == FileLocation.Inode(below.status) ? nil : $0
+        sequence(first: self) { child in
+            (try? child.entry("..")).flatMap {
+                FileLocation.Inode($0.status) == FileLocation.Inode(child.status) ? nil : $0
             }
         }.map(\.status.st_uid)
     }
@@ -185,7 +185,7 @@ private final class PathDescriptor {
 
     /// Identifies the mount that the file is on. The device number cannot, since a bind mount shares it with its
     /// source.
-    var mount: Substring? {
+    var mountID: Substring? {
         // /proc may not be mounted.
         (try? TextFile.read("/proc/self/fdinfo/\(descriptor)"))?.split(separator: "\n").first {
             $0.hasPrefix("mnt_id:")

@@ -14,20 +14,20 @@ struct FileUpdater: Sendable {
     private var pendingReload: Set<OutputFile> = []
     /// Files whose changes the running reload covers. Each has a ``ReloadMarker``.
     private var reloading: Set<OutputFile> = []
-    private var command: ShellCommand.Running?
+    private var runningCommand: ShellCommand.Running?
     /// Files that had their accepted permissions when the command started. Only changes to these can be attributed to
     /// the command.
     private var intactBeforeCommand: [OutputFile] = []
 
-    var needsReload: Bool { !pendingReload.isEmpty || command != nil }
+    var needsReload: Bool { !pendingReload.isEmpty || runningCommand != nil }
 
     /// Picks up reloads that a previous agent left pending for these files, and forgets the permissions of all other
     /// files.
     mutating func adopt(_ files: [OutputFile], reload: ReloadAction) {
-        let kept = Set(files)
-        acceptedPermissions = acceptedPermissions.filter { kept.contains($0.key) }
+        let managedFiles = Set(files)
+        acceptedPermissions = acceptedPermissions.filter { managedFiles.contains($0.key) }
         guard reload.isConfigured else { return }
-        pendingReload.formUnion(kept.subtracting(reloading).filter { Self.marker(of: $0)?.exists == true })
+        pendingReload.formUnion(managedFiles.subtracting(reloading).filter { Self.marker(of: $0)?.exists == true })
     }
 
     /// Whether the file still has this content, and the permissions that ``update(_:in:at:reload:logger:)`` last
@@ -44,17 +44,17 @@ struct FileUpdater: Sendable {
         _ content: SecretBytes, in file: OutputFile, at location: FileLocation, reload: ReloadAction, logger: Logger
     ) throws(ClientFailure) -> Bool {
         let hasContent = location.hasContent(content)
-        if hasContent, let found = location.status.map(OutputFile.Permissions.init) {
+        if hasContent, let currentPermissions = location.status.map(OutputFile.Permissions.init) {
             // The reload command may be changing the permissions right now.
-            if command != nil { return false }
-            if file.matches(found) || found == acceptedPermissions[file] {
+            if runningCommand != nil { return false }
+            if file.matches(currentPermissions) || currentPermissions == acceptedPermissions[file] {
                 // Check for a marker, since the file's directory may not have existed at startup.
                 if acceptedPermissions[file] == nil, reload.isConfigured, !reloading.contains(file),
                     ReloadMarker(location: location).exists
                 {
                     pendingReload.insert(file)
                 }
-                acceptedPermissions[file] = found
+                acceptedPermissions[file] = currentPermissions
                 return false
             }
         }
@@ -74,7 +74,7 @@ struct FileUpdater: Sendable {
             throw error
         }
         if requiresReload { pendingReload.insert(file) }
-        if let old = location.status, old.st_nlink > 1 {
+        if let oldStatus = location.status, oldStatus.st_nlink > 1 {
             logger.warning(
                 "other hard links to the file keep the old value; use symbolic links",
                 metadata: ["path": "\(file.path)"])
@@ -91,7 +91,7 @@ struct FileUpdater: Sendable {
             try await finishReload(logger)
             guard !pendingReload.isEmpty, !Task.isCancelled else { return }
             intactBeforeCommand = acceptedPermissions.filter { Self.permissions(of: $0.key) == $0.value }.map(\.key)
-            command = try reload.start(logger: logger)
+            runningCommand = try reload.start(logger: logger)
             reloading = pendingReload
             pendingReload = []
             try await finishReload(logger)
@@ -103,12 +103,12 @@ struct FileUpdater: Sendable {
     }
 
     private mutating func finishReload(_ logger: Logger) async throws(ClientFailure) {
-        let running = command
+        let running = runningCommand
         if let running {
-            guard let end = await running.waitForExit() else { return }
-            command = nil
+            guard let exitResult = await running.waitForExit() else { return }
+            runningCommand = nil
             acceptPermissions(logger)
-            try end.get()
+            try exitResult.get()
         }
         // Compare by path, since a new configuration may have given the same path a different mode.
         let pendingPaths = Set(pendingReload.map(\.path))
@@ -121,15 +121,17 @@ struct FileUpdater: Sendable {
     /// out, or rerun the command forever.
     private mutating func acceptPermissions(_ logger: Logger) {
         for file in intactBeforeCommand {
-            guard let before = acceptedPermissions[file], let found = Self.permissions(of: file), found != before else {
+            guard let previousPermissions = acceptedPermissions[file],
+                let currentPermissions = Self.permissions(of: file), currentPermissions != previousPermissions
+            else {
                 continue
             }
-            acceptedPermissions[file] = found
+            acceptedPermissions[file] = currentPermissions
             logger.notice(
                 "the reload command changed a file's mode or owner",
                 metadata: [
-                    "path": "\(file.path)", "mode": "0\(String(found.mode, radix: 8))",
-                    "owner": "\(found.user):\(found.group)",
+                    "path": "\(file.path)", "mode": "0\(String(currentPermissions.mode, radix: 8))",
+                    "owner": "\(currentPermissions.user):\(currentPermissions.group)",
                 ])
         }
     }

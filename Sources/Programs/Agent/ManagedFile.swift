@@ -22,14 +22,14 @@ struct ManagedFile: Sendable {
     }
 
     /// Reads the template.
-    init(_ placed: TemplateFileSpec) throws(CommandFailure) {
+    init(_ spec: TemplateFileSpec) throws(CommandFailure) {
         // SIGHUP reads the template again, and a pipe would block the agent.
         var status = stat()
-        if stat(placed.template, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
-            throw CommandFailure(description: "the template '\(placed.template)' is not a regular file")
+        if stat(spec.template, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
+            throw CommandFailure(description: "the template '\(spec.template)' is not a regular file")
         }
-        let template = try Template(path: placed.template)
-        file = OutputFile(path: placed.path, mode: placed.mode, owner: placed.owner)
+        let template = try Template(path: spec.template)
+        file = OutputFile(path: spec.path, mode: spec.mode, owner: spec.owner)
         references = template.references
         origin = .template(template)
     }
@@ -40,7 +40,7 @@ struct ManagedFile: Sendable {
     var secretIDs: Set<String> { Set(references.map(\.source.id)) }
 
     /// Describes the file in error messages.
-    var use: String {
+    var usageDescription: String {
         switch origin {
         case .value(let reference): "the file of the \(reference.source.kind) \(reference.source.id)"
         case .template(let template): "the result of the template \(template.path)"
@@ -55,28 +55,29 @@ struct ManagedFile: Sendable {
         }
     }
 
-    func content(from readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
+    func content(from fetchedVersions: FetchedVersions) throws(ClientFailure) -> SecretBytes {
         switch origin {
-        case .value(let reference): try readings.value(of: reference)
-        case .template(let template): try template.render(readings)
+        case .value(let reference): try fetchedVersions.value(of: reference)
+        case .template(let template): try template.render(fetchedVersions)
         }
     }
 
     /// Returns the secret versions, as `[ARN, version ID]`, from which this file takes individual JSON members.
-    func memberVersions(in readings: FetchedVersions) -> Set<[String]> {
-        Set(readings.distinctVersions(of: references.filter { $0.member != nil }).map { [$0.arn, $0.versionID] })
+    func memberVersions(in fetchedVersions: FetchedVersions) -> Set<[String]> {
+        Set(
+            fetchedVersions.distinctVersions(of: references.filter { $0.member != nil }).map { [$0.arn, $0.versionID] })
     }
 
-    func logWrite(from readings: FetchedVersions, to logger: Logger) {
-        let used = readings.distinctVersions(of: references)
+    func logWrite(from fetchedVersions: FetchedVersions, to logger: Logger) {
+        let usedVersions = fetchedVersions.distinctVersions(of: references)
         switch origin {
         case .value(let reference):
-            let version = used.map(\.versionID).joined()
+            let version = usedVersions.map(\.versionID).joined()
             logger.notice(
                 "wrote the value of a \(reference.source.kind) to its file",
                 metadata: logMetadata.merging(["version": "\(version)"]) { $1 })
         case .template:
-            let versions = Logger.MetadataValue.array(used.map { "\($0.name) \($0.versionID)" })
+            let versions = Logger.MetadataValue.array(usedVersions.map { "\($0.name) \($0.versionID)" })
             logger.notice(
                 "wrote the result of a template to its file",
                 metadata: logMetadata.merging(["versions": versions]) { $1 })

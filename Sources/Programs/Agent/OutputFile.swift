@@ -36,10 +36,10 @@ struct OutputFile: Hashable, Sendable {
                     + "give the real path, or make the agent's user the owner of the link (chown -h)")
         }
         guard let status = location.status else { return location }
-        if let type = Self.irregularType(status) {
+        if let type = Self.nonRegularFileType(status) {
             throw ClientFailure("'\(path)' is \(type); give the path of a regular file")
         }
-        guard !location.isMountPoint else { throw mountedFailure }
+        guard !location.isMountPoint else { throw mountPointFailure }
         return location
     }
 
@@ -53,8 +53,8 @@ struct OutputFile: Hashable, Sendable {
     @discardableResult
     func write(_ content: SecretBytes, at location: FileLocation) throws(ClientFailure) -> Permissions {
         do {
-            return try location.withPath(of: location.name) { held in
-                let file = try DurableFile(path: held)
+            return try location.withPath(of: location.name) { resolvedPath in
+                let file = try DurableFile(path: resolvedPath)
                 try file.write(content.bytes)
                 // Use the descriptor: the directory may belong to another user, who could replace the temporary file
                 // with a link. Set the mode first: a process that may change a file's owner is not necessarily allowed
@@ -69,21 +69,21 @@ struct OutputFile: Hashable, Sendable {
                 return Permissions(status)
             }
         } catch let error as FileFailure {
-            if error.operation == .rename, error.errno == EBUSY { throw mountedFailure }
+            if error.operation == .rename, error.errno == EBUSY { throw mountPointFailure }
             throw ClientFailure(FileFailure(operation: error.operation, path: path, errno: error.errno).description)
         } catch { throw error as? ClientFailure ?? ClientFailure("\(error)") }
     }
 
     /// The error for a file that is a mount point. Writing it in place instead would expose partial values to readers.
-    private var mountedFailure: ClientFailure {
+    private var mountPointFailure: ClientFailure {
         ClientFailure("'\(path)' is a mount point, which cannot be replaced; mount its directory instead of the file")
     }
 
-    private func failure(_ what: String) -> ClientFailure {
-        ClientFailure("cannot \(what) '\(path)': \(String(cString: strerror(errno)))")
+    private func failure(_ attempt: String) -> ClientFailure {
+        ClientFailure("cannot \(attempt) '\(path)': \(String(cString: strerror(errno)))")
     }
 
-    private static func irregularType(_ status: stat) -> String? {
+    private static func nonRegularFileType(_ status: stat) -> String? {
         switch status.st_mode & S_IFMT {
         case S_IFREG: nil
         case S_IFDIR: "a directory"
@@ -103,16 +103,16 @@ extension FileLocation {
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size == content.count
         else { return false }
-        var done = 0
-        let found = SecretBytes(count: content.count) { bytes in
-            while done < bytes.count {
-                let count = read(descriptor, bytes.baseAddress?.advanced(by: done), bytes.count - done)
+        var readCount = 0
+        let fileContent = SecretBytes(count: content.count) { bytes in
+            while readCount < bytes.count {
+                let count = read(descriptor, bytes.baseAddress?.advanced(by: readCount), bytes.count - readCount)
                 if count < 0 && errno == EINTR { continue }
                 guard count > 0 else { return }
-                done += count
+                readCount += count
             }
         }
-        guard done == content.count else { return false }
-        return isEqualInConstantTime(found.bytes, content.bytes)
+        guard readCount == content.count else { return false }
+        return isEqualInConstantTime(fileContent.bytes, content.bytes)
     }
 }

@@ -39,11 +39,11 @@ struct ReloadAction: Sendable {
             throw ClientFailure(error.description)
         }
         // IDs of 0 and below would signal process groups.
-        guard let process = pid_t(text), process > 1 else { throw ClientFailure("'\(file)' holds no process id") }
-        if kill(process, signal) != 0, errno != ESRCH {
+        guard let pid = pid_t(text), pid > 1 else { throw ClientFailure("'\(file)' holds no process id") }
+        if kill(pid, signal) != 0, errno != ESRCH {
             throw ClientFailure(
-                "cannot signal the process \(process) of '\(file)': \(String(cString: strerror(errno)))")
+                "cannot signal the process \(pid) of '\(file)': \(String(cString: strerror(errno)))")
         }
-        logger.notice("signalled the process", metadata: ["pid": "\(process)"])
+        logger.notice("signalled the process", metadata: ["pid": "\(pid)"])
     }
 }

@@ -29,10 +29,10 @@ struct ShellCommand: Sendable {
         /// - Returns: A failure unless the exit status is 0; nil if the task is cancelled first, in which case the
         ///   command keeps running and can be waited for again.
         func waitForExit() async -> Result<Void, ClientFailure>? {
-            guard let ending = await command.waitForExit() else { return nil }
-            return ending == .exited(0)
+            guard let exitStatus = await command.waitForExit() else { return nil }
+            return exitStatus == .exited(0)
                 ? .success(())
-                : .failure(ClientFailure("the reload command \(ending)", isRetryable: ending == .timedOut))
+                : .failure(ClientFailure("the reload command \(exitStatus)", isRetryable: exitStatus == .timedOut))
         }
     }
 }

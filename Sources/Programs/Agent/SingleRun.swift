@@ -13,19 +13,19 @@ struct SingleRun {
         let managedFiles = configuration.agentSettings.files
         let reload = configuration.agentSettings.reload
         var client = FailoverClient(
-            nodes: configuration.nodes, settings: configuration.settings, credentials: nil, logger: logger)
-        let (contents, readings) = try await client.readOnce(managedFiles.flatMap(\.references)) {
-            readings throws(ClientFailure) in
-            try managedFiles.map { managed throws(ClientFailure) in try managed.content(from: readings) }
+            failover: configuration.nodes, settings: configuration.settings, credentials: nil, logger: logger)
+        let (contents, fetchedVersions) = try await client.readOnce(managedFiles.flatMap(\.references)) {
+            fetchedVersions throws(ClientFailure) in
+            try managedFiles.map { managed throws(ClientFailure) in try managed.content(from: fetchedVersions) }
         }
         let locations = try managedFiles.map { managed throws(ClientFailure) in try managed.file.locate() }
-        var files = FileUpdater()
-        files.adopt(managedFiles.map(\.file), reload: reload)
+        var fileUpdater = FileUpdater()
+        fileUpdater.adopt(managedFiles.map(\.file), reload: reload)
         for (managed, (content, location)) in zip(managedFiles, zip(contents, locations)) {
-            if try files.update(content, in: managed.file, at: location, reload: reload, logger: logger) {
-                managed.logWrite(from: readings, to: logger)
+            if try fileUpdater.update(content, in: managed.file, at: location, reload: reload, logger: logger) {
+                managed.logWrite(from: fetchedVersions, to: logger)
             }
         }
-        try await files.runPendingReload(reload, logger: logger)
+        try await fileUpdater.runPendingReload(reload, logger: logger)
     }
 }

@@ -52,35 +52,35 @@ struct ClientEnvironment {
     /// AWS_REGION, and Node.js takes its CA from NODE_EXTRA_CA_CERTS.
     ///
     /// - Parameter dataDirectory: The data directory of the node that operator commands connect to.
-    func update(region: String, authoritiesFile: String, endpoints: [String], dataDirectory: String) throws {
-        let authorities = authoritiesFile.shellQuoted
-        let head = """
+    func update(region: String, caFile: String, endpoints: [String], dataDirectory: String) throws {
+        let quotedCAFile = caFile.shellQuoted
+        let generatedLines = """
             # Written by Conclave: source this, then use any AWS client.
             unset \(Self.variablesToUnset.joined(separator: " "))
             export AWS_ENDPOINT_URL=\(endpoints[0])
             export CONCLAVE_ENDPOINTS=\(endpoints.joined(separator: ","))
             export CONCLAVE_DATA_DIR=\(dataDirectory.shellQuoted)
-            export AWS_CA_BUNDLE=\(authorities)
-            export NODE_EXTRA_CA_CERTS=\(authorities)
+            export AWS_CA_BUNDLE=\(quotedCAFile)
+            export NODE_EXTRA_CA_CERTS=\(quotedCAFile)
             export AWS_REGION=\(region)
             export AWS_DEFAULT_REGION=\(region)
 
             """
-        try PrivateFile.write(SecretBytes(head, try keptLines(), "").bytes, to: file)
+        try PrivateFile.write(SecretBytes(generatedLines, try preservedLines(), "").bytes, to: file)
     }
 
-    private func keptLines() throws -> SecretBytes {
+    private func preservedLines() throws -> SecretBytes {
         try PrivateFile.read(file).withUnsafeBytes { text in
             let lines = text.split(separator: UInt8(ascii: "\n")).filter { line in
                 !Self.generatedLinePrefixes.contains { line.starts(with: $0.utf8) }
             }
-            return SecretBytes(count: lines.reduce(0) { $0 + $1.count + 1 }) { kept in
+            return SecretBytes(count: lines.reduce(0) { $0 + $1.count + 1 }) { output in
                 var end = 0
                 for line in lines {
-                    UnsafeMutableRawBufferPointer(rebasing: kept[end...]).copyMemory(
+                    UnsafeMutableRawBufferPointer(rebasing: output[end...]).copyMemory(
                         from: UnsafeRawBufferPointer(rebasing: line))
                     end += line.count + 1
-                    kept[end - 1] = UInt8(ascii: "\n")
+                    output[end - 1] = UInt8(ascii: "\n")
                 }
             }
         }

@@ -62,26 +62,26 @@ package struct DevCommand: AsyncParsableCommand {
         _ = try functions.read()
         // Closing the terminal stops the cluster, like Ctrl-C.
         let events = ProcessEvents(hangup: .stop)
-        let home = try DevDirectory(directory, allowsOtherFiles: background)
-        defer { home.removeIfTemporary() }
-        var cluster = LocalCluster(region: region, in: home.path, exitsWithParent: !background, events: events)
+        let devDirectory = try DevDirectory(directory, allowsOtherFiles: background)
+        defer { devDirectory.removeIfTemporary() }
+        var cluster = LocalCluster(region: region, in: devDirectory.path, exitsWithParent: !background, events: events)
         if background {
             do { return try await startInBackground(&cluster) } catch is CancellationError { throw ExitCode.failure }
         }
         try cluster.lockFolder()
         var problem: (any Error)?
-        do { try await serve(&cluster, home) } catch { problem = error }
+        do { try await serve(&cluster, devDirectory) } catch { problem = error }
         await cluster.stop()
         // A stop request while the nodes are starting is not an error.
         if let problem, !(problem is CancellationError) { throw problem }
     }
 
-    private func serve(_ cluster: inout LocalCluster, _ home: DevDirectory) async throws {
+    private func serve(_ cluster: inout LocalCluster, _ devDirectory: DevDirectory) async throws {
         try await start(&cluster) { cluster, key in
             try await SampleSecret.store(
-                at: try cluster.endpoints()[0], authoritiesFile: cluster.authoritiesFile, as: key, region: region)
+                at: try cluster.endpoints()[0], caFile: cluster.caFile, as: key, region: region)
         }
-        guard FileHandles.write(try introduction(to: cluster, home)) else {
+        guard FileHandles.write(try introduction(to: cluster, devDirectory)) else {
             throw CommandFailure(
                 description: "nobody can learn how to reach the cluster: standard output is closed or full")
         }
@@ -95,13 +95,13 @@ package struct DevCommand: AsyncParsableCommand {
         try await start(&cluster) { _, _ in }
     }
 
-    private func start(_ cluster: inout LocalCluster, whenNew: (LocalCluster, AccessCredentials) async throws -> Void)
+    private func start(_ cluster: inout LocalCluster, onCreated: (LocalCluster, AccessCredentials) async throws -> Void)
         async throws
     {
         if let nodes, nodes < cluster.nodes.count {
             FileHandles.print("the cluster has \(cluster.nodes.count) nodes, and none is removed\n")
         }
-        try await cluster.start(count: nodes ?? 1, account: account, accessKeyID: accessKeyID, whenNew: whenNew)
+        try await cluster.start(count: nodes ?? 1, account: account, accessKeyID: accessKeyID, onCreated: onCreated)
         await cluster.setRunner(options: noRunner ? nil : functions.arguments)
     }
 
@@ -121,7 +121,7 @@ package struct DevCommand: AsyncParsableCommand {
 
     /// Returns the getting-started text. Its commands pass `--endpoint-url`, because Debian's AWS CLI ignores
     /// AWS_ENDPOINT_URL and would send the secret to AWS.
-    private func introduction(to cluster: LocalCluster, _ home: DevDirectory) throws -> String {
+    private func introduction(to cluster: LocalCluster, _ devDirectory: DevDirectory) throws -> String {
         let endpoints = try cluster.endpoints().map(\.url)
         let aws = "  aws --endpoint-url \(endpoints[0]) secretsmanager"
         var text = """
@@ -137,7 +137,7 @@ package struct DevCommand: AsyncParsableCommand {
 
             """
         text +=
-            home.isTemporary
+            devDirectory.isTemporary
             ? "Ctrl-C ends the cluster and removes all that it holds.\n"
             : "Ctrl-C ends the cluster. Its data stays in '\(cluster.folder)'.\n"
         return text

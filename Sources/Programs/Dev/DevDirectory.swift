@@ -10,13 +10,13 @@ struct DevDirectory {
     let isTemporary: Bool
 
     /// - Parameters:
-    ///   - given: The directory that the user chose, created if missing; nil for a temporary directory.
-    ///   - mayHoldMore: Whether the directory may also contain unrelated files.
-    init(_ given: String?, allowsOtherFiles: Bool) throws {
-        isTemporary = given == nil
+    ///   - requestedPath: The directory that the user chose, created if missing; nil for a temporary directory.
+    ///   - allowsOtherFiles: Whether the directory may also contain unrelated files.
+    init(_ requestedPath: String?, allowsOtherFiles: Bool) throws {
+        isTemporary = requestedPath == nil
         let directoryPath: String
-        if let given {
-            directoryPath = try RawSetting(text: given, origin: "--directory").parse(SettingParser.path)
+        if let requestedPath {
+            directoryPath = try RawSetting(text: requestedPath, origin: "--directory").parse(SettingParser.path)
             try DurableFile.makeDirectory(directoryPath)
         } else {
             directoryPath = try Self.makeTemporary()
@@ -27,9 +27,9 @@ struct DevDirectory {
         }
         path = String(cString: resolved)
         free(resolved)
-        let names = DataDirectory(path: path).entryNames(besides: "")
-        let isOurs = names.isEmpty || names.contains { access("\(path)/\($0)/node-1", F_OK) == 0 }
-        guard allowsOtherFiles || isOurs else {
+        let names = DataDirectory(path: path).entryNames(excluding: "")
+        let isEmptyOrHasCluster = names.isEmpty || names.contains { access("\(path)/\($0)/node-1", F_OK) == 0 }
+        guard allowsOtherFiles || isEmptyOrHasCluster else {
             throw CommandFailure(description: "'\(path)' holds other things; choose an empty directory, or a new one")
         }
     }

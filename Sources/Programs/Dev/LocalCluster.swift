@@ -46,7 +46,7 @@ struct LocalCluster {
     }
 
     var environment: ClientEnvironment { ClientEnvironment(file: folder + "/env") }
-    var authoritiesFile: String { folder + "/ca.pem" }
+    var caFile: String { folder + "/ca.pem" }
 
     func endpoints() throws(CommandFailure) -> [APIEndpoint] {
         var endpoints: [APIEndpoint] = []
@@ -65,7 +65,7 @@ struct LocalCluster {
         try DataDirectory(path: folder).takeLock(of: "the cluster")
         guard exitsWithParent else { return }
         for node in nodes {
-            guard let process = node.process else { continue }
+            guard let process = node.pid else { continue }
             throw CommandFailure(
                 description: "node \(node.number) of '\(folder)' runs already; stop it first: kill \(process)")
         }
@@ -73,37 +73,38 @@ struct LocalCluster {
 
     /// Starts all nodes, adds new ones until there are `count`, and waits until the cluster is healthy.
     ///
-    /// - Parameter whenNew: Called with the root user's access key as soon as a newly created cluster serves.
+    /// - Parameter onCreated: Called with the root user's access key as soon as a newly created cluster serves.
     mutating func start(
         count: Int, account: String?, accessKeyID: String?,
-        whenNew: (LocalCluster, AccessCredentials) async throws -> Void
+        onCreated: (LocalCluster, AccessCredentials) async throws -> Void
     ) async throws {
-        let created = try makeIfNew(account: account, accessKeyID: accessKeyID)
+        let newCluster = try initializeIfNew(account: account, accessKeyID: accessKeyID)
         try startMembers()
         // A node whose data is gone leaves the cluster degraded until a replacement has joined, so accept that here.
         try await waitUntilHealthy(orElse: { $0.health == .degraded && $0.nodes.contains { $0.leader != nil } })
-        if let created {
+        if let newCluster {
             // The user who starts this cluster is its operator, and should see its findings in the console too.
-            _ = try AdminClient(directory: nodes[0].directory).sendRequest(ClusterAccountRequest.set(created.account))
-            try await whenNew(self, created.key)
+            _ = try AdminClient(directory: nodes[0].directory).sendRequest(
+                ClusterAccountRequest.set(newCluster.account))
+            try await onCreated(self, newCluster.key)
         }
         for number in 1...max(count, nodes.count) where number > nodes.count || !nodes[number - 1].directory.hasNode {
             try await join(number)
         }
         try await waitUntilHealthy(orElse: { hasOnlyLostNodes($0) || hasOnlyAuditFailures($0) })
         // Copy the CA certificate again, since the CA may have been rotated.
-        try TextFile.write(try TextFile.read(nodes[0].directory.authorityCertificateFile), to: authoritiesFile)
+        try TextFile.write(try TextFile.read(nodes[0].directory.caFile), to: caFile)
         try environment.update(
-            region: region, authoritiesFile: authoritiesFile, endpoints: try endpoints().map(\.url),
+            region: region, caFile: caFile, endpoints: try endpoints().map(\.url),
             dataDirectory: nodes[0].directory.path)
     }
 
     /// Whether the cluster is up and some nodes cannot write their audit trail; prints a warning for each. Each node's
     /// own setting decides how that affects calls.
     private func hasOnlyAuditFailures(_ status: ClusterStatus) -> Bool {
-        let failing = status.nodes.filter { $0.audit == "failing" }
-        guard !failing.isEmpty, status.nodes.allSatisfy({ $0.voter && $0.leader != nil }) else { return false }
-        for node in failing {
+        let failingNodes = status.nodes.filter { $0.audit == "failing" }
+        guard !failingNodes.isEmpty, status.nodes.allSatisfy({ $0.voter && $0.leader != nil }) else { return false }
+        for node in failingNodes {
             FileHandles.printToStandardError(
                 "node \(node.id) cannot write its audit trail; its log in '\(folder)' says why")
         }
@@ -112,13 +113,13 @@ struct LocalCluster {
 
     /// Whether the cluster's only problem is members whose local data is gone; prints a hint for each.
     private func hasOnlyLostNodes(_ status: ClusterStatus) -> Bool {
-        let lost = status.nodes.filter { $0.role == "unreachable" }
-        guard !lost.isEmpty, status.nodes.count - lost.count == nodes.count,
+        let lostNodes = status.nodes.filter { $0.role == "unreachable" }
+        guard !lostNodes.isEmpty, status.nodes.count - lostNodes.count == nodes.count,
             status.nodes.allSatisfy({ $0.voter || $0.role == "unreachable" })
         else {
             return false
         }
-        for node in lost {
+        for node in lostNodes {
             FileHandles.printToStandardError(
                 "node \(node.id) is lost; to forget it: conclave cluster remove --node \(node.id) --data-dir \(nodes[0].directory.path.shellQuoted)"
             )
@@ -126,7 +127,7 @@ struct LocalCluster {
         return true
     }
 
-    private mutating func makeIfNew(account: String?, accessKeyID: String?) throws -> (
+    private mutating func initializeIfNew(account: String?, accessKeyID: String?) throws -> (
         account: String, key: AccessCredentials
     )? {
         guard !environment.exists, !nodes.contains(where: \.directory.hasNode) else {
@@ -150,15 +151,15 @@ struct LocalCluster {
         if !nodes[0].hasRun { try? FileManager.default.removeItem(atPath: nodes[0].directory.path) }
         var ports = knownPorts
         try nodes[0].chooseAddresses(&ports)
-        let created = try LocalClusterInitializer.make(
+        let newCluster = try LocalClusterInitializer.initialize(
             nodes[0], region: region, account: account, accessKeyID: accessKeyID,
             variables: LocalNode.variables(exitsWithParent: exitsWithParent))
         // Keep a copy of the CA certificate, since the first node may be removed later.
-        try TextFile.write(try TextFile.read(nodes[0].directory.authorityCertificateFile), to: authoritiesFile)
+        try TextFile.write(try TextFile.read(nodes[0].directory.caFile), to: caFile)
         try TextFile.write("", to: auditSwitchMarker)
-        try environment.create(created.key)
-        report("made keys, certificates and the first access key")
-        return created
+        try environment.create(newCluster.key)
+        reportProgress("made keys, certificates and the first access key")
+        return newCluster
     }
 
     private mutating func addNode() throws {
@@ -169,7 +170,7 @@ struct LocalCluster {
 
     /// The ports of the nodes of all regions, including nodes that are currently down.
     private var knownPorts: LocalPorts {
-        LocalPorts(taken: Set(regionFolders.flatMap { Self.nodes(in: $0).flatMap(\.ports) }))
+        LocalPorts(assignedPorts: Set(regionFolders.flatMap { Self.nodes(in: $0).flatMap(\.ports) }))
     }
 
     private var regionFolders: [String] {
@@ -180,20 +181,20 @@ struct LocalCluster {
         // Nodes that change ports find the others at their old addresses. If all changed at once, they could never find
         // each other again.
         let members = nodes.filter(\.directory.hasNode)
-        guard members.count == 1 || members.contains(where: { $0.process != nil || $0.keepsPeerAddress }) else {
+        guard members.count == 1 || members.contains(where: { $0.pid != nil || $0.keepsPeerAddress }) else {
             throw CommandFailure(
                 description: "other programs have taken the ports by which the nodes of '\(folder)' find each other "
                     + "(\(try members.map { node throws(CommandFailure) in try node.address(.peers) }.joined(separator: ", "))); stop one of them first"
             )
         }
         var ports = knownPorts
-        var count = 0
-        for index in nodes.indices where nodes[index].directory.hasNode && nodes[index].process == nil {
+        var startedCount = 0
+        for index in nodes.indices where nodes[index].directory.hasNode && nodes[index].pid == nil {
             try nodes[index].chooseAddresses(&ports)
             try launch(index)
-            count += 1
+            startedCount += 1
         }
-        if count > 0 { report("started \(count) of them") }
+        if startedCount > 0 { reportProgress("started \(startedCount) of them") }
     }
 
     /// Adds a new member, or completes an interrupted join.
@@ -213,7 +214,7 @@ struct LocalCluster {
         try launch(index, LocalNode.JoinInfo(peers: peers.joined(separator: ","), token: token))
         let node = nodes[index]
         try await wait(for: [node]) { node.hasServed }
-        report("node \(number) joined")
+        reportProgress("node \(number) joined")
     }
 
     /// Starts one node at its previous addresses. It cannot serve until a majority of the nodes is running.
@@ -222,7 +223,7 @@ struct LocalCluster {
     mutating func start(only number: Int) async throws -> Bool {
         try launch(number - 1)
         let node = nodes[number - 1]
-        let hasMajority = 2 * nodes.count(where: { $0.process != nil }) > nodes.count
+        let hasMajority = 2 * nodes.count(where: { $0.pid != nil }) > nodes.count
         try await wait(for: [node]) {
             guard node.hasServed, let status = try? AdminClient(directory: node.directory).status().status else {
                 return false
@@ -241,12 +242,15 @@ struct LocalCluster {
         do {
             let endpoints = try endpoints()
             try DurableFile.makeDirectory(runner.folder)
-            let user = RunnerUser(endpoint: endpoints[0], authoritiesFile: authoritiesFile, region: region)
-            let others = regionFolders.map { LocalRunner(in: $0, exitsWithParent: false).credentialsFile }
-            try await user.provideKey(in: runner.credentialsFile, others: others, root: try environment.rootKey())
+            let user = RunnerUser(endpoint: endpoints[0], caFile: caFile, region: region)
+            let otherCredentialsFiles = regionFolders.map {
+                LocalRunner(in: $0, exitsWithParent: false).credentialsFile
+            }
+            try await user.provideKey(
+                in: runner.credentialsFile, otherFiles: otherCredentialsFiles, root: try environment.rootKey())
             let connectionOptions = [
                 "--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle",
-                authoritiesFile,
+                caFile,
             ]
             try await runner.run(with: connectionOptions + options)
         } catch {
@@ -277,18 +281,18 @@ struct LocalCluster {
 
     /// Waits until every node serves, votes and is caught up.
     ///
-    /// - Parameter isEnough: Whether a status short of healthy is acceptable.
-    private func waitUntilHealthy(orElse isEnough: (ClusterStatus) -> Bool) async throws {
-        let first = AdminClient(directory: nodes[0].directory)
+    /// - Parameter isAcceptable: Whether a status short of healthy is acceptable.
+    private func waitUntilHealthy(orElse isAcceptable: (ClusterStatus) -> Bool) async throws {
+        let adminClient = AdminClient(directory: nodes[0].directory)
         let members = nodes.filter(\.directory.hasNode)
         try await wait(for: members) {
-            guard members.allSatisfy(\.hasServed), let status = try? first.status().status else { return false }
-            guard let full = status.nodes.first(where: { $0.diskLow == true }) else {
-                return status.health == .healthy || isEnough(status)
+            guard members.allSatisfy(\.hasServed), let status = try? adminClient.status().status else { return false }
+            guard let lowDiskNode = status.nodes.first(where: { $0.diskLow == true }) else {
+                return status.health == .healthy || isAcceptable(status)
             }
             throw CommandFailure(
                 description:
-                    "only \((full.diskFreeBytes ?? 0) >> 20) MiB are free for '\(folder)', so the nodes take no writes; make room, or choose another directory"
+                    "only \((lowDiskNode.diskFreeBytes ?? 0) >> 20) MiB are free for '\(folder)', so the nodes take no writes; make room, or choose another directory"
             )
         }
     }
@@ -297,7 +301,7 @@ struct LocalCluster {
         let deadline = ContinuousClock.now + Self.startTimeout
         while try !isReached() {
             if events.isStopping { throw CancellationError() }
-            for node in nodes where node.process == nil {
+            for node in nodes where node.pid == nil {
                 throw CommandFailure(description: node.startupFailureMessage)
             }
             guard ContinuousClock.now < deadline else {
@@ -311,7 +315,7 @@ struct LocalCluster {
     }
 
     /// Prints startup progress, but only when run from a script.
-    private func report(_ message: String) { if !exitsWithParent { FileHandles.print(message + "\n") } }
+    private func reportProgress(_ message: String) { if !exitsWithParent { FileHandles.print(message + "\n") } }
 
     // MARK: Supervision and shutdown
 
@@ -325,14 +329,14 @@ struct LocalCluster {
                 switch outcome {
                 case .stopped:
                     FileHandles.printToStandardError("\(name) was stopped, and stays so until the next start")
-                case .failed(let how) where nodes[index].hasServed:
-                    FileHandles.printToStandardError("\(name) was ended \(how), and is started again")
+                case .failed(let exitDescription) where nodes[index].hasServed:
+                    FileHandles.printToStandardError("\(name) was ended \(exitDescription), and is started again")
                     try launch(index)
                 case .failed: FileHandles.printToStandardError(nodes[index].startupFailureMessage)
                 }
             }
             runner.restartIfCrashed()
-            guard nodes.contains(where: { $0.process != nil }) else {
+            guard nodes.contains(where: { $0.pid != nil }) else {
                 throw CommandFailure(description: "no node is left")
             }
             try await Task.sleep(for: Self.pollInterval)
@@ -347,9 +351,9 @@ struct LocalCluster {
 
     /// Stops the nodes, and returns once all have exited.
     private static func stop(_ nodes: [LocalNode]) async {
-        for process in nodes.compactMap(\.process) { kill(process, SIGTERM) }
+        for process in nodes.compactMap(\.pid) { kill(process, SIGTERM) }
         let deadline = ContinuousClock.now + stopTimeout
-        while case let running = nodes.compactMap(\.process), !running.isEmpty {
+        while case let running = nodes.compactMap(\.pid), !running.isEmpty {
             if ContinuousClock.now >= deadline { for process in running { kill(process, SIGKILL) } }
             try? await Task.sleep(for: pollInterval)
         }

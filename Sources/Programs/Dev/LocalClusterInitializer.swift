@@ -16,7 +16,7 @@ enum LocalClusterInitializer {
     /// - Parameter variables: The environment variables to pass on, in addition to the secret access key.
     /// - Returns: The first account, and its root user's access key.
     /// - Throws: `ExitCode` if `init` fails; it has printed the reason itself.
-    static func make(
+    static func initialize(
         _ node: LocalNode, region: String, account: String?, accessKeyID: String?, variables: Set<String>
     ) throws -> (account: String, key: AccessCredentials) {
         var arguments = ["operator", "init", "--format", "json", "--data-dir", node.directory.path, "--region", region]
@@ -35,24 +35,26 @@ enum LocalClusterInitializer {
     }
 
     private static func run(_ arguments: [String], _ variables: Set<String>) throws -> SecretBytes {
-        var ends: [CInt] = [0, 0]
-        guard pipe(&ends) == 0 else {
+        var pipeDescriptors: [CInt] = [0, 0]
+        guard pipe(&pipeDescriptors) == 0 else {
             throw CommandFailure(description: "cannot make a pipe: \(String(cString: strerror(errno)))")
         }
-        defer { close(ends[0]) }
+        defer { close(pipeDescriptors[0]) }
         let process: pid_t
         do {
-            defer { close(ends[1]) }
+            defer { close(pipeDescriptors[1]) }
             process = try ChildProcess.startConclave(
-                arguments, variables: variables, output: ends[1], error: STDERR_FILENO)
+                arguments, variables: variables, output: pipeDescriptors[1], error: STDERR_FILENO)
         }
         var text = [UInt8](repeating: 0, count: outputByteCountMax)
         defer { text.withUnsafeMutableBytes { wipe($0) } }
         var count = 0
-        while case let more = text.withUnsafeMutableBytes({ read(ends[0], $0.baseAddress! + count, $0.count - count) }),
-            more != 0
+        while case let readCount = text.withUnsafeMutableBytes({
+            read(pipeDescriptors[0], $0.baseAddress! + count, $0.count - count)
+        }),
+            readCount != 0
         {
-            if more > 0 { count += more } else if errno != EINTR { break }
+            if readCount > 0 { count += readCount } else if errno != EINTR { break }
         }
         var status: CInt = 0
         while waitpid(process, &status, 0) < 0, errno == EINTR {}

@@ -47,19 +47,20 @@ struct LocalNode: Sendable {
     let number: Int
     let folder: String
     /// The size of the log when the node was last started.
-    private var logStart: off_t = 0
+    private var logStartOffset: off_t = 0
     /// The node's process ID, if this process started it.
-    private var child: pid_t?
-    private var tie: ParentDeathPipe?
+    private var childPID: pid_t?
+    /// Makes the node exit when this process does; nil if the node may outlive it.
+    private var parentDeathPipe: ParentDeathPipe?
 
-    /// - Parameter cluster: The cluster's folder.
-    init(number: Int, in cluster: String) {
+    /// - Parameter clusterFolder: The cluster's folder.
+    init(number: Int, in clusterFolder: String) {
         self.number = number
-        folder = "\(cluster)/node-\(number)"
+        folder = "\(clusterFolder)/node-\(number)"
     }
 
     var directory: DataDirectory { DataDirectory(path: folder + "/data") }
-    private var processFile: String { folder + "/pid" }
+    private var pidFile: String { folder + "/pid" }
     private var logFile: String { folder + "/log" }
 
     // MARK: Addresses
@@ -90,24 +91,24 @@ struct LocalNode: Sendable {
     // MARK: Process
 
     /// The node's process ID, if it is running.
-    var process: pid_t? {
-        guard let child else { return externalProcess }
+    var pid: pid_t? {
+        guard let childPID else { return externalPID }
         // WNOWAIT leaves the exit status for `takeExitOutcome`.
-        var ending = siginfo_t()
-        let isThere = waitid(P_PID, id_t(child), &ending, WEXITED | WNOHANG | WNOWAIT) == 0
-        return isThere && ending.si_signo == 0 ? child : nil
+        var exitInfo = siginfo_t()
+        let isChild = waitid(P_PID, id_t(childPID), &exitInfo, WEXITED | WNOHANG | WNOWAIT) == 0
+        return isChild && exitInfo.si_signo == 0 ? childPID : nil
     }
 
     /// The node's process ID if another process started it. The ID in the pid file may have been reused, so the command
     /// line must name the data directory, possibly under a parent folder's former name. A process that has only just
     /// started has no command line yet.
-    private var externalProcess: pid_t? {
-        guard let process = (try? TextFile.read(processFile)).flatMap({ pid_t($0.trimmed) }),
+    private var externalPID: pid_t? {
+        guard let process = (try? TextFile.read(pidFile)).flatMap({ pid_t($0.trimmed) }),
             let command = FileManager.default.contents(atPath: "/proc/\(process)/cmdline")
         else { return nil }
-        let words = String(decoding: command, as: UTF8.self).split(separator: "\0").map { String($0) }
+        let arguments = String(decoding: command, as: UTF8.self).split(separator: "\0").map { String($0) }
         let pathSuffix = "/" + directory.path.split(separator: "/").suffix(3).joined(separator: "/")
-        return words.contains { $0.hasSuffix(pathSuffix) || DataDirectory.isSameFile($0, directory.path) }
+        return arguments.contains { $0.hasSuffix(pathSuffix) || DataDirectory.isSameFile($0, directory.path) }
             ? process : nil
     }
 
@@ -121,22 +122,23 @@ struct LocalNode: Sendable {
         for listener in Listener.allCases { arguments += ["--" + listener.rawValue, try address(listener)] }
         if let joinInfo { arguments += ["--join", joinInfo.peers] }
         // The node creates this file again once it serves.
-        unlink(directory.addressFile)
+        unlink(directory.apiAddressFile)
         let log = open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard log >= 0 else {
             throw CommandFailure(description: "cannot open '\(logFile)': \(String(cString: strerror(errno)))")
         }
         defer { close(log) }
-        logStart = lseek(log, 0, SEEK_END)
+        logStartOffset = lseek(log, 0, SEEK_END)
         let token = joinInfo.map { SecretBytes(EnvironmentVariables.joinToken + "=", $0.token, "\0") }
-        tie = exitsWithParent ? try ParentDeathPipe() : nil
+        parentDeathPipe = exitsWithParent ? try ParentDeathPipe() : nil
         let process = try ChildProcess.startConclave(
-            arguments, variables: Self.variables(exitsWithParent: exitsWithParent), entry: token, input: tie?.input,
+            arguments, variables: Self.variables(exitsWithParent: exitsWithParent), extraEntry: token,
+            input: parentDeathPipe?.input,
             output: log, error: log)
-        tie?.bind(process)
-        child = process
+        parentDeathPipe?.bind(process)
+        childPID = process
         do {
-            try TextFile.write("\(process)\n", to: processFile)
+            try TextFile.write("\(process)\n", to: pidFile)
         } catch {
             // Without a pid file, the process could never be found again.
             kill(process, SIGKILL)
@@ -157,7 +159,7 @@ struct LocalNode: Sendable {
     /// - Returns: Nil while it is running, and once its exit has been reported.
     func takeExitOutcome() -> ExitOutcome? {
         var status: CInt = 0
-        guard let child, waitpid(child, &status, WNOHANG) == child else { return nil }
+        guard let childPID, waitpid(childPID, &status, WNOHANG) == childPID else { return nil }
         // The lowest seven bits are the signal that ended it (wait(2)).
         if status == 0 { return .stopped }
         return .failed(status & 0x7f == 0 ? "with status \(status >> 8 & 0xff)" : "by signal \(status & 0x7f)")
@@ -167,7 +169,7 @@ struct LocalNode: Sendable {
     var hasRun: Bool { access(logFile, F_OK) == 0 }
 
     /// Whether the node has served clients since its last start.
-    var hasServed: Bool { access(directory.addressFile, F_OK) == 0 }
+    var hasServed: Bool { access(directory.apiAddressFile, F_OK) == 0 }
 
     /// Explains why the node exited before it served.
     var startupFailureMessage: String {
@@ -190,7 +192,7 @@ struct LocalNode: Sendable {
         guard log >= 0 else { return "" }
         defer { close(log) }
         var text = [UInt8](repeating: 0, count: 4_096)
-        lseek(log, max(logStart, lseek(log, 0, SEEK_END) - text.count), SEEK_SET)
+        lseek(log, max(logStartOffset, lseek(log, 0, SEEK_END) - text.count), SEEK_SET)
         let count = read(log, &text, text.count)
         return String(decoding: text.prefix(max(0, count)), as: UTF8.self)
     }

@@ -10,16 +10,16 @@ struct LocalPorts {
     private static let reserved = Mutex<Set<Int>>([])
 
     /// Ports that belong to nodes, whether they run or not.
-    private var taken: Set<Int>
+    private var assignedPorts: Set<Int>
 
-    init(taken: Set<Int>) { self.taken = taken }
+    init(assignedPorts: Set<Int>) { self.assignedPorts = assignedPorts }
 
-    /// - Returns: The lowest port from `first` upwards that is free and not assigned to a node.
-    mutating func take(from first: Int) throws(CommandFailure) -> Int {
-        guard let port = (first..<32_768).first(where: { !taken.contains($0) && Self.reserve($0) }) else {
-            throw CommandFailure(description: "no port of 127.0.0.1 from \(first) to 32767 is free")
+    /// - Returns: The lowest port from `firstPort` upwards that is free and not assigned to a node.
+    mutating func take(from firstPort: Int) throws(CommandFailure) -> Int {
+        guard let port = (firstPort..<32_768).first(where: { !assignedPorts.contains($0) && Self.reserve($0) }) else {
+            throw CommandFailure(description: "no port of 127.0.0.1 from \(firstPort) to 32767 is free")
         }
-        taken.insert(port)
+        assignedPorts.insert(port)
         return port
     }
 
@@ -63,8 +63,8 @@ struct LocalPorts {
         let descriptor = socket(family, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return nil }
         // Set SO_REUSEADDR as servers do, since closed connections hold a port for a minute.
-        var yes: CInt = 1
-        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
+        var reuseAddress: CInt = 1
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &reuseAddress, socklen_t(MemoryLayout<CInt>.size))
         let status = withUnsafeBytes(of: address) {
             bind(descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
         }

@@ -12,37 +12,37 @@ struct LocalRunner {
     let folder: String
     private let exitsWithParent: Bool
     private var arguments: [String] = []
-    private var child: pid_t?
-    private var tie: ParentDeathPipe?
+    private var childPID: pid_t?
+    private var parentDeathPipe: ParentDeathPipe?
     private var restartsLeft = 10
 
     /// - Parameter exitsWithParent: Whether the runner exits when this process does.
-    init(in cluster: String, exitsWithParent: Bool) {
-        folder = cluster + "/runner"
+    init(in clusterFolder: String, exitsWithParent: Bool) {
+        folder = clusterFolder + "/runner"
         self.exitsWithParent = exitsWithParent
     }
 
     var credentialsFile: String { folder + "/credentials" }
     private var workDirectory: String { folder + "/data" }
-    private var processFile: String { folder + "/pid" }
+    private var pidFile: String { folder + "/pid" }
     private var logFile: String { folder + "/log" }
 
     /// The running runner, if any. The ID in the pid file may have been reused, so the command line must name the work
     /// directory, possibly under a parent folder's former name.
-    private var running: (process: pid_t, arguments: [String])? {
-        guard let process = (try? TextFile.read(processFile)).flatMap({ pid_t($0.trimmed) }),
+    private var runningProcess: (process: pid_t, arguments: [String])? {
+        guard let process = (try? TextFile.read(pidFile)).flatMap({ pid_t($0.trimmed) }),
             let command = FileManager.default.contents(atPath: "/proc/\(process)/cmdline")
         else { return nil }
-        let words = String(decoding: command, as: UTF8.self).split(separator: "\0").map { String($0) }
+        let commandLine = String(decoding: command, as: UTF8.self).split(separator: "\0").map { String($0) }
         let pathSuffix = "/" + workDirectory.split(separator: "/").suffix(3).joined(separator: "/")
-        return words.contains { $0.hasSuffix(pathSuffix) } ? (process, Array(words.dropFirst())) : nil
+        return commandLine.contains { $0.hasSuffix(pathSuffix) } ? (process, Array(commandLine.dropFirst())) : nil
     }
 
     /// Starts the runner, replacing one that is running with different arguments.
     mutating func run(with options: [String]) async throws {
         arguments = ["function", "runner", "--work-dir", workDirectory, "--shared-credentials-file", credentialsFile]
         arguments += ["--shutdown-grace-seconds", "\(Self.graceSeconds)"] + options
-        guard exitsWithParent || running?.arguments != arguments else { return }
+        guard exitsWithParent || runningProcess?.arguments != arguments else { return }
         await stop()
         try start()
     }
@@ -51,28 +51,29 @@ struct LocalRunner {
         let log = try OwnedDescriptor(
             open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600), "open '\(logFile)'")
         defer { withExtendedLifetime(log) {} }
-        tie = exitsWithParent ? try ParentDeathPipe() : nil
+        parentDeathPipe = exitsWithParent ? try ParentDeathPipe() : nil
         // These variables would give the runner a different identity.
         let environment = EnvironmentVariables.entries {
             !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix)
         }
         let process = try ChildProcess.start(
-            try ChildProcess.executablePath(), arguments, environment: environment + [nil], input: tie?.input,
+            try ChildProcess.executablePath(), arguments, environment: environment + [nil],
+            input: parentDeathPipe?.input,
             output: log.rawValue, error: log.rawValue)
-        tie?.bind(process)
-        do { try TextFile.write("\(process)\n", to: processFile) } catch {
+        parentDeathPipe?.bind(process)
+        do { try TextFile.write("\(process)\n", to: pidFile) } catch {
             // Without a pid file, the process could never be found again.
             kill(process, SIGKILL)
             throw error
         }
-        child = process
+        childPID = process
     }
 
     /// Restarts the runner if it has crashed. A runner that was stopped or exited by itself stays down.
     mutating func restartIfCrashed() {
         var status: CInt = 0
-        guard let child, waitpid(child, &status, WNOHANG) == child else { return }
-        self.child = nil
+        guard let childPID, waitpid(childPID, &status, WNOHANG) == childPID else { return }
+        self.childPID = nil
         // The lowest seven bits are the signal that ended it (wait(2)).
         let signal = status & 0x7f
         guard signal != 0, signal != SIGTERM, restartsLeft > 0 else {
@@ -85,13 +86,13 @@ struct LocalRunner {
 
     /// Stops the runner, and returns once it has exited.
     mutating func stop() async {
-        guard let process = child ?? running?.process else { return }
+        guard let process = childPID ?? runningProcess?.process else { return }
         kill(process, SIGTERM)
         let deadline = ContinuousClock.now + Self.stopTimeout
-        while child == nil ? running != nil : waitpid(process, nil, WNOHANG) == 0 {
+        while childPID == nil ? runningProcess != nil : waitpid(process, nil, WNOHANG) == 0 {
             if ContinuousClock.now >= deadline { kill(process, SIGKILL) }
             try? await Task.sleep(for: .milliseconds(20))
         }
-        child = nil
+        childPID = nil
     }
 }

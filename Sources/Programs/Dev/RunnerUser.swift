@@ -11,29 +11,29 @@ struct RunnerUser {
         """
 
     let endpoint: APIEndpoint
-    let authoritiesFile: String
+    let caFile: String
     let region: String
 
     /// Creates the user and an access key, unless `file` already has a key that the cluster accepts.
     ///
-    /// - Parameter others: The credentials files of other regions. With shared accounts, one region's key works in all
-    ///   of them, and only the accounts' home region can create keys.
-    func provideKey(in file: String, others: [String], root: AccessCredentials?) async throws {
+    /// - Parameter otherFiles: The credentials files of other regions. With shared accounts, one region's key works in
+    ///   all of them, and only the accounts' home region can create keys.
+    func provideKey(in file: String, otherFiles: [String], root: AccessCredentials?) async throws {
         if let key = Self.key(in: file), try await account(of: key) != nil { return }
         guard let root, let account = try await account(of: root) else {
             throw ClientFailure("the file 'env' has no key that works")
         }
-        for key in others.compactMap(Self.key) where try await self.account(of: key) == account {
+        for key in otherFiles.compactMap(Self.key) where try await self.account(of: key) == account {
             return try Self.write(key, to: file)
         }
         try await iam("CreateUser", as: root)
         try await iam("PutUserPolicy", [("PolicyName", "run-functions"), ("PolicyDocument", Self.policy)], as: root)
         // Delete an old key, since its secret is lost and a user can have at most two keys.
-        if let old = try await iam("ListAccessKeys", as: root).text("AccessKeyId") {
-            try await iam("DeleteAccessKey", [("AccessKeyId", old)], as: root)
+        if let oldKeyID = try await iam("ListAccessKeys", as: root).text("AccessKeyId") {
+            try await iam("DeleteAccessKey", [("AccessKeyId", oldKeyID)], as: root)
         }
-        let created = try await iam("CreateAccessKey", as: root)
-        guard let id = created.text("AccessKeyId"), let secret = created.secret("SecretAccessKey") else {
+        let createdKey = try await iam("CreateAccessKey", as: root)
+        guard let id = createdKey.text("AccessKeyId"), let secret = createdKey.secret("SecretAccessKey") else {
             throw ClientFailure("the answer of \(endpoint.url) holds no key")
         }
         try Self.write(AccessCredentials(accessKeyID: id, secret: secret), to: file)
@@ -72,7 +72,7 @@ struct RunnerUser {
     private func send(_ service: String, _ form: [(name: String, value: String)], as key: AccessCredentials)
         async throws -> ClientResponse
     {
-        let connection = try await HTTPSConnection.open(endpoint, authoritiesFile: authoritiesFile)
+        let connection = try await HTTPSConnection.open(endpoint, caFile: caFile)
         // A connection that fails closes itself.
         let answer = try await connection.query(form, of: service, as: key, region: region)
         await connection.close()

@@ -7,9 +7,9 @@ enum SampleSecret {
     static let name = "conclave/hello"
 
     static func store(
-        at endpoint: APIEndpoint, authoritiesFile: String, as credentials: AccessCredentials, region: String
+        at endpoint: APIEndpoint, caFile: String, as credentials: AccessCredentials, region: String
     ) async throws {
-        let connection = try await HTTPSConnection.open(endpoint, authoritiesFile: authoritiesFile)
+        let connection = try await HTTPSConnection.open(endpoint, caFile: caFile)
         let result: Result<SecretsAnswer, ClientFailure>
         do throws(ClientFailure) {
             let answer = try await connection.call("CreateSecret", as: credentials, region: region) { json in

@@ -12,10 +12,10 @@ internal import Synchronization
 /// disk.
 enum Editor {
     /// Vim variants, which need ``vimOptions`` to keep them from saving parts of the text in the home directory.
-    private static let vims = ["vim", "gvim", "nvim"]
+    private static let vimNames = ["vim", "gvim", "nvim"]
     private static let vimOptions = " -n -i NONE -c 'set noundofile nobackup nowritebackup'"
     /// The editor's process ID; 0 while no editor is running.
-    private static let process = Atomic<pid_t>(0)
+    private static let editorPID = Atomic<pid_t>(0)
 
     /// - Parameter suffix: The file name extension, by which editors choose syntax highlighting.
     /// - Returns: The file's content after the editor has exited. The file is removed before returning.
@@ -34,7 +34,7 @@ enum Editor {
         }
         let path = "\(directory)/secret\(suffix)"
         let file = try OwnedDescriptor(open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600), "create '\(path)'")
-        guard text.withUnsafeBytes({ FileHandles.writeUnchanged($0, to: file.rawValue) }) else {
+        guard text.withUnsafeBytes({ FileHandles.writeUnescaped($0, to: file.rawValue) }) else {
             throw CommandFailure(attempt: "write '\(path)'")
         }
         withExtendedLifetime(file) {}
@@ -43,7 +43,7 @@ enum Editor {
     }
 
     private static func forward(_ signal: CInt) {
-        let editor = process.load(ordering: .relaxed)
+        let editor = editorPID.load(ordering: .relaxed)
         if editor > 0 { kill(editor, signal) }
     }
 
@@ -79,7 +79,7 @@ enum Editor {
         let file = candidates.first { access($0, X_OK) == 0 }.flatMap { realpath($0, nil) }
         defer { free(file) }
         let names = [program, file.map { String(cString: $0) } ?? ""].compactMap { $0.split(separator: "/").last }
-        return names.contains { name in vims.contains { name.hasPrefix($0) } }
+        return names.contains { name in vimNames.contains { name.hasPrefix($0) } }
     }
 
     /// Unlike a ``ChildProcess``, the editor stays in this process's group, which owns the terminal.
@@ -94,24 +94,24 @@ enum Editor {
         for number in [SIGINT, SIGQUIT, SIGPIPE] { sigaddset(&signals, number) }
         posix_spawnattr_setsigdefault(&attributes, &signals)
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-        let words =
+        let argv =
             ["sh", "-c", "\(command(editor)) \(path.shellQuoted)"].map { (word: String) in strdup(word) } + [nil]
-        defer { for word in words { free(word) } }
+        defer { for word in argv { free(word) } }
         var child = pid_t(0)
         var status = CInt(0)
         errno = posix_spawn(
-            &child, "/bin/sh", nil, &attributes, words, EnvironmentVariables.entries { _ in true } + [nil])
+            &child, "/bin/sh", nil, &attributes, argv, EnvironmentVariables.entries { _ in true } + [nil])
         guard errno == 0 else { throw CommandFailure(attempt: "run /bin/sh") }
-        process.store(child, ordering: .relaxed)
-        defer { process.store(0, ordering: .relaxed) }
+        editorPID.store(child, ordering: .relaxed)
+        defer { editorPID.store(0, ordering: .relaxed) }
         while waitpid(child, &status, 0) < 0 {
             guard errno == EINTR else { throw CommandFailure(attempt: "wait for the editor") }
         }
         guard status != 0 else { return }
         // The lowest seven bits are the signal that ended it (wait(2)).
-        let ending =
+        let exitDescription =
             status & 0x7F == 0 ? "ended with status \(status >> 8 & 0xFF)" : "was ended by signal \(status & 0x7F)"
         throw CommandFailure(
-            description: "the editor '\(editor)' \(ending), so nothing was stored; EDITOR chooses the editor")
+            description: "the editor '\(editor)' \(exitDescription), so nothing was stored; EDITOR chooses the editor")
     }
 }

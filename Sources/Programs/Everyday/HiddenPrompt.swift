@@ -9,7 +9,7 @@ internal import Glibc
 enum HiddenPrompt {
     private enum Key {
         static let interrupt: UInt8 = 0x03
-        static let end: UInt8 = 0x04
+        static let endOfInput: UInt8 = 0x04
         static let backspace: UInt8 = 0x08
         static let eraseLine: UInt8 = 0x15
         static let delete: UInt8 = 0x7F
@@ -19,35 +19,37 @@ enum HiddenPrompt {
     private static let pasteMilliseconds: CInt = 100
 
     static func ask(_ question: String) throws -> SecretBytes {
-        var original = termios()
-        guard tcgetattr(STDIN_FILENO, &original) == 0 else {
+        var originalSettings = termios()
+        guard tcgetattr(STDIN_FILENO, &originalSettings) == 0 else {
             throw CommandFailure(attempt: "read the terminal's settings")
         }
-        var hidden = original
-        cfmakeraw(&hidden)
-        hidden.c_oflag = original.c_oflag
-        guard tcsetattr(STDIN_FILENO, TCSANOW, &hidden) == 0 else { throw CommandFailure(attempt: "hide the input") }
+        var rawSettings = originalSettings
+        cfmakeraw(&rawSettings)
+        rawSettings.c_oflag = originalSettings.c_oflag
+        guard tcsetattr(STDIN_FILENO, TCSANOW, &rawSettings) == 0 else {
+            throw CommandFailure(attempt: "hide the input")
+        }
         defer {
-            tcsetattr(STDIN_FILENO, TCSAFLUSH, &original)
+            tcsetattr(STDIN_FILENO, TCSAFLUSH, &originalSettings)
             FileHandles.printToStandardError("")
         }
         _ = FileHandles.write(question, to: STDERR_FILENO)
-        let typed = Result { try line() }
+        let lineResult = Result { try readLine() }
         // Discard even after a failure: the rest of a paste must not reach the shell.
         let hasMoreLines = discardPaste()
-        let value = try typed.get()
+        let value = try lineResult.get()
         guard !hasMoreLines else {
             throw CommandFailure(description: "the prompt takes one line; give a longer value with --file or a pipe")
         }
         return value
     }
 
-    private static func line() throws -> SecretBytes {
+    private static func readLine() throws -> SecretBytes {
         var count = 0
         let buffer = try SecretBytes(count: ValueInput.byteCountMax) { buffer in
             while true {
                 switch nextByte() {
-                case UInt8(ascii: "\r")?, UInt8(ascii: "\n")?, Key.end?: return
+                case UInt8(ascii: "\r")?, UInt8(ascii: "\n")?, Key.endOfInput?: return
                 case Key.interrupt?, nil: throw CommandFailure(description: "cancelled; nothing was stored")
                 case Key.eraseLine?: count = 0
                 case Key.backspace?, Key.delete?: count = buffer[..<count].lastIndex { !UTF8.isContinuation($0) } ?? 0
@@ -55,7 +57,7 @@ enum HiddenPrompt {
                     throw CommandFailure(
                         description: "the prompt takes no arrow or control keys; nothing was stored, so try again")
                 case let byte?:
-                    guard count < buffer.count else { throw ValueInput.tooLong }
+                    guard count < buffer.count else { throw ValueInput.tooLongError }
                     buffer[count] = byte
                     count += 1
                 }

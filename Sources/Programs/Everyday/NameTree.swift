@@ -9,18 +9,20 @@ enum NameTree {
 
     /// - Parameter indent: Nil at the top level, which has no connecting lines.
     private static func draw(_ names: ArraySlice<Substring>, indent: String?, into text: inout String) {
-        var rest = names
-        while let first = rest.first {
+        var remainingNames = names
+        while let first = remainingNames.first {
             let folder = first.firstIndex(of: "/").map { first[...$0] }
-            let group = folder.map { folder in rest.prefix { $0.hasPrefix(folder) } } ?? rest.prefix(1)
-            rest = rest.dropFirst(group.count)
+            let group =
+                folder.map { folder in remainingNames.prefix { $0.hasPrefix(folder) } } ?? remainingNames.prefix(1)
+            remainingNames = remainingNames.dropFirst(group.count)
             // A name that ends with a slash is "." in its folder.
             text +=
-                (indent.map { $0 + (rest.isEmpty ? "└── " : "├── ") } ?? "") + (folder ?? (first.isEmpty ? "." : first))
+                (indent.map { $0 + (remainingNames.isEmpty ? "└── " : "├── ") } ?? "")
+                + (folder ?? (first.isEmpty ? "." : first))
                 + "\n"
             guard let folder else { continue }
-            let deeper = indent.map { $0 + (rest.isEmpty ? "    " : "│   ") } ?? ""
-            draw(group.map { $0.dropFirst(folder.count) }[...], indent: deeper, into: &text)
+            let childIndent = indent.map { $0 + (remainingNames.isEmpty ? "    " : "│   ") } ?? ""
+            draw(group.map { $0.dropFirst(folder.count) }[...], indent: childIndent, into: &text)
         }
     }
 }

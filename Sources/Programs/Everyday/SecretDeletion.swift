@@ -40,15 +40,15 @@ struct SecretDelete: AsyncParsableCommand {
         }
         let outcome = SecretOutcome(answer)
         let recovery = ". Until \(outcome.deletionDate ?? ""), 'conclave secret restore \(outcome.name)' brings it back"
-        options.show(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
+        options.printResult(outcome, "Deleted \(outcome.name)\(force ? " permanently" : recovery).\n")
     }
 
     private func confirm(_ secret: inout SingleSecretClient) async throws {
         // A forced deletion succeeds even for a mistyped name, so look the secret up first. A denied lookup is ignored,
         // since permission to delete must be enough.
         let description = try await secret.send("DescribeSecret")
-        if description.code != SingleSecretClient.denied {
-            secret.id = SecretOutcome(try await secret.accept(description)).arn
+        if description.code != SingleSecretClient.accessDeniedCode {
+            secret.id = SecretOutcome(try await secret.checkResponse(description)).arn
         }
         var isConfirmed = false
         try confirmation.run(typing: self.secret, options.format) { isAccepted in
@@ -82,6 +82,6 @@ struct SecretRestore: AsyncParsableCommand {
         var secret = try SingleSecretClient(self.secret, options)
         let outcome = SecretOutcome(try await secret.call("RestoreSecret"))
         // RestoreSecret gives the same response for a secret that was not deleted.
-        options.show(outcome, "\(outcome.name) is available, and not scheduled for deletion.\n")
+        options.printResult(outcome, "\(outcome.name) is available, and not scheduled for deletion.\n")
     }
 }

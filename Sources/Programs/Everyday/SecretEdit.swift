@@ -25,24 +25,27 @@ struct SecretEdit: AsyncParsableCommand {
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
-        let old = try await secret.read(ValueReference(id: secret.id))
-        guard old.value.isText else {
-            throw CommandFailure(description: "'\(old.name)' is binary; replace it with 'conclave secret set --file'")
+        let oldVersion = try await secret.read(ValueReference(id: secret.id))
+        guard oldVersion.value.isText else {
+            throw CommandFailure(
+                description: "'\(oldVersion.name)' is binary; replace it with 'conclave secret set --file'")
         }
-        // The node would close an idle connection, and the editor must not inherit it.
+        // Close the connection before editing: the node would close it when idle, and the editor must not inherit it.
         await secret.client.close()
-        let new = try Self.edited(old.value.bytes)
-        var outcome = SecretOutcome(name: old.name, arn: old.arn, versionId: old.versionID)
-        outcome.changed = new != old.value
-        guard new != old.value else { return options.show(outcome, "\(old.name) is unchanged.\n") }
+        let newValue = try Self.editUntilValid(oldVersion.value.bytes)
+        var outcome = SecretOutcome(name: oldVersion.name, arn: oldVersion.arn, versionId: oldVersion.versionID)
+        outcome.changed = newValue != oldVersion.value
+        guard newValue != oldVersion.value else {
+            return options.printResult(outcome, "\(oldVersion.name) is unchanged.\n")
+        }
         // Use the ARN, since the name may belong to another secret by now.
-        secret.id = old.arn
-        let version = try await Self.replace(old, with: new, in: &secret)
+        secret.id = oldVersion.arn
+        let version = try await Self.replace(oldVersion, with: newValue, in: &secret)
         outcome.versionId = version
-        options.show(outcome, "Updated \(old.name), version \(version).\n")
+        options.printResult(outcome, "Updated \(oldVersion.name), version \(version).\n")
     }
 
-    private static func edited(_ old: SecretBytes) throws -> FetchedSecretValue {
+    private static func editUntilValid(_ old: SecretBytes) throws -> FetchedSecretValue {
         let isJSON = SecretObject(old) != nil
         var text = old
         while true {
@@ -82,7 +85,8 @@ struct SecretEdit: AsyncParsableCommand {
     private static func replace(
         _ old: FetchedVersion, with value: FetchedSecretValue, in secret: inout SingleSecretClient
     ) async throws -> String {
-        // A no-op move, which detects a missing permission or an earlier conflict before a draft exists.
+        // Move the current label onto the version that has it. This no-op detects a missing permission or an earlier
+        // conflict before a draft exists.
         try await makeCurrent(old.versionID, after: old, in: &secret)
         let version = UUID().uuidString.lowercased()
         try await secret.call("PutSecretValue") { json in
@@ -103,13 +107,13 @@ struct SecretEdit: AsyncParsableCommand {
     private static func makeCurrent(_ version: String, after old: FetchedVersion, in secret: inout SingleSecretClient)
         async throws
     {
-        let answer = try await secret.moveCurrent(from: old.versionID, to: version)
+        let answer = try await secret.moveCurrentLabel(from: old.versionID, to: version)
         if answer.code == "InvalidParameterException",
             try await secret.read(ValueReference(id: old.arn)).versionID != old.versionID
         {
             throw CommandFailure(
                 description: "'\(old.name)' was changed while you edited it, and keeps that change; edit it again")
         }
-        _ = try await secret.accept(answer)
+        _ = try await secret.checkResponse(answer)
     }
 }

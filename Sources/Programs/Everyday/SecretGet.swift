@@ -41,33 +41,33 @@ struct SecretGet: AsyncParsableCommand {
         // A single request does not need one thread per core.
         NIOSingletons.groupLoopCountSuggestion = 1
         var secret = try SingleSecretClient(of: reference, options)
-        let reading = try await secret.read(reference)
+        let fetched = try await secret.read(reference)
         let value =
-            try reference.member.map { FetchedSecretValue(isText: true, bytes: try reading.member($0)) }
-            ?? reading.value
-        if options.format == .json { return FileHandles.print(Self.json(of: value, in: reading)) }
+            try reference.member.map { FetchedSecretValue(isText: true, bytes: try fetched.member($0)) }
+            ?? fetched.value
+        if options.format == .json { return FileHandles.print(Self.json(of: value, in: fetched)) }
         try Self.print(value.bytes)
     }
 
     private static func print(_ value: SecretBytes) throws {
         let isWritten = value.withUnsafeBytes { bytes in
-            guard isatty(STDOUT_FILENO) == 1 else { return FileHandles.writeUnchanged(bytes, to: STDOUT_FILENO) }
+            guard isatty(STDOUT_FILENO) == 1 else { return FileHandles.writeUnescaped(bytes, to: STDOUT_FILENO) }
             return FileHandles.write(bytes) && (bytes.last == UInt8(ascii: "\n") || FileHandles.write("\n"))
         }
         guard isWritten else { throw CommandFailure(attempt: "write the value") }
     }
 
-    private static func json(of value: FetchedSecretValue, in reading: FetchedVersion) -> SecretBytes {
+    private static func json(of value: FetchedSecretValue, in fetched: FetchedVersion) -> SecretBytes {
         var writer = JSONWriter()
         writer.object { json in
-            json.member("arn", reading.arn)
-            json.member("name", reading.name)
+            json.member("arn", fetched.arn)
+            json.member("name", fetched.name)
             if value.isText {
                 json.member("value", secretText: value.bytes)
             } else {
                 json.member("value_base64", base64: value.bytes)
             }
-            json.member("version_id", reading.versionID)
+            json.member("version_id", fetched.versionID)
         }
         let buffer = writer.finish()
         defer { JSONWriter.wipe(buffer) }

@@ -34,20 +34,20 @@ struct SecretHistory: AsyncParsableCommand {
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
         var versions = [Version]()
-        var seen = Set<String>()
+        var seenVersionIDs = Set<String>()
         var token = String?.none
         repeat {
             let page = try await secret.call("ListSecretVersionIds") { json in
                 json.member("IncludeDeprecated", true)
-                json.member("NextToken", ifAny: token)
+                json.member("NextToken", ifPresent: token)
             }
             // Skip duplicates: the listing restarts if the last version of a page has been removed in the meantime.
-            versions += page.list("Versions").map(Version.init).filter { seen.insert($0.versionId).inserted }
+            versions += page.list("Versions").map(Version.init).filter { seenVersionIDs.insert($0.versionId).inserted }
             token = page["NextToken"]?.text
         } while token != nil
         // The cluster lists versions oldest first.
         versions.reverse()
-        options.show(
+        options.printResult(
             ["versions": versions], TextTable.text(["VERSION", "CREATED", "LABELS", "BY"], versions.map(\.cells)))
     }
 }

@@ -44,14 +44,14 @@ struct SecretList: AsyncParsableCommand {
 
     func run() async throws {
         var client = try options.client()
-        let found = try await client.search(
+        let searchResult = try await client.search(
             SecretSearch(text: text ?? "", prefix: prefix ?? "", includesDeleted: deleted))
-        let entries = found.secrets.map(Entry.init).filter { ($0.deleted != nil) == deleted }
+        let entries = searchResult.secrets.map(Entry.init).filter { ($0.deleted != nil) == deleted }
         guard !entries.isEmpty || options.format == .json else {
             return FileHandles.printToStandardError(
                 "No secret was found. The list has only those for which you have secretsmanager:DescribeSecret.")
         }
-        options.show(["secrets": entries], tree ? NameTree.text(entries.map(\.name)) : table(entries))
+        options.printResult(["secrets": entries], tree ? NameTree.text(entries.map(\.name)) : table(entries))
     }
 
     private func table(_ entries: [Entry]) -> String {

@@ -41,10 +41,10 @@ struct SecretRollback: AsyncParsableCommand {
         outcome.versionId = target
         outcome.changed = target != current
         guard target != current else {
-            return options.show(outcome, "\(outcome.name) is at version \(target.asOneLine) already.\n")
+            return options.printResult(outcome, "\(outcome.name) is at version \(target.asOneLine) already.\n")
         }
-        _ = try await secret.accept(try await secret.moveCurrent(from: current, to: target))
-        options.show(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")
+        _ = try await secret.checkResponse(try await secret.moveCurrentLabel(from: current, to: target))
+        options.printResult(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")
         if case .bool(true)? = description["RotationEnabled"] {
             FileHandles.printToStandardError(
                 "The secret is rotated, and a rollback changes no password in its database; check that the earlier one still works."

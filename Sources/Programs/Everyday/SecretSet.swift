@@ -16,7 +16,7 @@ struct SecretSet: AsyncParsableCommand {
             Example:
               conclave secret set prod/api-key --generate
             """)
-    private static let lengthDefault = 32
+    private static let defaultLength = 32
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)
     var secret: String
@@ -27,7 +27,7 @@ struct SecretSet: AsyncParsableCommand {
     @Flag(help: "Store random letters and digits, and do not print them.")
     var generate = false
 
-    @Option(help: "How many characters --generate makes. (default: \(lengthDefault))")
+    @Option(help: "How many characters --generate makes. (default: \(defaultLength))")
     var length: String?
 
     @Flag(help: "Store the value as SecretBinary. (default: only if it is not UTF-8)")
@@ -57,16 +57,17 @@ struct SecretSet: AsyncParsableCommand {
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
-        let bytes = try input()
+        let bytes = try readOrGenerateValue()
         guard bytes.count > 0 else {
             throw CommandFailure(description: "the value is empty, and a secret needs at least one byte")
         }
         let (answer, isNew) = try await Self.store(
             FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &secret)
-        var outcome = SecretOutcome(try await secret.accept(answer))
+        var outcome = SecretOutcome(try await secret.checkResponse(answer))
         outcome.created = isNew
-        options.show(outcome, "\(isNew ? "Created" : "Updated") \(outcome.name), version \(outcome.versionId ?? "").\n")
-        guard !binary, Self.looksEchoed(bytes) else { return }
+        options.printResult(
+            outcome, "\(isNew ? "Created" : "Updated") \(outcome.name), version \(outcome.versionId ?? "").\n")
+        guard !binary, Self.looksLikeEchoOutput(bytes) else { return }
         if let file, file != "-" {
             FileHandles.printToStandardError(
                 "The file '\(file.asOneLine)' ends with a line break, which is stored too.")
@@ -77,12 +78,12 @@ struct SecretSet: AsyncParsableCommand {
         }
     }
 
-    private func input() throws -> SecretBytes {
+    private func readOrGenerateValue() throws -> SecretBytes {
         if generate {
             let count = try length.map {
                 try RawSetting(text: $0, origin: "--length").parse(SettingParser.number(in: 1...4_096))
             }
-            return ValueInput.generate(length: count ?? Self.lengthDefault)
+            return ValueInput.generate(length: count ?? Self.defaultLength)
         }
         if let file, file != "-" { return try ValueInput.read(file: file) }
         if isatty(STDIN_FILENO) == 1 { return try HiddenPrompt.ask("Value of \(secret) (hidden): ") }
@@ -96,14 +97,14 @@ struct SecretSet: AsyncParsableCommand {
         let name = secret.id
         let version = UUID().uuidString.lowercased()
         let update = try await secret.send("PutSecretValue") { $0.members(of: value, version: version) }
-        guard update.code == SingleSecretClient.notFound || update.code == SingleSecretClient.denied,
+        guard update.code == SingleSecretClient.notFoundCode || update.code == SingleSecretClient.accessDeniedCode,
             !name.hasPrefix("arn:")
         else { return (update, false) }
         let creation = try await secret.client.call("CreateSecret") { json in
             json.member("Name", name)
             json.members(of: value, version: version)
         }
-        if update.code == SingleSecretClient.denied, creation.status != 200 { return (update, false) }
+        if update.code == SingleSecretClient.accessDeniedCode, creation.status != 200 { return (update, false) }
         guard creation.code == "ResourceExistsException" else { return (creation, true) }
         // Another caller has created the secret in the meantime.
         return (try await secret.send("PutSecretValue") { $0.members(of: value, version: version) }, false)
@@ -111,7 +112,7 @@ struct SecretSet: AsyncParsableCommand {
 
     /// Whether the value is a single line with a trailing newline, as `echo` produces. JSON objects are exempt, since a
     /// newline after them is harmless.
-    private static func looksEchoed(_ value: SecretBytes) -> Bool {
+    private static func looksLikeEchoOutput(_ value: SecretBytes) -> Bool {
         value.withUnsafeBytes { $0.firstIndex(of: UInt8(ascii: "\n")) == $0.count - 1 } && SecretObject(value) == nil
     }
 }

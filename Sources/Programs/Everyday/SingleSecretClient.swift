@@ -5,8 +5,8 @@ internal import JSON
 
 /// Makes one command's API calls for one secret.
 struct SingleSecretClient {
-    static let notFound = "ResourceNotFoundException"
-    static let denied = "AccessDeniedException"
+    static let notFoundCode = "ResourceNotFoundException"
+    static let accessDeniedCode = "AccessDeniedException"
 
     /// The secret's name or ARN.
     var id: String
@@ -42,27 +42,29 @@ struct SingleSecretClient {
         }
     }
 
+    /// Sends a request for the secret and returns the response's JSON. An error response is thrown.
     @discardableResult
     mutating func call(_ operation: String, _ write: (inout JSONWriter) -> Void = { _ in }) async throws -> JSONValue {
-        try await accept(try await send(operation, write))
+        try await checkResponse(try await send(operation, write))
     }
 
-    mutating func accept(_ answer: SecretsAnswer) async throws -> JSONValue {
-        do throws(ClientFailure) { return try answer.accepted() } catch {
-            throw await explained(error.withContext("'\(id)'"))
+    /// Returns the response's JSON. For an error response, throws a failure that has a hint where one applies.
+    mutating func checkResponse(_ answer: SecretsAnswer) async throws -> JSONValue {
+        do throws(ClientFailure) { return try answer.successBody() } catch {
+            throw await addingHint(error.withContext("'\(id)'"))
         }
     }
 
     mutating func read(_ reference: ValueReference) async throws -> FetchedVersion {
-        let readings = try await client.read([reference])
-        do throws(ClientFailure) { return try readings.version(of: reference) } catch {
+        let results = try await client.read([reference])
+        do throws(ClientFailure) { return try results.version(of: reference) } catch {
             throw reference.source.kind == .secret
-                ? await explained(error) : CommandFailure(description: error.description)
+                ? await addingHint(error) : CommandFailure(description: error.description)
         }
     }
 
     /// Makes version `new` current, provided that `old` is still current. The cluster checks and updates atomically.
-    mutating func moveCurrent(from old: String, to new: String) async throws -> SecretsAnswer {
+    mutating func moveCurrentLabel(from old: String, to new: String) async throws -> SecretsAnswer {
         try await send("UpdateSecretVersionStage") { json in
             json.member("VersionStage", VersionPlan.currentLabel)
             json.member("RemoveFromVersionId", old)
@@ -70,13 +72,13 @@ struct SingleSecretClient {
         }
     }
 
-    private mutating func explained(_ failure: ClientFailure) async -> CommandFailure {
+    private mutating func addingHint(_ failure: ClientFailure) async -> CommandFailure {
         // AWS has no error code of its own for a deleted secret.
         if failure.code == "InvalidRequestException", failure.description.contains("marked for deletion") {
             return CommandFailure(description: "\(failure)\n'conclave secret restore \(id)' brings it back.")
         }
         // A caller whose access is limited to certain names gets AccessDeniedException for a mistyped one.
-        guard failure.code == Self.notFound || failure.code == Self.denied else {
+        guard failure.code == Self.notFoundCode || failure.code == Self.accessDeniedCode else {
             return CommandFailure(description: failure.description)
         }
         let suggestion = await client.suggestion(for: id)

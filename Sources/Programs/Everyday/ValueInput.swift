@@ -27,17 +27,17 @@ enum ValueInput {
         var count = 0
         let buffer = try SecretBytes(count: byteCountMax + 1) { buffer in
             while count < buffer.count {
-                let more = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), buffer.count - count)
-                if more == 0 { return }
-                guard more > 0 || errno == EINTR else { throw CommandFailure(attempt: "read \(origin)") }
-                count += max(more, 0)
+                let readCount = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), buffer.count - count)
+                if readCount == 0 { return }
+                guard readCount > 0 || errno == EINTR else { throw CommandFailure(attempt: "read \(origin)") }
+                count += max(readCount, 0)
             }
-            throw tooLong
+            throw tooLongError
         }
         return buffer.prefix(count)
     }
 
-    static var tooLong: CommandFailure {
+    static var tooLongError: CommandFailure {
         CommandFailure(description: "a secret holds at most \(byteCountMax) bytes; nothing was stored")
     }
 }

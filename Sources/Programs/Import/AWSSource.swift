@@ -38,11 +38,11 @@ struct AWSSource: ImportSource {
             json.member("MaxResults", Self.pageSize)
             if let token { json.member("NextToken", token) }
         }
-        guard answer.status == 200, case .array(let secrets)? = answer.members?["SecretList"] else {
+        guard answer.status == 200, case .array(let secrets)? = answer.json?["SecretList"] else {
             throw ClientFailure("\(client.url) does not list its secrets: \(answer.refusal)")
         }
         page = secrets[...]
-        pageToken = answer.members?["NextToken"]?.text
+        pageToken = answer.json?["NextToken"]?.text
         isLastPage = pageToken == nil
     }
 
@@ -55,7 +55,7 @@ struct AWSSource: ImportSource {
         if includesHistory {
             switch try await client.versions(of: id) {
             case .success(let all): versions += all.filter(\.labels.isEmpty).suffix(ImportedSecret.historyMax)
-            case .failure(let objection): return .failure(objection)
+            case .failure(let error): return .failure(error)
             }
         }
         for (version, labels) in versions {
@@ -66,8 +66,12 @@ struct AWSSource: ImportSource {
             guard answer.status == 200, let value = answer.value else {
                 return .failure(InvalidValue("cannot be read there: \(answer.refusal)"))
             }
-            let read = ImportedSecret.Version(id: version, labels: labels, value: value)
-            if labels.isEmpty { imported.history.append(read) } else { imported.versions.append(read) }
+            let importedVersion = ImportedSecret.Version(id: version, labels: labels, value: value)
+            if labels.isEmpty {
+                imported.history.append(importedVersion)
+            } else {
+                imported.versions.append(importedVersion)
+            }
         }
         return .success(imported)
     }
@@ -84,8 +88,8 @@ struct AWSSource: ImportSource {
         guard case .object(let members)? = json else { return [] }
         return members.compactMap { member in
             guard case .array(let labels) = member.value else { return nil }
-            let kept = labels.compactMap(\.text).filter { $0 != "AWSPENDING" }
-            return kept.isEmpty ? nil : (id: member.name, labels: kept)
+            let importedLabels = labels.compactMap(\.text).filter { $0 != "AWSPENDING" }
+            return importedLabels.isEmpty ? nil : (id: member.name, labels: importedLabels)
         }
     }
 }

@@ -30,10 +30,10 @@ enum EncryptedText {
     /// - Parameter bytes: The file's content, which may be binary.
     static func encryptionError(forFile bytes: UnsafeRawBufferPointer, format: ImportFile.Format) -> InvalidValue? {
         let text = bytes.drop { Unicode.Scalar($0).isOne(of: " \t\r\n") }
-        var found = filePrefixes.first { text.begins(with: $0.beginning) }.map { (tool: $0.tool, command: $0.command) }
-        if isPGPPacket(bytes) { found = ("PGP", "gpg --decrypt") }
-        if hasSOPSChecksum(text) { found = ("sops", sopsPipe(format)) }
-        return found.map {
+        var match = filePrefixes.first { text.begins(with: $0.beginning) }.map { (tool: $0.tool, command: $0.command) }
+        if isPGPPacket(bytes) { match = ("PGP", "gpg --decrypt") }
+        if hasSOPSChecksum(text) { match = ("sops", sopsDecryptCommand(format)) }
+        return match.map {
             InvalidValue("is still encrypted, by \($0.tool); decrypt it with '\($0.command)', or, \(advice)")
         }
     }
@@ -48,7 +48,7 @@ enum EncryptedText {
 
     /// Returns the command to suggest for a sops file. It names the dialect: sops's output looks like any `.env` file,
     /// but its quotes and `#` are literal.
-    private static func sopsPipe(_ format: ImportFile.Format) -> String {
+    private static func sopsDecryptCommand(_ format: ImportFile.Format) -> String {
         switch format {
         case .env: "sops decrypt --output-type dotenv FILE | conclave import env - --dialect sops"
         case .json: "sops decrypt --output-type json FILE | conclave import json -"

@@ -17,7 +17,7 @@ package struct ImportCommands: AsyncParsableCommand {
     package init() {}
 
     /// The options for the destination cluster and for how to write to it.
-    struct Target: ParsableArguments {
+    struct TargetOptions: ParsableArguments {
         @Flag(help: "Show what would happen, and write nothing.")
         var dryRun = false
 
@@ -30,41 +30,44 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
 
         func importAll(_ source: some ImportSource) async throws {
-            var run = SecretImporter(into: try await cluster(), isDryRun: dryRun, overwrites: overwrite)
+            var importer = SecretImporter(into: try await makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
             var source = source
-            source.prepare(for: run.cluster)
-            try await report(ofParameters: false) {
+            source.setDestination(for: importer.cluster)
+            try await runAndReport(isParameterImport: false) {
                 guard let item = try await source.next() else { return nil }
-                return try await run.importItem(item)
+                return try await importer.importItem(item)
             }
         }
 
         func importAll(parameters source: ParameterSource) async throws {
-            var run = ParameterImporter(cluster: try await cluster(), isDryRun: dryRun, overwrites: overwrite)
+            var importer = ParameterImporter(
+                cluster: try await makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
             var source = source
-            try await report(ofParameters: true) {
+            try await runAndReport(isParameterImport: true) {
                 guard let item = try await source.next() else { return nil }
-                return try await run.importItem(item.parameter, named: item.name)
+                return try await importer.importItem(item.parameter, named: item.name)
             }
         }
 
-        private func cluster() async throws -> SecretsClient {
-            let settings = try ClientSettings(try identity.source())
-            let connection = RetryingConnection(endpoint: settings.endpoint, authoritiesFile: settings.authoritiesFile)
+        private func makeClusterClient() async throws -> SecretsClient {
+            let settings = try ClientSettings(try identity.settingsSource())
+            let connection = RetryingConnection(endpoint: settings.endpoint, caFile: settings.caFile)
             return SecretsClient(
                 connection, region: settings.region, credentials: try await RenewingCredentials(settings))
         }
 
         /// - Parameter importNext: Imports one item; returns nil when none is left.
-        private func report(ofParameters: Bool, _ importNext: () async throws -> ImportReport.Entry?) async throws {
-            var report = ImportReport(dryRun: dryRun, isOfParameters: ofParameters)
+        private func runAndReport(isParameterImport: Bool, _ importNext: () async throws -> ImportReport.Entry?)
+            async throws
+        {
+            var report = ImportReport(dryRun: dryRun, isOfParameters: isParameterImport)
             do {
-                let work = dryRun ? "Comparing" : "Importing"
-                let progress = ProgressLine(work)
+                let progressLabel = dryRun ? "Comparing" : "Importing"
+                let progress = ProgressLine(progressLabel)
                 defer { progress.end() }
                 while let entry = try await importNext() {
                     report.entries.append(entry)
-                    progress.update("\(work): \(report.entries.count) done")
+                    progress.update("\(progressLabel): \(report.entries.count) done")
                 }
             } catch {
                 if !report.entries.isEmpty { show(report) }
@@ -104,7 +107,7 @@ package struct ImportCommands: AsyncParsableCommand {
         var history = false
         @Flag(help: "Import the parameters of Parameter Store instead of the secrets, always with their history.")
         var parameters = false
-        @OptionGroup var target: Target
+        @OptionGroup var target: TargetOptions
 
         /// AWS has a separate host for each service, and the wrong one returns an error that does not explain the
         /// mistake.
@@ -121,13 +124,13 @@ package struct ImportCommands: AsyncParsableCommand {
 
         func run() async throws {
             let endpoint = try RawSetting(text: fromEndpointUrl, origin: "--from-endpoint-url").parse(APIEndpoint.parse)
-            let region = try RawSetting(text: fromRegion, origin: "--from-region").parse(ClientSettings.region)
+            let region = try RawSetting(text: fromRegion, origin: "--from-region").parse(ClientSettings.parseRegion)
             let identity = try ClientIdentity(
                 ClientSettingsSource(flags: ["profile": fromProfile], variable: EnvironmentVariables.text))
             let settings = ClientSettings(
-                endpoint: endpoint, region: region, authoritiesFile: fromCaBundle, identity: identity)
+                endpoint: endpoint, region: region, caFile: fromCaBundle, identity: identity)
             let credentials = try await RenewingCredentials(settings)
-            let tls = ClientTLS(authorities: fromCaBundle, advice: "give its authority with --from-ca-bundle")
+            let tls = ClientTLS(caPath: fromCaBundle, unknownCAAdvice: "give its authority with --from-ca-bundle")
             let source = SecretsClient(
                 RetryingConnection(endpoint: endpoint, tls: tls), region: region, credentials: credentials)
             if parameters { return try await target.importAll(parameters: ParameterSource(source)) }
@@ -162,7 +165,7 @@ package struct ImportCommands: AsyncParsableCommand {
         var history = false
         @Option(help: "A prefix for the names in the cluster, like prod/.")
         var prefix = ""
-        @OptionGroup var target: Target
+        @OptionGroup var target: TargetOptions
 
         func run() async throws {
             guard
@@ -176,12 +179,13 @@ package struct ImportCommands: AsyncParsableCommand {
                 )
             }
             let vault = VaultClient(
-                at: try address.parse(VaultAddress.read),
-                tls: try VaultClient.tls(authorities: fromCaBundle, variable: EnvironmentVariables.text),
+                at: try address.parse(VaultAddress.parse),
+                tls: try VaultClient.tls(caPath: fromCaBundle, variable: EnvironmentVariables.text),
                 token: try Self.token(), namespace: fromNamespace ?? EnvironmentVariables.text("VAULT_NAMESPACE"))
             try await target.importAll(
                 VaultSource(
-                    vault, mount: Self.path(mount), folder: Self.path(folder), prefix: prefix, includesHistory: history)
+                    vault, mount: Self.normalizedPath(mount), folder: Self.normalizedPath(folder), prefix: prefix,
+                    includesHistory: history)
             )
         }
 
@@ -198,11 +202,13 @@ package struct ImportCommands: AsyncParsableCommand {
         }
 
         /// Normalizes a path, which users write with or without surrounding slashes.
-        private static func path(_ text: String) -> String { text.split(separator: "/").joined(separator: "/") }
+        private static func normalizedPath(_ text: String) -> String {
+            text.split(separator: "/").joined(separator: "/")
+        }
     }
 
     /// The options for importing from a file.
-    struct File: ParsableArguments {
+    struct FileOptions: ParsableArguments {
         @Argument(help: ArgumentHelp("The file, or '-' for standard input.", valueName: "file"))
         var path: String
         @Option(help: "A prefix for the names in the cluster, like prod/.")
@@ -225,17 +231,18 @@ package struct ImportCommands: AsyncParsableCommand {
                   conclave import env .env --prefix shop/ --dry-run
                 """)
 
-        @OptionGroup var file: File
+        @OptionGroup var file: FileOptions
         @Option(help: "Read the file as this tool does.")
         var dialect: EnvironmentDialect?
-        @OptionGroup var target: Target
+        @OptionGroup var target: TargetOptions
 
         func run() async throws {
             let entries = EnvironmentReader.read(
                 try file.read(as: .env), dialect: dialect, allowsEncrypted: file.allowEncrypted)
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
             try await target.importAll(
-                ImportedFile(entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }))
+                FileImportSource(
+                    entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }))
         }
     }
 
@@ -249,8 +256,8 @@ package struct ImportCommands: AsyncParsableCommand {
                   conclave import json secrets.json --prefix shop/ --dry-run
                 """)
 
-        @OptionGroup var file: File
-        @OptionGroup var target: Target
+        @OptionGroup var file: FileOptions
+        @OptionGroup var target: TargetOptions
 
         func run() async throws {
             let text = try file.read(as: .json)
@@ -260,7 +267,7 @@ package struct ImportCommands: AsyncParsableCommand {
             } catch {
                 throw ImportFile.refusal(error.reason, file.path)
             }
-            try await target.importAll(ImportedFile(items))
+            try await target.importAll(FileImportSource(items))
         }
     }
 }

@@ -16,8 +16,8 @@ enum ImportFile {
         let text = TextEncoding.utf8(content)
         // Check both the raw and the converted content: git-crypt's marker begins with a zero byte, as UTF-16 does.
         for bytes in [content, text ?? content] where !allowsEncrypted {
-            let objection = bytes.withUnsafeBytes { EncryptedText.encryptionError(forFile: $0, format: format) }
-            if let objection { throw refusal(objection.reason, path) }
+            let error = bytes.withUnsafeBytes { EncryptedText.encryptionError(forFile: $0, format: format) }
+            if let error { throw refusal(error.reason, path) }
         }
         guard let text else { throw refusal("is not UTF-8 text; save it as UTF-8", path) }
         guard !text.withUnsafeBytes({ $0.contains(0) }) else {
@@ -38,7 +38,7 @@ enum ImportFile {
         var descriptor = open(path == "-" ? "/dev/stdin" : path, O_RDONLY | O_CLOEXEC)
         // A socket, or another user's pipe, cannot be reopened.
         if descriptor < 0, path == "-" { descriptor = dup(STDIN_FILENO) }
-        guard descriptor >= 0 else { throw failure("cannot open", path) }
+        guard descriptor >= 0 else { throw systemCallFailure("cannot open", path) }
         defer { close(descriptor) }
         var count = 0
         var hasFailed = false
@@ -51,21 +51,21 @@ enum ImportFile {
                 count += readCount
             }
         }
-        guard !hasFailed else { throw failure("cannot read", path) }
+        guard !hasFailed else { throw systemCallFailure("cannot read", path) }
         guard count <= byteCountMax else {
             throw refusal("is larger than \(byteCountMax) bytes; import it in parts", path)
         }
         return buffer.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[..<count])) }
     }
 
-    private static func failure(_ what: String, _ path: String) -> CommandFailure {
-        CommandFailure(description: "\(what) '\(path)': \(String(cString: strerror(errno)))")
+    private static func systemCallFailure(_ message: String, _ path: String) -> CommandFailure {
+        CommandFailure(description: "\(message) '\(path)': \(String(cString: strerror(errno)))")
     }
 }
 
 extension UnsafeRawBufferPointer {
     /// Returns the number of the line that contains the byte at `position`.
-    func line(at position: Int) -> Int {
+    func lineNumber(at position: Int) -> Int {
         self[..<Swift.min(position, count)].reduce(1) { $0 + ($1 == UInt8(ascii: "\n") ? 1 : 0) }
     }
 }

@@ -18,13 +18,13 @@ struct ImportedSecret {
     /// The versions without labels, oldest first. Each has an ID.
     var history: [Version] = []
     /// Whether the source has no label for the previous version, which is then the last element of ``history``.
-    var impliesPrevious = false
+    var hasImpliedPrevious = false
 
     /// This secret with AWSPREVIOUS on its implied previous version. Only for secrets that are new to the cluster: an
     /// existing secret keeps its own AWSPREVIOUS, to which its users would roll back.
     var withImpliedPrevious: ImportedSecret {
         var secret = self
-        if impliesPrevious, let last = secret.history.popLast() {
+        if hasImpliedPrevious, let last = secret.history.popLast() {
             secret.versions.append(Version(id: last.id, labels: [VersionPlan.previousLabel], value: last.value))
         }
         return secret
@@ -56,8 +56,8 @@ extension ImportItem {
     /// - Parameter prefix: The prefix for the secret's name.
     init(_ entry: EnvironmentReader.Entry, prefix: String, allowsEncrypted: Bool) {
         let value = entry.value.flatMap { bytes -> Result<FetchedSecretValue, InvalidValue> in
-            if !allowsEncrypted, let objection = bytes.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) {
-                return .failure(objection)
+            if !allowsEncrypted, let error = bytes.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) {
+                return .failure(error)
             }
             return .success(FetchedSecretValue(isText: true, bytes: bytes))
         }
@@ -71,17 +71,17 @@ protocol ImportSource {
     /// - Throws: ``ClientFailure`` if the remaining secrets cannot be read either.
     mutating func next() async throws(ClientFailure) -> ImportItem?
 
-    /// Called before the first secret, so that a slow source can start with the secrets that the cluster does not have
-    /// yet.
-    mutating func prepare(for cluster: SecretsClient)
+    /// Gives the source a client of the destination cluster before the first secret is read, so that a slow source can
+    /// start with the secrets that the cluster does not have yet.
+    mutating func setDestination(for cluster: SecretsClient)
 }
 
 extension ImportSource {
-    mutating func prepare(for cluster: SecretsClient) {}
+    mutating func setDestination(for cluster: SecretsClient) {}
 }
 
 /// An import source for the secrets read from a file.
-struct ImportedFile: ImportSource {
+struct FileImportSource: ImportSource {
     private var items: IndexingIterator<[ImportItem]>
 
     init(_ items: [ImportItem]) { self.items = items.makeIterator() }

@@ -3,6 +3,7 @@ internal import CommandLine
 /// The result for each secret or parameter. Contains names and reasons, never values.
 struct ImportReport: Encodable {
     enum Result: String, Encodable, CaseIterable {
+        /// `completed`: the secret or parameter existed, and only missing versions or labels were added.
         case created, completed, overwritten, equal, different, refused
 
         /// Whether the cluster now matches the source.
@@ -18,6 +19,7 @@ struct ImportReport: Encodable {
     private enum CodingKeys: CodingKey { case dryRun, secrets, parameters }
 
     let dryRun: Bool
+    /// Whether the entries are parameters rather than secrets.
     let isOfParameters: Bool
     var entries: [Entry] = []
 

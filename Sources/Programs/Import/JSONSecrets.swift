@@ -20,7 +20,7 @@ enum JSONSecrets {
         limits.exponentDigits = 65_536
         let root: JSONValue
         do throws(JSONError) { root = try JSONReader.readSecret(text.bytes, limits: limits) } catch {
-            let line = text.withUnsafeBytes { $0.line(at: error.position) }
+            let line = text.withUnsafeBytes { $0.lineNumber(at: error.position) }
             let kind = limits.sentence(for: error) == nil ? "is not valid JSON" : "is more than can be read"
             throw InvalidValue("\(kind): line \(line): \(error.reason.rawValue)")
         }
@@ -28,8 +28,8 @@ enum JSONSecrets {
             throw InvalidValue(#"does not hold one JSON object of names and values, like {"prod/db": "..."}"#)
         }
         return members.map { member in
-            let objection = allowsEncrypted ? nil : encryptionError(in: member.value)
-            return ImportItem(name: prefix + member.name, value: objection.map { .failure($0) } ?? value(member.value))
+            let valueError = allowsEncrypted ? nil : encryptionError(in: member.value)
+            return ImportItem(name: prefix + member.name, value: valueError.map { .failure($0) } ?? value(member.value))
         }
     }
 

@@ -12,17 +12,17 @@ struct ParameterImporter {
     mutating func importItem(_ parameter: Result<ImportedParameter, InvalidValue>, named name: String) async throws
         -> ImportReport.Entry
     {
-        do { return try await importParameter(try parameter.get(), name) } catch let objection as InvalidValue {
-            return ImportReport.Entry(name: name, result: .refused, reason: objection.reason)
+        do { return try await importParameter(try parameter.get(), name) } catch let error as InvalidValue {
+            return ImportReport.Entry(name: name, result: .refused, reason: error.reason)
         }
     }
 
     private mutating func importParameter(_ parameter: ImportedParameter, _ name: String) async throws
         -> ImportReport.Entry
     {
-        let (known, refusal) = try await cluster.history(ofParameter: name)
-        if refusal?.code != "ParameterNotFound" { try refusal?.requireForParameters() }
-        let plan = ParameterPlan(source: parameter.versions, known: known)
+        let (existingVersions, refusal) = try await cluster.history(ofParameter: name)
+        if refusal?.code != "ParameterNotFound" { try refusal?.requireParameterSuccess() }
+        let plan = ParameterPlan(source: parameter.versions, existingVersions: existingVersions)
         if !plan.conflicts.isEmpty, !overwrites {
             let reason =
                 "has another value in the cluster (\(plan.conflicts.joined(separator: ", "))); --overwrite replaces it"
@@ -30,13 +30,14 @@ struct ParameterImporter {
         }
         if plan.isEmpty { return ImportReport.Entry(name: name, result: .equal) }
         if isDryRun {
-            try await predict(plan, of: parameter, name, isNew: known.isEmpty)
+            try await probePermissions(plan, of: parameter, name, isNew: existingVersions.isEmpty)
         } else {
-            try await execute(plan, of: parameter, name, after: known.last)
+            try await execute(plan, of: parameter, name, after: existingVersions.last)
         }
         return ImportReport.Entry(
-            name: name, result: known.isEmpty ? .created : plan.conflicts.isEmpty ? .completed : .overwritten,
-            reason: plan.offset.flatMap { $0 > 0 ? "its version \($0 + 1) is version 1 in the cluster" : nil })
+            name: name,
+            result: existingVersions.isEmpty ? .created : plan.conflicts.isEmpty ? .completed : .overwritten,
+            reason: plan.versionOffset.flatMap { $0 > 0 ? "its version \($0 + 1) is version 1 in the cluster" : nil })
     }
 
     private mutating func execute(
@@ -46,7 +47,7 @@ struct ParameterImporter {
     {
         // Move labels on existing versions first: a label on the oldest of 100 versions would block the writes.
         for (number, labels) in plan.labels where number <= newest?.number ?? 0 {
-            try await label(number, labels, name).requireLabelled()
+            try await attachLabels(number, labels, name).requireLabelsAttached()
         }
         var previous = newest
         for version in plan.writes {
@@ -55,13 +56,13 @@ struct ParameterImporter {
                 try await write(version, of: parameter, name, after: previous, setsPolicies: isFirst)
                 previous = version
                 if let labels = plan.labels[version.number] {
-                    try await label(version.number, labels, name).requireLabelled()
+                    try await attachLabels(version.number, labels, name).requireLabelsAttached()
                 }
-            } catch let objection as InvalidValue
+            } catch let error as InvalidValue
                 where previous?.number != newest?.number && previous?.number != plan.writes.last?.number
             {
                 throw InvalidValue(
-                    "is left with an old value as its newest, until you run the command again: it \(objection.reason)")
+                    "is left with an old value as its newest, until you run the command again: it \(error.reason)")
             }
         }
     }
@@ -75,25 +76,26 @@ struct ParameterImporter {
         _ version: ImportedParameterVersion, of parameter: ImportedParameter, _ name: String,
         after previous: ImportedParameterVersion?, setsPolicies: Bool
     ) async throws {
-        let answer = try await cluster.call("PutParameter", of: ParameterEntry.service, isRepeatable: false) { json in
-            Self.writeTarget(parameter, name, isNew: previous == nil, setsPolicies: setsPolicies, to: &json)
+        let answer = try await cluster.call("PutParameter", of: ParameterEntry.service, isIdempotent: false) { json in
+            Self.writeAuthorizationFields(
+                parameter, name, isNew: previous == nil, setsPolicies: setsPolicies, to: &json)
             if setsPolicies, parameter.policies.isEmpty, previous?.hasPolicies == true {
                 json.member("Policies", "[{}]")
             }
             json.member("Type", version.type)
             json.member("Value", secretText: version.value.bytes)
-            json.member("Description", ifAny: version.description ?? previous?.description.map { _ in "" })
-            json.member("AllowedPattern", ifAny: version.pattern ?? previous?.pattern.map { _ in "" })
-            json.member("DataType", ifAny: version.dataType)
+            json.member("Description", ifPresent: version.description ?? previous?.description.map { _ in "" })
+            json.member("AllowedPattern", ifPresent: version.allowedPattern ?? previous?.allowedPattern.map { _ in "" })
+            json.member("DataType", ifPresent: version.dataType)
         }
-        try answer.requireForParameters()
-        guard answer.members?["Version"]?.integer(in: 1...Int.max) == version.number else {
+        try answer.requireParameterSuccess()
+        guard answer.json?["Version"]?.integer(in: 1...Int.max) == version.number else {
             throw InvalidValue("was changed in the cluster during the import; --overwrite gives it the source's value")
         }
     }
 
     /// Writes the members of PutParameter that authorization can depend on.
-    private static func writeTarget(
+    private static func writeAuthorizationFields(
         _ parameter: ImportedParameter, _ name: String, isNew: Bool, setsPolicies: Bool, to json: inout JSONWriter
     ) {
         json.member("Name", name)
@@ -104,7 +106,8 @@ struct ParameterImporter {
         }
     }
 
-    private mutating func label(_ version: Int, _ labels: [String], _ name: String) async throws -> SecretsAnswer {
+    private mutating func attachLabels(_ version: Int, _ labels: [String], _ name: String) async throws -> SecretsAnswer
+    {
         try await cluster.call("LabelParameterVersion", of: ParameterEntry.service) { json in
             json.member("Name", name)
             json.member("ParameterVersion", Int64(version))
@@ -114,22 +117,25 @@ struct ParameterImporter {
 
     /// Probes the permissions with requests that cannot succeed: a String parameter with a key, and a label for a
     /// version that does not exist.
-    private mutating func predict(_ plan: ParameterPlan, of parameter: ImportedParameter, _ name: String, isNew: Bool)
+    private mutating func probePermissions(
+        _ plan: ParameterPlan, of parameter: ImportedParameter, _ name: String, isNew: Bool
+    )
         async throws
     {
         for index in plan.writes.indices.prefix(2) {
             let answer = try await cluster.call("PutParameter", of: ParameterEntry.service) { json in
-                Self.writeTarget(parameter, name, isNew: isNew && index == 0, setsPolicies: index == 0, to: &json)
+                Self.writeAuthorizationFields(
+                    parameter, name, isNew: isNew && index == 0, setsPolicies: index == 0, to: &json)
                 json.member("Type", "String")
                 json.member("Value", "-")
                 json.member("KeyId", "conclave-import-asks-for-the-right")
             }
-            if answer.message?.hasPrefix("KeyId is required") != true { try answer.requireForParameters() }
+            if answer.message?.hasPrefix("KeyId is required") != true { try answer.requireParameterSuccess() }
         }
         guard let labels = plan.labels.values.first else { return }
-        let answer = try await label(Int(Int32.max), labels, name)
+        let answer = try await attachLabels(Int(Int32.max), labels, name)
         if answer.code != "ParameterNotFound", answer.code != "ParameterVersionNotFound" {
-            try answer.requireForParameters()
+            try answer.requireParameterSuccess()
         }
     }
 }
@@ -137,18 +143,19 @@ struct ParameterImporter {
 extension SecretsAnswer {
     /// - Throws: ``ClientFailure`` if the cluster does not support parameters; otherwise the same as
     ///   ``requireSuccess()``.
-    fileprivate func requireForParameters() throws {
+    fileprivate func requireParameterSuccess() throws {
         guard code != "UnknownOperationException" else {
             throw ClientFailure("the cluster cannot store parameters yet; upgrade all its nodes to release 0.9.0")
         }
         try requireSuccess()
     }
 
-    fileprivate func requireLabelled() throws {
-        try requireForParameters()
-        let invalid = members?.list("InvalidLabels").compactMap(\.text) ?? []
-        guard invalid.isEmpty else {
-            throw InvalidValue("did not take the labels \(invalid.joined(separator: ", ")); rename them in the source")
+    fileprivate func requireLabelsAttached() throws {
+        try requireParameterSuccess()
+        let invalidLabels = json?.list("InvalidLabels").compactMap(\.text) ?? []
+        guard invalidLabels.isEmpty else {
+            throw InvalidValue(
+                "did not take the labels \(invalidLabels.joined(separator: ", ")); rename them in the source")
         }
     }
 }

@@ -16,54 +16,64 @@ struct ParameterPlan {
     private(set) var conflicts: [String] = []
     /// How much lower the version numbers are than in the source. Nil if the cluster's history has diverged from the
     /// source's.
-    private(set) var offset: Int?
+    private(set) var versionOffset: Int?
 
     var isEmpty: Bool { writes.isEmpty && labels.isEmpty }
 
     /// - Parameters:
     ///   - source: The history in the source, oldest first.
-    ///   - known: The history in the cluster; empty for a new parameter.
-    init(source: [ImportedParameterVersion], known: [ImportedParameterVersion]) {
+    ///   - existingVersions: The history in the cluster; empty for a new parameter.
+    init(source: [ImportedParameterVersion], existingVersions: [ImportedParameterVersion]) {
         guard let oldest = source.first, let newest = source.last else { return }
         let offset = oldest.number - 1 > Self.paddingVersionsMax ? oldest.number - 1 : 0
-        let replay = (Array(repeating: oldest, count: oldest.number - 1 - offset) + source).enumerated().map {
+        let replayedVersions = (Array(repeating: oldest, count: oldest.number - 1 - offset) + source).enumerated().map {
             $1.numbered($0 + 1)
         }
-        let firstReal = replay.count - source.count + 1
-        let reached = known.last?.number ?? 0
+        let firstUnpaddedNumber = replayedVersions.count - source.count + 1
+        let newestExistingNumber = existingVersions.last?.number ?? 0
         // Versions that the source has dropped since an earlier import cannot be compared.
-        let compared = known.filter { $0.number >= firstReal || $0.number == reached }
-        if reached <= replay.count, compared.allSatisfy({ $0.hasContent(of: replay[$0.number - 1]) }) {
-            writes = Array(replay[reached...])
-            self.offset = offset
-        } else if known.last?.hasContent(of: newest) != true {
+        let comparableVersions = existingVersions.filter {
+            $0.number >= firstUnpaddedNumber || $0.number == newestExistingNumber
+        }
+        if newestExistingNumber <= replayedVersions.count,
+            comparableVersions.allSatisfy({ $0.matchesTypeAndValue(of: replayedVersions[$0.number - 1]) })
+        {
+            writes = Array(replayedVersions[newestExistingNumber...])
+            self.versionOffset = offset
+        } else if existingVersions.last?.matchesTypeAndValue(of: newest) != true {
             conflicts = ["newest version"]
         }
 
-        for version in replay.suffix(source.count) {
-            planLabels(labelsOf: version, known: known, isNewest: version.number == replay.count)
+        for version in replayedVersions.suffix(source.count) {
+            planLabels(
+                labelsOf: version, existingVersions: existingVersions,
+                isNewest: version.number == replayedVersions.count)
         }
-        if self.offset == nil, (writes.last ?? known.last)?.hasContent(of: newest) != true {
-            append(newest, after: known)
+        if self.versionOffset == nil, (writes.last ?? existingVersions.last)?.matchesTypeAndValue(of: newest) != true {
+            appendWrite(newest, after: existingVersions)
         }
     }
 
     private mutating func planLabels(
-        labelsOf version: ImportedParameterVersion, known: [ImportedParameterVersion], isNewest: Bool
+        labelsOf version: ImportedParameterVersion, existingVersions: [ImportedParameterVersion], isNewest: Bool
     ) {
         for label in version.labels {
-            let holder = known.first { $0.labels.contains(label) }
-            if holder?.hasContent(of: version) == true { continue }
-            let number = offset != nil ? version.number : (known + writes).last { $0.hasContent(of: version) }?.number
+            let labelledVersion = existingVersions.first { $0.labels.contains(label) }
+            if labelledVersion?.matchesTypeAndValue(of: version) == true { continue }
+            let number =
+                versionOffset != nil
+                ? version.number : (existingVersions + writes).last { $0.matchesTypeAndValue(of: version) }?.number
             // Rewriting an old value briefly makes it the newest, so that counts as a conflict too.
-            if holder != nil || number == nil && !isNewest { conflicts.append("label \(label)") }
-            if number == nil { append(version, after: known) }
+            if labelledVersion != nil || number == nil && !isNewest { conflicts.append("label \(label)") }
+            if number == nil { appendWrite(version, after: existingVersions) }
             labels[number ?? writes[writes.count - 1].number, default: []].append(label)
         }
     }
 
-    private mutating func append(_ version: ImportedParameterVersion, after known: [ImportedParameterVersion]) {
-        writes.append(version.numbered(((writes.last ?? known.last)?.number ?? 0) + 1))
+    private mutating func appendWrite(
+        _ version: ImportedParameterVersion, after existingVersions: [ImportedParameterVersion]
+    ) {
+        writes.append(version.numbered(((writes.last ?? existingVersions.last)?.number ?? 0) + 1))
     }
 }
 

@@ -9,11 +9,11 @@ struct ImportedParameterVersion {
     let value: FetchedSecretValue
     var labels: [String] = []
     var description: String?
-    var pattern: String?
+    var allowedPattern: String?
     var dataType: String?
     var hasPolicies = false
 
-    func hasContent(of other: ImportedParameterVersion) -> Bool { type == other.type && value == other.value }
+    func matchesTypeAndValue(of other: ImportedParameterVersion) -> Bool { type == other.type && value == other.value }
 }
 
 /// A parameter as read from the source.
@@ -58,13 +58,13 @@ struct ParameterSource {
         let token = pageToken
         let answer = try await client.call("DescribeParameters", of: ParameterEntry.service) { json in
             json.member("MaxResults", Self.pageSize)
-            json.member("NextToken", ifAny: token)
+            json.member("NextToken", ifPresent: token)
         }
-        guard answer.status == 200, case .array(let parameters)? = answer.members?["Parameters"] else {
+        guard answer.status == 200, case .array(let parameters)? = answer.json?["Parameters"] else {
             throw ClientFailure("\(client.url) does not list its parameters: \(answer.refusal)")
         }
         page = parameters[...]
-        pageToken = answer.members?["NextToken"]?.text
+        pageToken = answer.json?["NextToken"]?.text
         isLastPage = pageToken == nil
     }
 
@@ -83,7 +83,7 @@ struct ParameterSource {
         }
         return .success(
             ImportedParameter(
-                versions: versions, tags: AWSSource.tags(tags.members?["TagList"]),
+                versions: versions, tags: AWSSource.tags(tags.json?["TagList"]),
                 isAdvanced: metadata["Tier"]?.text == "Advanced",
                 policies: metadata.list("Policies").compactMap { $0["PolicyText"]?.text }))
     }
@@ -101,10 +101,10 @@ extension SecretsClient {
                 json.member("Name", name)
                 json.member("WithDecryption", true)
                 json.member("MaxResults", ParameterSource.pageSize)
-                json.member("NextToken", ifAny: token)
+                json.member("NextToken", ifPresent: token)
             }
             guard answer.status == 200 else { return ([], answer) }
-            for json in answer.members?.list("Parameters") ?? [] {
+            for json in answer.json?.list("Parameters") ?? [] {
                 guard let entry = ParameterEntry(json) else {
                     throw ClientFailure("\(url) gives a version of '\(name.asOneLine)' without a value")
                 }
@@ -112,11 +112,11 @@ extension SecretsClient {
                     ImportedParameterVersion(
                         number: entry.version, type: entry.type, value: entry.value,
                         labels: json.list("Labels").compactMap(\.text),
-                        description: json["Description"]?.text, pattern: json["AllowedPattern"]?.text,
+                        description: json["Description"]?.text, allowedPattern: json["AllowedPattern"]?.text,
                         dataType: json["DataType"]?.text,
                         hasPolicies: !json.list("Policies").isEmpty))
             }
-            token = answer.members?["NextToken"]?.text
+            token = answer.json?["NextToken"]?.text
         } while token != nil
         return (versions.sorted { $0.number < $1.number }, nil)
     }

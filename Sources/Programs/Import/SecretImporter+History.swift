@@ -10,33 +10,34 @@ extension SecretImporter {
 
     struct HistoryPlan {
         /// The versions that the cluster's secret does not have yet.
-        let missing: [ImportedSecret.Version]
+        let missingVersions: [ImportedSecret.Version]
         /// The version on which an interrupted run left the temporary label.
-        let holder: String?
+        let temporaryLabelVersionID: String?
     }
 
     /// - Returns: Nil if there is nothing to do.
     mutating func planHistory(of secret: ImportedSecret, _ name: String, isNew: Bool) async throws -> HistoryPlan? {
         // The first version of a secret becomes the current one, whatever its label.
         guard !secret.history.isEmpty, !secret.versions.isEmpty else { return nil }
-        let known = isNew ? [] : try await cluster.versions(of: name).get()
-        let holder = known.first { $0.labels.contains(Self.temporaryLabel) }?.id
-        let missing = secret.history.filter { version in !known.contains { $0.id == version.id } }
-        return holder == nil && missing.isEmpty ? nil : HistoryPlan(missing: missing, holder: holder)
+        let existingVersions = isNew ? [] : try await cluster.versions(of: name).get()
+        let labelledVersionID = existingVersions.first { $0.labels.contains(Self.temporaryLabel) }?.id
+        let missing = secret.history.filter { version in !existingVersions.contains { $0.id == version.id } }
+        return labelledVersionID == nil && missing.isEmpty
+            ? nil : HistoryPlan(missingVersions: missing, temporaryLabelVersionID: labelledVersionID)
     }
 
     mutating func importHistory(_ plan: HistoryPlan, _ name: String) async throws {
-        if isDryRun { return try await predictHistory(label: Self.temporaryLabel, name) }
-        var holder = plan.holder
-        for version in plan.missing {
+        if isDryRun { return try await probeHistoryImport(label: Self.temporaryLabel, name) }
+        var labelledVersionID = plan.temporaryLabelVersionID
+        for version in plan.missingVersions {
             try await write(version, [Self.temporaryLabel], name)
-            holder = version.id
+            labelledVersionID = version.id
         }
-        guard let holder else { return }
+        guard let labelledVersionID else { return }
         try await cluster.call("UpdateSecretVersionStage") { json in
             json.member("SecretId", name)
             json.member("VersionStage", Self.temporaryLabel)
-            json.member("RemoveFromVersionId", holder)
+            json.member("RemoveFromVersionId", labelledVersionID)
         }.requireSuccess()
     }
 }
@@ -46,7 +47,7 @@ extension SecretsClient {
     mutating func versions(of secret: String) async throws(ClientFailure) -> Result<
         [(id: String, labels: [String])], InvalidValue
     > {
-        var found: [JSONValue] = []
+        var entries: [JSONValue] = []
         var token: String?
         repeat {
             let answer = try await call("ListSecretVersionIds") { json in
@@ -57,14 +58,14 @@ extension SecretsClient {
             guard answer.status == 200 else {
                 return .failure(InvalidValue("has versions that \(url) does not list: \(answer.refusal)"))
             }
-            found += answer.members?.list("Versions") ?? []
-            token = answer.members?["NextToken"]?.text
+            entries += answer.json?.list("Versions") ?? []
+            token = answer.json?["NextToken"]?.text
         } while token != nil
         func createdAt(_ version: JSONValue) -> Double {
             if case .number(let time)? = version["CreatedDate"] { Double(time.text) ?? 0 } else { 0 }
         }
         return .success(
-            found.sorted { createdAt($0) < createdAt($1) }.map {
+            entries.sorted { createdAt($0) < createdAt($1) }.map {
                 ($0["VersionId"]?.text ?? "", $0.list("VersionStages").compactMap(\.text))
             })
     }

@@ -25,15 +25,15 @@ struct SecretImporter {
     mutating func importItem(_ item: ImportItem) async throws -> ImportReport.Entry {
         do {
             let secret = try item.secret.get()
-            try Self.check(secret, name: item.name)
+            try Self.checkLimits(secret, name: item.name)
             return try await importSecret(secret, item.name)
-        } catch let objection as InvalidValue {
-            return ImportReport.Entry(name: item.name, result: .refused, reason: objection.reason)
+        } catch let error as InvalidValue {
+            return ImportReport.Entry(name: item.name, result: .refused, reason: error.reason)
         }
     }
 
     /// Checks the cluster's limits up front, so that a dry run reports violations and no secret is left half imported.
-    private static func check(_ secret: ImportedSecret, name: String) throws(InvalidValue) {
+    private static func checkLimits(_ secret: ImportedSecret, name: String) throws(InvalidValue) {
         guard SecretLimits.isValidName(name) else {
             throw InvalidValue(
                 "cannot be the name of a secret: that has 1 to 512 letters, digits and characters of -/_+=.@!")
@@ -66,81 +66,85 @@ struct SecretImporter {
         }
     }
 
-    /// Checks that the existing secret can be written, given its DescribeSecret response.
-    private static func checkChange(of found: SecretsAnswer) throws(InvalidValue) {
-        let region = found.members?["ARN"]?.text?.split(separator: ":").dropFirst(3).first.map { String($0) }
-        if let primary = found.members?["PrimaryRegion"]?.text, primary != region {
+    /// Checks that the existing secret is not a replica, which cannot be written, given its DescribeSecret response.
+    private static func checkIsNotReplica(of description: SecretsAnswer) throws(InvalidValue) {
+        let region = description.json?["ARN"]?.text?.split(separator: ":").dropFirst(3).first.map { String($0) }
+        if let primary = description.json?["PrimaryRegion"]?.text, primary != region {
             throw InvalidValue("is a replica in this cluster; import it into its primary region, \(primary)")
         }
-        guard found.members?["CrossAccountPrimary"] == nil else {
+        guard description.json?["CrossAccountPrimary"] == nil else {
             throw InvalidValue("is a replica of another account's secret; import it into that account")
         }
     }
 
     /// - Parameter labels: The labels of both the source's secret and the cluster's.
-    private static func checkCount(of labels: Set<String>, writesHistory: Bool) throws(InvalidValue) {
-        let own = labels.subtracting([VersionPlan.currentLabel, VersionPlan.previousLabel, "AWSPENDING"])
-        guard own.count <= SecretLimits.labelsMax else {
+    private static func checkLabelCount(of labels: Set<String>, writesHistory: Bool) throws(InvalidValue) {
+        let customLabels = labels.subtracting([VersionPlan.currentLabel, VersionPlan.previousLabel, "AWSPENDING"])
+        guard customLabels.count <= SecretLimits.labelsMax else {
             throw InvalidValue(
-                "would have \(own.count) labels with those in the cluster, and a secret can have \(SecretLimits.labelsMax)"
+                "would have \(customLabels.count) labels with those in the cluster, and a secret can have \(SecretLimits.labelsMax)"
             )
         }
-        if writesHistory, own.union([temporaryLabel]).count > SecretLimits.labelsMax {
+        if writesHistory, customLabels.union([temporaryLabel]).count > SecretLimits.labelsMax {
             throw InvalidValue(
-                "would have \(own.count + 1) labels while its history is written, and a secret can have \(SecretLimits.labelsMax); "
+                "would have \(customLabels.count + 1) labels while its history is written, and a secret can have \(SecretLimits.labelsMax); "
                     + "remove a label, or import it without --history")
         }
     }
 
     private mutating func importSecret(_ secret: ImportedSecret, _ name: String) async throws -> ImportReport.Entry {
-        let found = try await cluster.call("DescribeSecret") { $0.member("SecretId", name) }
-        let isNew = found.code == "ResourceNotFoundException"
-        if !isNew { try found.requireSuccess() }
-        guard found.members?["DeletedDate"] == nil else {
+        let description = try await cluster.call("DescribeSecret") { $0.member("SecretId", name) }
+        let isNew = description.code == "ResourceNotFoundException"
+        if !isNew { try description.requireSuccess() }
+        guard description.json?["DeletedDate"] == nil else {
             throw InvalidValue(
                 "is scheduled for deletion in the cluster; 'aws secretsmanager restore-secret' brings it back")
         }
         let secret = isNew ? secret.withImpliedPrevious : secret
-        let (missing, different) = try await compare(secret, name, with: found.labels)
-        if !different.isEmpty, !overwrites {
+        let (missingLabels, differingLabels) = try await compare(secret, name, with: description.labels)
+        if !differingLabels.isEmpty, !overwrites {
             return ImportReport.Entry(
                 name: name, result: .different,
                 reason:
-                    "has another value in the cluster (\(different.joined(separator: ", "))); --overwrite replaces it")
+                    "has another value in the cluster (\(differingLabels.joined(separator: ", "))); --overwrite replaces it"
+            )
         }
         let history = try await planHistory(of: secret, name, isNew: isNew)
-        if !isNew, missing.isEmpty, different.isEmpty, history == nil {
+        if !isNew, missingLabels.isEmpty, differingLabels.isEmpty, history == nil {
             return ImportReport.Entry(name: name, result: .equal)
         }
-        if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkChange(of: found) }
-        try Self.checkCount(of: found.labels.union(missing), writesHistory: history != nil)
+        if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkIsNotReplica(of: description) }
+        try Self.checkLabelCount(of: description.labels.union(missingLabels), writesHistory: history != nil)
         // A new current version moves AWS's own labels, so all other labels must be reassigned too.
-        let changed = missing + different
-        let writesAllVersions = changed.contains(VersionPlan.currentLabel)
-        let versions = secret.versions.filter { writesAllVersions || $0.labels.contains(where: changed.contains) }
-        var writes = VersionPlan(versions.map { writesAllVersions ? $0.labels : $0.labels.filter(changed.contains) })
-            .writes.map {
-                (version: versions[$0.place], labels: $0.labels)
-            }
+        let changedLabels = missingLabels + differingLabels
+        let writesAllVersions = changedLabels.contains(VersionPlan.currentLabel)
+        let versions = secret.versions.filter { writesAllVersions || $0.labels.contains(where: changedLabels.contains) }
+        var writes = VersionPlan(
+            versions.map { writesAllVersions ? $0.labels : $0.labels.filter(changedLabels.contains) }
+        )
+        .writes.map {
+            (version: versions[$0.place], labels: $0.labels)
+        }
         if isNew {
-            let first = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
+            let firstWrite = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
             if isDryRun {
-                try await predictCreation(of: secret, name)
+                try await probeCreation(of: secret, name)
             } else {
-                try await create(secret, with: first?.version, name)
+                try await create(secret, with: firstWrite?.version, name)
             }
-            if let (version, labels) = first {
+            if let (version, labels) = firstWrite {
                 let unattached = try await attach(labels.filter { $0 != VersionPlan.currentLabel }, to: version, name)
                 if !unattached.isEmpty { writes.insert((version, unattached), at: 0) }
             }
         }
         if isDryRun {
-            try await predictWrites(writes.map(\.labels), name)
+            try await probeWrites(writes.map(\.labels), name)
         } else {
             for (version, labels) in writes { try await write(version, labels, name) }
         }
         if let history { try await importHistory(history, name) }
-        return ImportReport.Entry(name: name, result: isNew ? .created : different.isEmpty ? .completed : .overwritten)
+        return ImportReport.Entry(
+            name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten)
     }
 
     /// Returns the labels that the cluster's secret lacks, and those that point to a different value there.
@@ -188,13 +192,14 @@ struct SecretImporter {
         guard let id = version.id else { return labels }
         var unattached: [String] = []
         for label in labels {
-            let isMoved = isDryRun ? try await canMove(label, name) : try await move(label, to: id, name).status == 200
+            let isMoved =
+                isDryRun ? try await canMoveLabel(label, name) : try await moveLabel(label, to: id, name).status == 200
             if !isMoved { unattached.append(label) }
         }
         return unattached
     }
 
-    mutating func move(_ label: String, to id: String, _ name: String) async throws -> SecretsAnswer {
+    mutating func moveLabel(_ label: String, to id: String, _ name: String) async throws -> SecretsAnswer {
         try await cluster.call("UpdateSecretVersionStage") { json in
             json.member("SecretId", name)
             json.member("VersionStage", label)
@@ -205,7 +210,7 @@ struct SecretImporter {
     private mutating func create(_ secret: ImportedSecret, with version: ImportedSecret.Version?, _ name: String)
         async throws
     {
-        let token = version?.id ?? Self.newID()
+        let token = version?.id ?? Self.newVersionID()
         try await cluster.call("CreateSecret") { json in
             Self.writeCreation(of: secret, name, to: &json)
             json.member("ClientRequestToken", token)
@@ -216,7 +221,7 @@ struct SecretImporter {
     mutating func write(_ version: ImportedSecret.Version, _ labels: [String], _ name: String) async throws {
         // Rewriting an existing version adds no labels, and its ID may belong to a different value. In either case,
         // retry with a new ID.
-        for id in [version.id ?? Self.newID(), Self.newID()] {
+        for id in [version.id ?? Self.newVersionID(), Self.newVersionID()] {
             let answer = try await cluster.call("PutSecretValue") { json in
                 json.member("SecretId", name)
                 json.member("ClientRequestToken", id)
@@ -225,8 +230,8 @@ struct SecretImporter {
             }
             if answer.code == "ResourceExistsException" { continue }
             try answer.requireSuccess()
-            if case .array(let taken)? = answer.members?["VersionStages"],
-                Set(taken.compactMap(\.text)).isSuperset(of: labels)
+            if case .array(let attachedLabels)? = answer.json?["VersionStages"],
+                Set(attachedLabels.compactMap(\.text)).isSuperset(of: labels)
             {
                 return
             }
@@ -268,7 +273,7 @@ struct SecretImporter {
         json.endArray()
     }
 
-    static func newID() -> String { UUID().uuidString.lowercased() }
+    static func newVersionID() -> String { UUID().uuidString.lowercased() }
 }
 
 extension SecretsAnswer {
@@ -279,7 +284,7 @@ extension SecretsAnswer {
 
     /// The labels of all versions in a DescribeSecret response.
     fileprivate var labels: Set<String> {
-        guard case .object(let versions)? = members?["VersionIdsToStages"] else { return [] }
+        guard case .object(let versions)? = json?["VersionIdsToStages"] else { return [] }
         return Set(
             versions.flatMap { version in
                 if case .array(let labels) = version.value { labels.compactMap(\.text) } else { [String]() }

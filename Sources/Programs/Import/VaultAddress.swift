@@ -10,7 +10,7 @@ struct VaultAddress: Equatable {
 
     var url: String { endpoint.url + path }
 
-    static func read(_ text: String) throws(InvalidValue) -> VaultAddress {
+    static func parse(_ text: String) throws(InvalidValue) -> VaultAddress {
         let text = text.trimmed
         let end = text.dropFirst("https://".count).firstIndex(of: "/") ?? text.endIndex
         guard text.isVisibleASCII, !text.contains(where: { $0 == "?" || $0 == "#" }),
@@ -27,18 +27,22 @@ struct VaultAddress: Equatable {
     func redirected(to location: String, for resource: String) throws(ClientFailure) -> VaultAddress? {
         var text = String(location.prefix { $0 != "?" && $0 != "#" })
         if text.hasPrefix("/") { text = (text.hasPrefix("//") ? "https:" : endpoint.url) + text }
-        guard let whole = try? Self.read(text) else {
+        guard let redirectAddress = try? Self.parse(text) else {
             throw ClientFailure(
                 "\(url) redirects to '\(text.prefix(200))', and the token goes only to https:// addresses; check Vault's api_addr, "
                     + "or give the address of the active node")
         }
         // Compare decoded segments, since Vault percent-encodes fewer characters than this client.
-        let given = whole.path.split(separator: "/")
-        let requested = resource.split(separator: "/")
-        guard given.suffix(requested.count).map(\.percentDecoded) == requested.map(\.percentDecoded) else { return nil }
-        let moved = VaultAddress(
-            endpoint: whole.endpoint, path: given.dropLast(requested.count).map { "/\($0)" }.joined())
+        let redirectSegments = redirectAddress.path.split(separator: "/")
+        let requestedSegments = resource.split(separator: "/")
+        guard
+            redirectSegments.suffix(requestedSegments.count).map(\.percentDecoded)
+                == requestedSegments.map(\.percentDecoded)
+        else { return nil }
+        let newAddress = VaultAddress(
+            endpoint: redirectAddress.endpoint,
+            path: redirectSegments.dropLast(requestedSegments.count).map { "/\($0)" }.joined())
         // Vault responds to a path with consecutive slashes by redirecting to the same server.
-        return moved == self && resource.contains("//") ? nil : moved
+        return newAddress == self && resource.contains("//") ? nil : newAddress
     }
 }

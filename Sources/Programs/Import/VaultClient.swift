@@ -26,10 +26,10 @@ struct VaultClient {
     }
 
     /// Builds the TLS settings from the environment variables of the Vault CLI.
-    static func tls(authorities: String?, variable: (String) -> String?) throws(CommandFailure) -> ClientTLS {
+    static func tls(caPath: String?, variable: (String) -> String?) throws(CommandFailure) -> ClientTLS {
         var tls = ClientTLS(
-            authorities: authorities ?? variable("VAULT_CACERT") ?? variable("VAULT_CAPATH"),
-            advice: "give Vault's authority with --from-ca-bundle, VAULT_CACERT or VAULT_CAPATH")
+            caPath: caPath ?? variable("VAULT_CACERT") ?? variable("VAULT_CAPATH"),
+            unknownCAAdvice: "give Vault's authority with --from-ca-bundle, VAULT_CACERT or VAULT_CAPATH")
         let certificate = variable("VAULT_CLIENT_CERT")
         let key = variable("VAULT_CLIENT_KEY")
         guard (certificate == nil) == (key == nil) else {
@@ -37,7 +37,7 @@ struct VaultClient {
                 description:
                     "a client certificate needs both VAULT_CLIENT_CERT and VAULT_CLIENT_KEY; set the other one, too")
         }
-        if let certificate, let key { tls.identity = (certificate, key) }
+        if let certificate, let key { tls.clientCertificate = (certificate, key) }
         return tls
     }
 
@@ -54,7 +54,7 @@ struct VaultClient {
             let answer: ClientResponse
             do throws(ClientFailure) { answer = try await send(target.endpoint, target.path + resource + query) } catch
             {
-                guard error.isTooLong else { throw error }
+                guard error.isResponseTooLong else { throw error }
                 return VaultAnswer(unusable: "the answer is larger than \(Self.answerMebibytesMax) MiB")
             }
             guard Self.redirectStatuses.contains(answer.status), let location = answer.location else {
@@ -72,17 +72,17 @@ struct VaultClient {
 
     private mutating func send(_ endpoint: APIEndpoint, _ uri: String) async throws(ClientFailure) -> ClientResponse {
         let headers = [(name: "host", value: endpoint.hostHeader)] + self.headers
-        var steady =
+        var retryingConnection =
             connections[endpoint.url]
-            ?? RetryingConnection(endpoint: endpoint, tls: tls, answerByteCountMax: Self.answerMebibytesMax << 20)
-        defer { connections[endpoint.url] = steady }
-        return try await steady.send {
+            ?? RetryingConnection(endpoint: endpoint, tls: tls, responseByteCountMax: Self.answerMebibytesMax << 20)
+        defer { connections[endpoint.url] = retryingConnection }
+        return try await retryingConnection.send {
             connection async throws(ClientFailure) -> RetryingConnection.Outcome<ClientResponse> in
             let answer = try await connection.get(uri, headers: headers)
             if answer.status == 429 { return .rateLimited(retryAfter: answer.retryAfter) }
             // 412: a replica has not caught up yet.
             guard answer.status < 500, answer.status != 412 else {
-                throw ClientFailure(busy: endpoint, refusal: VaultAnswer(answer).refusal)
+                throw ClientFailure(unavailable: endpoint, refusal: VaultAnswer(answer).refusal)
             }
             return .answered(answer)
         }
@@ -92,7 +92,7 @@ struct VaultClient {
 /// A response from Vault. Every string in it is parsed as a secret.
 struct VaultAnswer {
     private let status: Int?
-    private var members: JSONValue?
+    private var body: JSONValue?
     /// The reason that the response could not be parsed or used.
     private var failureReason: String?
 
@@ -102,7 +102,7 @@ struct VaultAnswer {
         limits.values = 1_000_000
         limits.depth = 100
         limits.numberBytes = 65_536
-        do throws(JSONError) { members = try JSONReader.readSecret(answer.body.bytes, limits: limits) } catch {
+        do throws(JSONError) { body = try JSONReader.readSecret(answer.body.bytes, limits: limits) } catch {
             guard answer.status == 200 else { return }
             failureReason =
                 limits.sentence(for: error).map { "t" + $0.dropFirst().dropLast() }
@@ -116,18 +116,18 @@ struct VaultAnswer {
     }
 
     /// The `data` member of a successful response.
-    var data: JSONValue? { status == 200 ? members?["data"] : nil }
+    var data: JSONValue? { status == 200 ? body?["data"] : nil }
 
     /// Whether Vault itself reports that nothing is at the path. A 404 from a proxy, or for a path without an engine,
     /// has a different body.
     var isAbsent: Bool {
         guard status == 404 else { return false }
-        if case .array(let errors)? = members?["errors"] { return errors.isEmpty }
-        return members?["data"]?["metadata"] != nil
+        if case .array(let errors)? = body?["errors"] { return errors.isEmpty }
+        return body?["data"]?["metadata"] != nil
     }
 
     var refusal: String {
-        guard case .array(let errors)? = members?["errors"], !errors.isEmpty else {
+        guard case .array(let errors)? = body?["errors"], !errors.isEmpty else {
             return failureReason ?? "status \(status ?? 0)"
         }
         return errors.compactMap(\.plainText).joined(separator: "; ").split(whereSeparator: \.isWhitespace).joined(
@@ -142,6 +142,6 @@ struct VaultAnswer {
 extension JSONValue {
     /// Reveals a string that was parsed as a secret but is not one.
     var plainText: String? {
-        if case .secret(let text) = self { text.revealed } else { nil }
+        if case .secret(let text) = self { text.unwipedString } else { nil }
     }
 }

@@ -23,9 +23,9 @@ struct VaultSource: ImportSource {
     /// The paths still to visit; folders end with a slash.
     private var paths: [String] = []
     /// The paths that the cluster already has, which are compared at the end.
-    private var postponed: ArraySlice<String> = []
+    private var postponedPaths: ArraySlice<String> = []
     private var counts = (found: 0, read: 0, deleted: 0)
-    private var nextProgress = ContinuousClock.now + VaultSource.progressInterval
+    private var nextProgressTime = ContinuousClock.now + VaultSource.progressInterval
 
     /// - Parameters:
     ///   - folder: A folder, a secret, or both; empty for the whole engine.
@@ -38,27 +38,27 @@ struct VaultSource: ImportSource {
         startPath = folder
     }
 
-    mutating func prepare(for cluster: SecretsClient) { self.cluster = cluster }
+    mutating func setDestination(for cluster: SecretsClient) { self.cluster = cluster }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
         if let folder = startPath {
             startPath = nil
             try await detectEngineVersion()
-            if let item = try await begin(at: folder) { return item }
+            if let item = try await startTraversal(at: folder) { return item }
         }
         while let path = paths.popLast() {
             showProgress()
             if path.hasSuffix("/") {
                 let listing = try await list(path)
                 // An absent folder was emptied in the meantime, which is not an error.
-                if !enqueue(path, listing), !listing.isAbsent { return refused(path, listing) }
+                if !enqueue(path, listing), !listing.isAbsent { return listingFailureItem(path, listing) }
             } else if try await clusterHas(path) {
-                postponed.append(path)
+                postponedPaths.append(path)
             } else if let item = try await makeItem(path, try await read(path)) {
                 return item
             }
         }
-        while let path = postponed.popFirst() {
+        while let path = postponedPaths.popFirst() {
             showProgress()
             if let item = try await makeItem(path, try await read(path)) { return item }
         }
@@ -90,7 +90,7 @@ struct VaultSource: ImportSource {
         )
     }
 
-    private mutating func begin(at path: String) async throws(ClientFailure) -> ImportItem? {
+    private mutating func startTraversal(at path: String) async throws(ClientFailure) -> ImportItem? {
         let folder = path.isEmpty ? "" : path + "/"
         let listing = try await list(folder)
         let isFolder = enqueue(folder, listing)
@@ -102,7 +102,7 @@ struct VaultSource: ImportSource {
             if !isFolder, !listing.isAbsent { paths.append(folder) }
             return try await makeItem(path, secret)
         }
-        return isFolder ? nil : refused(folder, listing)
+        return isFolder ? nil : listingFailureItem(folder, listing)
     }
 
     private mutating func list(_ folder: String) async throws(ClientFailure) -> VaultAnswer {
@@ -114,23 +114,23 @@ struct VaultSource: ImportSource {
     /// - Returns: Whether the response is a listing.
     private mutating func enqueue(_ folder: String, _ listing: VaultAnswer) -> Bool {
         guard case .array(let keys)? = listing.data?["keys"] else { return false }
-        let found = keys.compactMap(\.plainText).filter { !$0.isEmpty }.map { folder + $0 }
-        paths += found.reversed()
-        counts.found += found.count(where: { !$0.hasSuffix("/") })
+        let childPaths = keys.compactMap(\.plainText).filter { !$0.isEmpty }.map { folder + $0 }
+        paths += childPaths.reversed()
+        counts.found += childPaths.count(where: { !$0.hasSuffix("/") })
         return true
     }
 
-    private func refused(_ folder: String, _ listing: VaultAnswer) -> ImportItem {
+    private func listingFailureItem(_ folder: String, _ listing: VaultAnswer) -> ImportItem {
         let reason =
             listing.isAbsent ? "has nothing in it; check --mount and --folder" : "cannot be listed: \(listing.refusal)"
-        let guess = isVersionGuessed ? " (taken for KV version 2, since Vault did not tell the version)" : ""
-        return ImportItem(name: "\(mount)/\(folder)", .failure(InvalidValue(reason + guess)))
+        let versionHint = isVersionGuessed ? " (taken for KV version 2, since Vault did not tell the version)" : ""
+        return ImportItem(name: "\(mount)/\(folder)", .failure(InvalidValue(reason + versionHint)))
     }
 
     private mutating func clusterHas(_ path: String) async throws(ClientFailure) -> Bool {
         let name = prefix + path
         let answer = try await cluster?.call("DescribeSecret") { $0.member("SecretId", name) }
-        guard case .object(let versions)? = answer?.members?["VersionIdsToStages"] else { return false }
+        guard case .object(let versions)? = answer?.json?["VersionIdsToStages"] else { return false }
         return !versions.isEmpty
     }
 
@@ -151,43 +151,45 @@ struct VaultSource: ImportSource {
         }
         let metadata = isKVVersion2 ? answer.data?["metadata"] : nil
         var tags: [(key: String, value: String)] = []
-        if case .object(let own)? = metadata?["custom_metadata"] {
-            tags = own.map { ($0.name, $0.value.plainText ?? "") }
+        if case .object(let customMetadata)? = metadata?["custom_metadata"] {
+            tags = customMetadata.map { ($0.name, $0.value.plainText ?? "") }
         }
-        let number = includesHistory ? metadata?["version"]?.integer(in: 1...Int.max) : nil
-        let older = try await history(of: path, before: number ?? 1)
-        let secret = older.flatMap { history in
+        let currentVersionNumber = includesHistory ? metadata?["version"]?.integer(in: 1...Int.max) : nil
+        let historyResult = try await history(of: path, before: currentVersionNumber ?? 1)
+        let secret = historyResult.flatMap { history in
             JSONSecrets.value(value).map { value in
                 let current = ImportedSecret.Version(
-                    id: number.map(Self.id), labels: [VersionPlan.currentLabel], value: value)
-                return ImportedSecret(tags: tags, versions: [current], history: history, impliesPrevious: true)
+                    id: currentVersionNumber.map(Self.versionID), labels: [VersionPlan.currentLabel], value: value)
+                return ImportedSecret(tags: tags, versions: [current], history: history, hasImpliedPrevious: true)
             }
         }
         return ImportItem(name: prefix + path, secret)
     }
 
-    private mutating func history(of path: String, before current: Int) async throws(ClientFailure) -> Result<
-        [ImportedSecret.Version], InvalidValue
-    > {
+    private mutating func history(of path: String, before currentVersionNumber: Int) async throws(ClientFailure)
+        -> Result<
+            [ImportedSecret.Version], InvalidValue
+        >
+    {
         var versions: [ImportedSecret.Version] = []
-        for number in (1..<current).suffix(ImportedSecret.historyMax) {
+        for number in (1..<currentVersionNumber).suffix(ImportedSecret.historyMax) {
             let answer = try await read(path, version: number)
             // The version was deleted, destroyed, or dropped because of its age.
             if answer.isAbsent { continue }
             guard case .success(let value)? = answer.data?["data"].map({ JSONSecrets.value($0) }) else {
                 return .failure(InvalidValue("has a version \(number) that cannot be read there: \(answer.refusal)"))
             }
-            versions.append(.init(id: Self.id(number), labels: [], value: value))
+            versions.append(.init(id: Self.versionID(number), labels: [], value: value))
         }
         return .success(versions)
     }
 
     /// Returns the version ID for a Vault version. Version IDs need at least 32 characters.
-    private static func id(_ number: Int) -> String { "imported-from-vault-kv-version-\(number)" }
+    private static func versionID(_ number: Int) -> String { "imported-from-vault-kv-version-\(number)" }
 
     private mutating func showProgress() {
-        guard ContinuousClock.now >= nextProgress else { return }
-        nextProgress = ContinuousClock.now + Self.progressInterval
+        guard ContinuousClock.now >= nextProgressTime else { return }
+        nextProgressTime = ContinuousClock.now + Self.progressInterval
         FileHandles.printToStandardError("Read \(counts.read) of the \(counts.found) keys found so far.")
     }
 }

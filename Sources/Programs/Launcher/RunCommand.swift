@@ -79,7 +79,7 @@ package struct RunCommand: AsyncParsableCommand {
     /// limits.
     ///
     /// - Returns: Whether this command is the one that will run.
-    package static func rememberStart() -> Bool {
+    package static func saveInitialProcessState() -> Bool {
         linux_remember_start()
         return CommandLine.arguments.dropFirst().first == configuration.commandName
     }
@@ -111,33 +111,35 @@ package struct RunCommand: AsyncParsableCommand {
         ]
         let options = SettingsSource(flags: flags.compactMapValues { $0 })
         let settings = Supervisor.Settings(
-            signal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
-            grace: .seconds(try options.read("shutdown-grace-seconds", SettingParser.number(in: 1...86_400)) ?? 30))
+            stopSignal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
+            gracePeriod: .seconds(
+                try options.read("shutdown-grace-seconds", SettingParser.number(in: 1...86_400)) ?? 30))
         let pollInterval = Duration.seconds(
             try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
-        let client = try FailoverClient(try identity.source())
+        let client = try FailoverClient(try identity.settingsSource())
         let program = UserProgram(
             program,
             hiding: keepCredentials
                 ? [] : EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables))
         var fetcher = VariableFetcher(selection: selection, program: program, client: client)
 
-        // As process 1, most programs would ignore SIGTERM and not reap orphans. So would this process while it
-        // fetches, so the supervisor starts first.
+        // As process 1, most programs would ignore SIGTERM and not reap orphans. This process would do the same while
+        // it fetches, so the supervisor starts before the fetch.
         let supervisor = restart || getpid() == 1 ? try Supervisor(program, settings: settings, logger: logger) : nil
-        let variables = try await fetcher.fetch(isFirst: true)
+        let variables = try await fetcher.fetch(isFirstFetch: true)
         for warning in variables.warnings { logger.warning("\(warning)") }
         guard let supervisor else { throw program.replaceProcess(with: variables) }
-        supervisor.use(variables)
+        supervisor.setVariables(variables)
 
         // From here on, the supervisor is what exits the process.
         while !restart { try await Task.sleep(for: .seconds(86_400)) }
-        let targets = WatchTargets(selection.references, prefixes: selection.folders, paths: selection.paths)
-        let nodes = fetcher.client.nodes
+        let targets = WatchTargets(
+            selection.references, prefixes: selection.folders, parameterPaths: selection.parameterPaths)
+        let nodes = fetcher.client.failover
         let watcher = SecretWatcher(
-            targets, settings: client.settings, nodes: nodes, pollInterval: pollInterval, logger: logger)
+            targets, settings: client.settings, failover: nodes, pollInterval: pollInterval, logger: logger)
         var refresher = VariableRefresher(
-            fetcher: fetcher, supervisor: supervisor, logger: logger, warnings: variables.warnings)
+            fetcher: fetcher, supervisor: supervisor, logger: logger, loggedWarnings: variables.warnings)
         await refresher.run(following: watcher)
     }
 }

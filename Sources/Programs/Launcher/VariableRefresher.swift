@@ -8,42 +8,43 @@ struct VariableRefresher {
     let supervisor: Supervisor
     let logger: Logger
     /// The warnings of the last fetch, which have already been logged.
-    var warnings: [String]
+    var loggedWarnings: [String]
 
     /// Runs until the task is cancelled.
     mutating func run(following watcher: SecretWatcher) async {
-        let (prompts, prompt) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-        async let watching: Void = {
+        let (refreshRequests, refreshContinuation) = AsyncStream.makeStream(
+            of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        async let watchTask: Void = {
             var watcher = watcher
-            while await watcher.next() != nil { prompt.yield() }
+            while await watcher.next() != nil { refreshContinuation.yield() }
         }()
-        var schedule = RetrySchedule(due: .now)
-        var retry: Task<Void, any Error>?
-        for await _ in prompts {
-            retry?.cancel()
+        var schedule = RetrySchedule(nextRunAt: .now)
+        var retryTask: Task<Void, any Error>?
+        for await _ in refreshRequests {
+            retryTask?.cancel()
             do throws(ClientFailure) {
-                use(try await fetcher.fetch(isFirst: false))
-                if retry != nil { logger.notice("the secrets can be fetched again") }
-                schedule = RetrySchedule(due: .now)
-                retry = nil
+                apply(try await fetcher.fetch(isFirstFetch: false))
+                if retryTask != nil { logger.notice("the secrets can be fetched again") }
+                schedule = RetrySchedule(nextRunAt: .now)
+                retryTask = nil
             } catch {
                 logger.warning(
                     "cannot refresh the secrets; the program keeps running with the old ones",
                     metadata: ["reason": "\(error)"])
                 schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
-                retry = Task { [due = schedule.due] in
+                retryTask = Task { [due = schedule.nextRunAt] in
                     try await Task.sleep(until: due)
-                    prompt.yield()
+                    refreshContinuation.yield()
                 }
             }
         }
-        retry?.cancel()
-        await watching
+        retryTask?.cancel()
+        await watchTask
     }
 
-    private mutating func use(_ variables: SecretVariables) {
-        for warning in variables.warnings where !warnings.contains(warning) { logger.warning("\(warning)") }
-        warnings = variables.warnings
-        supervisor.use(variables)
+    private mutating func apply(_ variables: SecretVariables) {
+        for warning in variables.warnings where !loggedWarnings.contains(warning) { logger.warning("\(warning)") }
+        loggedWarnings = variables.warnings
+        supervisor.setVariables(variables)
     }
 }

@@ -9,30 +9,30 @@ internal import Processes
 struct AuthorizationCodeFlow {
     private static let clientPrefix = "arn:aws:signin:::devtools/"
 
-    let server: SignInClient
+    let signInClient: SignInClient
     private let state = Base64URL.encode(SecureRandom.bytes(24))
     private let verifier = Base64URL.encode(SecureRandom.bytes(48))
 
-    init(server: SignInClient) { self.server = server }
+    init(signInClient: SignInClient) { self.signInClient = signInClient }
 
     /// Signs in with a local browser, which is redirected to a loopback port with the authorization code.
     func signInWithCallback() async throws -> LoginToken {
         let callback = try await CallbackServer.start(state: state)
-        let client = Self.clientPrefix + "same-device"
-        let url = url(client: client, redirect: callback.url)
+        let clientID = Self.clientPrefix + "same-device"
+        let url = authorizationURL(clientID: clientID, redirect: callback.url)
         FileHandles.printToStandardError(
             "Sign in at this address. If your browser is on another machine, run the command again with --remote.\n\n\(url)\n"
         )
         Self.openBrowser(at: url)
-        return try await redeem(try await callback.waitForAnswer(), client: client, redirect: callback.url)
+        return try await redeem(try await callback.waitForRedirect(), clientID: clientID, redirect: callback.url)
     }
 
     /// Signs in with a browser on any machine; the user pastes the authorization code into the terminal.
     func signInWithPastedCode() async throws -> LoginToken {
-        let client = Self.clientPrefix + "cross-device"
-        let redirect = server.endpoint.url + "/v1/sessions/confirmation"
+        let clientID = Self.clientPrefix + "cross-device"
+        let redirect = signInClient.endpoint.url + "/v1/sessions/confirmation"
         FileHandles.printToStandardError(
-            "Sign in at this address, on any machine:\n\n\(url(client: client, redirect: redirect))\n\nThen paste the code here:"
+            "Sign in at this address, on any machine:\n\n\(authorizationURL(clientID: clientID, redirect: redirect))\n\nThen paste the code here:"
         )
         guard let line = readLine() else {
             throw CommandFailure(description: "standard input ended before a code came; run the command on a terminal")
@@ -40,28 +40,29 @@ struct AuthorizationCodeFlow {
         let query = Base64.decodeIgnoringSpareBits(line.filter { !$0.isWhitespace }).map {
             String(decoding: $0, as: UTF8.self)
         }
-        guard let answer = query.flatMap({ AuthorizationAnswer(query: $0[...], state: state) }) else {
+        guard let answer = query.flatMap({ AuthorizationResponse(query: $0[...], state: state) }) else {
             throw CommandFailure(
                 description:
                     "that is not the code of this sign-in; run the command again, and paste all of the new code")
         }
-        return try await redeem(answer, client: client, redirect: redirect)
+        return try await redeem(answer, clientID: clientID, redirect: redirect)
     }
 
-    private func url(client: String, redirect: String) -> String {
+    private func authorizationURL(clientID: String, redirect: String) -> String {
         let query: KeyValuePairs = [
-            "response_type": "code", "client_id": client, "state": state, "scope": "openid", "redirect_uri": redirect,
+            "response_type": "code", "client_id": clientID, "state": state, "scope": "openid", "redirect_uri": redirect,
             "code_challenge_method": "SHA-256",
             "code_challenge": Base64URL.encode(SHA256.hash(verifier.utf8.span.bytes).bytes),
         ]
-        return server.endpoint.url + "/v1/authorize?"
+        return signInClient.endpoint.url + "/v1/authorize?"
             + query.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&")
     }
 
-    private func redeem(_ answer: AuthorizationAnswer, client: String, redirect: String) async throws -> LoginToken {
+    private func redeem(_ answer: AuthorizationResponse, clientID: String, redirect: String) async throws -> LoginToken
+    {
         switch answer {
         case .code(let code):
-            return try await server.redeem(code, verifier: verifier, clientID: client, redirect: redirect)
+            return try await signInClient.redeem(code, verifier: verifier, clientID: clientID, redirect: redirect)
         case .error("access_denied"): throw CommandFailure(description: "the sign-in was cancelled in the browser")
         case .error(let name):
             throw CommandFailure(description: "the sign-in failed with '\(name.prefix(64))'; run the command again")
@@ -79,18 +80,18 @@ struct AuthorizationCodeFlow {
         else { return }
         let arguments =
             words.map { String($0.replacing("%s", with: url)) } + (words.contains { $0.contains("%s") } ? [] : [url])
-        let null = open("/dev/null", O_WRONLY | O_CLOEXEC)
-        defer { close(null) }
+        let devNull = open("/dev/null", O_WRONLY | O_CLOEXEC)
+        defer { close(devNull) }
         let environment = EnvironmentVariables.entries {
             !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix)
         }
         _ = try? ChildProcess.start(
-            "/usr/bin/env", arguments, environment: environment + [nil], output: null, error: null)
+            "/usr/bin/env", arguments, environment: environment + [nil], output: devNull, error: devNull)
     }
 }
 
 /// The authorization response that the cluster returns through the browser.
-enum AuthorizationAnswer: Sendable {
+enum AuthorizationResponse: Sendable {
     case code(String)
     case error(String)
 

@@ -9,11 +9,12 @@ struct CallbackServer {
     private static let timeoutMinutes: Int64 = 10
 
     let channel: any Channel
-    private let promise: EventLoopPromise<AuthorizationAnswer>
-    /// Stored, since redeeming the code needs it after the channel has closed and lost its address.
+    private let promise: EventLoopPromise<AuthorizationResponse>
+    /// The redirect URL. It is stored, since redeeming the code needs it after the channel has closed and lost its
+    /// address.
     let url: String
 
-    private init(channel: any Channel, promise: EventLoopPromise<AuthorizationAnswer>) {
+    private init(channel: any Channel, promise: EventLoopPromise<AuthorizationResponse>) {
         self.channel = channel
         self.promise = promise
         url = "http://127.0.0.1:\(channel.localAddress?.port ?? 0)\(Self.path)"
@@ -21,7 +22,7 @@ struct CallbackServer {
 
     static func start(state: String) async throws(CommandFailure) -> CallbackServer {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
-        let promise = loop.makePromise(of: AuthorizationAnswer.self)
+        let promise = loop.makePromise(of: AuthorizationResponse.self)
         let bootstrap = ServerBootstrap(group: loop).childChannelInitializer { channel in
             channel.eventLoop.makeCompletedFuture {
                 try channel.pipeline.syncOperations.configureHTTPServerPipeline()
@@ -38,7 +39,7 @@ struct CallbackServer {
     }
 
     /// Waits for the browser's redirect, then closes the port.
-    func waitForAnswer() async throws -> AuthorizationAnswer {
+    func waitForRedirect() async throws -> AuthorizationResponse {
         let timer = channel.eventLoop.scheduleTask(in: .minutes(Self.timeoutMinutes)) { [promise] in
             promise.fail(
                 CommandFailure(
@@ -59,9 +60,9 @@ private final class CallbackHandler: ChannelInboundHandler {
     typealias OutboundOut = HTTPServerResponsePart
 
     private let state: String
-    private let promise: EventLoopPromise<AuthorizationAnswer>
+    private let promise: EventLoopPromise<AuthorizationResponse>
 
-    init(state: String, promise: EventLoopPromise<AuthorizationAnswer>) {
+    init(state: String, promise: EventLoopPromise<AuthorizationResponse>) {
         self.state = state
         self.promise = promise
     }
@@ -70,7 +71,7 @@ private final class CallbackHandler: ChannelInboundHandler {
         guard case .head(let request) = unwrapInboundIn(data) else { return }
         let prefix = CallbackServer.path + "?"
         let isCallback = request.method == .GET && request.uri.hasPrefix(prefix)
-        let answer = isCallback ? AuthorizationAnswer(query: request.uri.dropFirst(prefix.count), state: state) : nil
+        let answer = isCallback ? AuthorizationResponse(query: request.uri.dropFirst(prefix.count), state: state) : nil
         let text =
             answer == nil
             ? "This is not the answer to the sign-in that is waiting. Use the address that your terminal shows.\n"

@@ -28,28 +28,28 @@ package struct LoginCommand: AsyncParsableCommand {
     package func run() async throws {
         let (profile, source) = try options.read(region: region)
         try await checkProfileIsUsable(profile, source)
-        let server = try profile.server(source.given("endpoint-url"), source)
-        let edit = try ProfileEdit(profile, source, endpoint: server.endpoint)
-        let publicURL = try await server.publicURL()
+        let signInClient = try profile.makeSignInClient(source.rawSetting("endpoint-url"), source)
+        let edit = try ProfileEdit(profile, source, endpoint: signInClient.endpoint)
+        let publicURL = try await signInClient.publicURL()
         // Credentials are renewed at the profile's endpoint, so that endpoint must belong to the cluster that issues
         // them.
         if let profileEndpoint = try profile.rawSetting("endpoint-url")?.parse(APIEndpoint.parse),
-            profileEndpoint != server.endpoint, profileEndpoint != (try? APIEndpoint.parse(publicURL))
+            profileEndpoint != signInClient.endpoint, profileEndpoint != (try? APIEndpoint.parse(publicURL))
         {
             throw CommandFailure(
                 description:
-                    "\(profile.displayName) is for \(profileEndpoint.url), but \(source.given("endpoint-url")?.origin ?? "") names another cluster; "
+                    "\(profile.displayName) is for \(profileEndpoint.url), but \(source.rawSetting("endpoint-url")?.origin ?? "") names another cluster; "
                     + "leave that out, or give another --profile")
         }
-        let flow = AuthorizationCodeFlow(server: server)
+        let flow = AuthorizationCodeFlow(signInClient: signInClient)
         let token = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
-        guard let session = token.session else {
-            throw CommandFailure(description: "the answer of \(server.endpoint.url) names no session")
+        guard let session = token.sessionARN else {
+            throw CommandFailure(description: "the answer of \(signInClient.endpoint.url) names no session")
         }
-        try await LoginCache(session: session, directory: profile.cacheDirectory).write(token)
+        try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(token)
         try await edit.write(session: session)
-        await endPreviousSession(of: profile, at: server)
-        let result = ["profile": profile.name, "session": session, "endpoint_url": server.endpoint.url]
+        await endPreviousSession(of: profile, at: signInClient)
+        let result = ["profile": profile.name, "session": session, "endpoint_url": signInClient.endpoint.url]
         let hint =
             profile.name == "default" || EnvironmentVariables.text("AWS_PROFILE") == profile.name
             ? "" : "To use it: export AWS_PROFILE=\(profile.name)\n"
@@ -64,15 +64,15 @@ package struct LoginCommand: AsyncParsableCommand {
 
     /// Revokes the session that the profile used before, since `logout` could not find it after a change of role. Keeps
     /// the session while any profile still refers to it.
-    private func endPreviousSession(of profile: LoginProfile, at server: SignInClient) async {
+    private func endPreviousSession(of profile: LoginProfile, at signInClient: SignInClient) async {
         guard let cache = profile.cache else { return }
         do {
-            guard try !LoginProfile.config(at: profile.configFile).has("login_session", value: cache.session),
+            guard try !LoginProfile.config(at: profile.configFile).has("login_session", value: cache.sessionARN),
                 let token = try await cache.read(advice: "delete it")
             else { return }
-            try await server.checkIssuer(token)
+            try await signInClient.checkIssuer(token)
             try await cache.remove()
-            try await server.revoke(token)
+            try await signInClient.revoke(token)
         } catch { FileHandles.printToStandardError("The profile's former session was not ended: \(error)") }
     }
 
@@ -80,13 +80,13 @@ package struct LoginCommand: AsyncParsableCommand {
     private func checkProfileIsUsable(_ profile: LoginProfile, _ source: ClientSettingsSource) async throws {
         _ = try source.read("profile", SharedConfig.profileName)
         let advice = "sign in with another one, such as --profile conclave"
-        if let conflict = profile.conflict {
+        if let conflict = profile.conflictingCredentials {
             throw CommandFailure(description: "\(profile.displayName) has \(conflict); \(advice)")
         }
         if (try? await profile.cache?.read(advice: advice))?.isIssuedByAWS == true {
             throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; \(advice)")
         }
-        if source.given("profile") == nil, profile.values != nil, profile["endpoint_url"] == nil {
+        if source.rawSetting("profile") == nil, profile.values != nil, profile["endpoint_url"] == nil {
             throw CommandFailure(
                 description:
                     "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)"

@@ -2,7 +2,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 
-/// Options that select the profile and the cluster for `login` and `logout`.
+/// Options that select the profile and the cluster for `loginProfile` and `logout`.
 struct LoginOptions: ParsableArguments {
     @Option(help: "The profile in ~/.aws/config. (or AWS_PROFILE; default: default)")
     var profile: String?
@@ -23,7 +23,7 @@ struct LoginOptions: ParsableArguments {
         let flags = ["profile": profile, "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region]
         var source = ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
         let profile = try LoginProfile(source)
-        source.login = profile
+        source.loginProfile = profile
         return (profile, source)
     }
 }
@@ -32,7 +32,7 @@ extension LoginProfile {
     /// The phrase "the profile NAME", for use in messages.
     var displayName: String { "the profile \(name.asOneLine)" }
 
-    func server(_ endpoint: RawSetting?, _ source: ClientSettingsSource) throws -> SignInClient {
+    func makeSignInClient(_ endpoint: RawSetting?, _ source: ClientSettingsSource) throws -> SignInClient {
         guard let endpoint else {
             throw CommandFailure(
                 description:
@@ -40,6 +40,6 @@ extension LoginProfile {
             )
         }
         return try SignInClient(
-            try endpoint.parse(APIEndpoint.parse), authoritiesFile: try source.read("ca-bundle", SettingParser.path))
+            try endpoint.parse(APIEndpoint.parse), caFile: try source.read("ca-bundle", SettingParser.path))
     }
 }

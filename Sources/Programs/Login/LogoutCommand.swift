@@ -38,13 +38,14 @@ package struct LogoutCommand: AsyncParsableCommand {
         // session.
         let endpoint =
             options.endpointUrl == nil
-            ? profile.rawSetting("endpoint-url") ?? source.given("endpoint-url") : source.given("endpoint-url")
-        let server = try profile.server(endpoint, source)
+            ? profile.rawSetting("endpoint-url") ?? source.rawSetting("endpoint-url")
+            : source.rawSetting("endpoint-url")
+        let signInClient = try profile.makeSignInClient(endpoint, source)
         var failure: ClientFailure?
         do throws(ClientFailure) {
-            try await server.revoke(token)
+            try await signInClient.revoke(token)
             // A cluster reports success even for an unknown token, so check that this cluster issued it.
-            try await server.checkIssuer(token)
+            try await signInClient.checkIssuer(token)
         } catch { failure = error }
         // Delete the cached token even if revocation failed, since the user may be leaving the machine.
         try await cache.remove()
@@ -54,7 +55,7 @@ package struct LogoutCommand: AsyncParsableCommand {
                     "the session's file is deleted, but the session was not ended, so copies of its credentials or file work until they "
                     + "expire or an operator runs 'conclave sign-in end': \(failure)")
         }
-        show(profile, ended: cache.session)
+        show(profile, ended: cache.sessionARN)
     }
 
     private func show(_ profile: LoginProfile, ended session: String?) {

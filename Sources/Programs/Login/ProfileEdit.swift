@@ -14,13 +14,13 @@ struct ProfileEdit {
     /// - Throws: If a setting is missing or the file cannot be replaced, so that the command fails before the user
     ///   signs in.
     init(_ profile: LoginProfile, _ source: ClientSettingsSource, endpoint: APIEndpoint) throws {
-        guard let region = try source.read("region", ClientSettings.region) else {
+        guard let region = try source.read("region", ClientSettings.parseRegion) else {
             throw CommandFailure(
                 description: "\(profile.displayName) names no region: give the cluster's with --region")
         }
-        let authorities = try source.read("ca-bundle", Self.absolutePath)
+        let caFile = try source.read("ca-bundle", Self.absolutePath)
         settings =
-            [("region", region), ("endpoint_url", endpoint.url)] + (authorities.map { [("ca_bundle", $0)] } ?? [])
+            [("region", region), ("endpoint_url", endpoint.url)] + (caFile.map { [("ca_bundle", $0)] } ?? [])
         self.profile = profile
         self.endpoint = endpoint
         path = realpath(profile.configFile, nil).map(Self.consumeCString) ?? profile.configFile
@@ -39,9 +39,9 @@ struct ProfileEdit {
     /// Re-reads the file before editing it, since the sign-in may have taken minutes.
     func write(session: String) async throws {
         try await SharedFolder.withLock(directory) {
-            let old = try LoginProfile.config(at: path)
-            let text = edited(old, session: session).text
-            guard text != old.text else { return }
+            let oldConfig = try LoginProfile.config(at: path)
+            let text = edited(oldConfig, session: session).text
+            guard text != oldConfig.text else { return }
             let file = try DurableFile(path: path)
             var status = stat()
             if stat(path, &status) == 0 {
@@ -54,10 +54,10 @@ struct ProfileEdit {
         }
     }
 
-    private func edited(_ old: SharedConfig, session: String) -> SharedConfig {
+    private func edited(_ oldConfig: SharedConfig, session: String) -> SharedConfig {
         let section = SharedConfig.section(ofProfile: profile.name)
-        let values = old.values(in: section) ?? [:]
-        var config = old
+        let values = oldConfig.values(in: section) ?? [:]
+        var config = oldConfig
         for (name, value) in settings where values[name, default: ""].isEmpty {
             config.set(name, to: value, in: section)
         }

@@ -12,19 +12,19 @@ struct ClaimedInvocation: Sendable {
     /// The event, as JSON.
     let payload: String
     /// Whether this is a dry run, which must not change anything.
-    let isTest: Bool
+    let isDryRun: Bool
     let credentials: AccessCredentials
     let claimDeadline: ContinuousClock.Instant
 
-    let name: String
-    let arn: String
+    let functionName: String
+    let functionARN: String
     let runtime: String
     let handler: String
     let timeoutSeconds: Int
     let memoryMiB: Int
     /// SHA-256 of the zip, in base64.
     let codeDigest: String
-    private(set) var variables: [String: String] = [:]
+    private(set) var environmentVariables: [String: String] = [:]
 
     init?(_ json: JSONValue) {
         guard let id = json["Id"]?.text, let payload = json["Payload"]?.text, let function = json["Function"],
@@ -36,11 +36,11 @@ struct ClaimedInvocation: Sendable {
         else { return nil }
         self.id = id
         self.payload = payload
-        self.name = name
-        self.arn = arn
+        self.functionName = name
+        self.functionARN = arn
         timeoutSeconds = timeout
         memoryMiB = memory
-        isTest = if case .bool(true)? = json["IsTest"] { true } else { false }
+        isDryRun = if case .bool(true)? = json["IsTest"] { true } else { false }
         credentials = AccessCredentials(
             accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)
         claimDeadline = .now + .seconds(timeout + Self.marginSeconds)
@@ -48,12 +48,12 @@ struct ClaimedInvocation: Sendable {
         handler = function["Handler"]?.text ?? ""
         codeDigest = function["CodeSha256"]?.text ?? ""
         if case .object(let members)? = function["Environment"]?["Variables"] {
-            for member in members { variables[member.name] = member.value.text }
+            for member in members { environmentVariables[member.name] = member.value.text }
         }
     }
 
-    /// The ARN of the secret being rotated. Nil for a direct invocation: its caller cannot know the invocation ID in
-    /// advance, and so cannot forge `RotationToken`.
+    /// The ARN of the secret being rotated. Nil for a direct invocation: its caller cannot know the invocation ID
+    /// before invoking, and so cannot forge `RotationToken`.
     var rotatedSecretARN: String? {
         guard let event = SecretObject(SecretBytes(utf8: payload)), event.string("RotationToken") == id else {
             return nil
@@ -62,7 +62,7 @@ struct ClaimedInvocation: Sendable {
     }
 
     var rotationStep: String? {
-        rotatedSecretARN == nil ? nil : isTest ? "check" : SecretObject(SecretBytes(utf8: payload))?.string("Step")
+        rotatedSecretARN == nil ? nil : isDryRun ? "check" : SecretObject(SecretBytes(utf8: payload))?.string("Step")
     }
 
     var timeoutFailure: FunctionFailure {
@@ -71,8 +71,8 @@ struct ClaimedInvocation: Sendable {
 
     /// Reads a Boolean environment variable of the function. Accepts the same spellings of true as AWS's rotation
     /// templates.
-    func flag(_ name: String) throws(FunctionFailure) -> Bool? {
-        switch variables[name]?.lowercased() {
+    func boolVariable(_ name: String) throws(FunctionFailure) -> Bool? {
+        switch environmentVariables[name]?.lowercased() {
         case nil, "": nil
         case "true", "1", "y", "yes": true
         case "false", "0", "n", "no": false
@@ -80,8 +80,8 @@ struct ClaimedInvocation: Sendable {
         }
     }
 
-    func number(_ name: String, in range: ClosedRange<Int>) throws(FunctionFailure) -> Int? {
-        guard let text = variables[name] else { return nil }
+    func intVariable(_ name: String, in range: ClosedRange<Int>) throws(FunctionFailure) -> Int? {
+        guard let text = environmentVariables[name] else { return nil }
         do { return try SettingParser.number(in: range)(text) } catch {
             throw .configuration("The function's variable \(name) \(error.reason).")
         }

@@ -7,19 +7,19 @@ struct FunctionDispatcher: Sendable {
     private static let reportMargin = Swift.Duration.seconds(3)
 
     let cluster: RunnerClient
-    let programs: ProgramFunction
-    let urls: URLFunction
-    let helper: DatabaseHelper
+    let programFunction: UploadedFunction
+    let urlFunction: URLFunction
+    let databaseHelper: DatabaseHelper
 
     func run(_ invocation: ClaimedInvocation) async -> FunctionOutcome {
         // The timeout of uploaded code starts only once the code is fetched and running, so only the claim limits it
         // here.
-        let isProgram = !invocation.handler.hasPrefix(BuiltInFunction.prefix)
+        let isUploadedCode = !invocation.handler.hasPrefix(BuiltInFunction.prefix)
         let deadline =
-            isProgram ? invocation.claimDeadline - Self.reportMargin : .now + .seconds(invocation.timeoutSeconds)
+            isUploadedCode ? invocation.claimDeadline - Self.reportMargin : .now + .seconds(invocation.timeoutSeconds)
         do {
             return try await withDeadline(deadline, orThrow: invocation.timeoutFailure) {
-                isProgram ? try await programs.run(invocation) : try await runBuiltIn(invocation)
+                isUploadedCode ? try await programFunction.run(invocation) : try await runBuiltIn(invocation)
             }
         } catch {
             if Task.isCancelled {
@@ -31,19 +31,21 @@ struct FunctionDispatcher: Sendable {
     }
 
     private func runBuiltIn(_ invocation: ClaimedInvocation) async throws -> FunctionOutcome {
-        let recipe: any RotationRecipe
+        let strategy: any RotationStrategy
         switch BuiltInFunction.allCases.first(where: { $0.handler == invocation.handler }) {
-        case .url: return try await urls.run(invocation)
-        case .generated: recipe = GeneratedRecipe()
-        case .postgreSQLSingleUser: recipe = DatabaseRecipe(engine: .postgresql, users: .single, helper: helper)
+        case .url: return try await urlFunction.run(invocation)
+        case .generated: strategy = GeneratedValueStrategy()
+        case .postgreSQLSingleUser:
+            strategy = DatabaseStrategy(engine: .postgresql, userMode: .single, helper: databaseHelper)
         case .postgreSQLAlternatingUsers:
-            recipe = DatabaseRecipe(engine: .postgresql, users: .alternating, helper: helper)
-        case .mySQLSingleUser: recipe = DatabaseRecipe(engine: .mysql, users: .single, helper: helper)
-        case .mySQLAlternatingUsers: recipe = DatabaseRecipe(engine: .mysql, users: .alternating, helper: helper)
-        case .valkey: recipe = ValkeyRecipe(helper: helper)
+            strategy = DatabaseStrategy(engine: .postgresql, userMode: .alternating, helper: databaseHelper)
+        case .mySQLSingleUser: strategy = DatabaseStrategy(engine: .mysql, userMode: .single, helper: databaseHelper)
+        case .mySQLAlternatingUsers:
+            strategy = DatabaseStrategy(engine: .mysql, userMode: .alternating, helper: databaseHelper)
+        case .valkey: strategy = ValkeyStrategy(helper: databaseHelper)
         case nil:
             throw FunctionFailure("Runtime.HandlerNotFound", "This runner has no function '\(invocation.handler)'.")
         }
-        return FunctionOutcome(message: try await RotatingSecret(invocation, cluster: cluster).perform(recipe))
+        return FunctionOutcome(message: try await RotatingSecret(invocation, cluster: cluster).perform(strategy))
     }
 }

@@ -29,7 +29,8 @@ struct FunctionOutcome: Sendable {
     init(answer: some Collection<UInt8>, isError: Bool) {
         if answer.count > Self.payloadBytesMax {
             self = FunctionOutcome(.tooLarge)
-        } else if let text = String(validating: answer, as: UTF8.self), !answer.contains(where: Self.isControl) {
+        } else if let text = String(validating: answer, as: UTF8.self), !answer.contains(where: Self.isControlCharacter)
+        {
             self = FunctionOutcome(isError: isError, payload: text)
         } else {
             self = FunctionOutcome(
@@ -44,15 +45,15 @@ struct FunctionOutcome: Sendable {
 
     /// Raw control characters are invalid in JSON, and escaping them could push the report over a node's request size
     /// limit.
-    private static func isControl(_ byte: UInt8) -> Bool { byte < 0x20 && !"\t\n\r".utf8.contains(byte) }
+    private static func isControlCharacter(_ byte: UInt8) -> Bool { byte < 0x20 && !"\t\n\r".utf8.contains(byte) }
 
     /// Returns a copy that has the tail of the program's output as its log.
     func with(output: [UInt8]) -> FunctionOutcome {
         // Truncate after decoding, since replacing invalid UTF-8 grows the text. Then drop leading continuation bytes
         // (0b10xxxxxx).
-        let end = String(decoding: output, as: UTF8.self).utf8.suffix(Self.logBytesMax).drop { $0 & 0xC0 == 0x80 }
+        let tail = String(decoding: output, as: UTF8.self).utf8.suffix(Self.logBytesMax).drop { $0 & 0xC0 == 0x80 }
         var outcome = self
-        outcome.log = String(decoding: end, as: UTF8.self)
+        outcome.log = String(decoding: tail, as: UTF8.self)
         return outcome
     }
 }

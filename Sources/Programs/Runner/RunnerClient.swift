@@ -10,12 +10,12 @@ final class RunnerClient: Sendable {
     /// Short enough to fail over from a hung node before a claim expires.
     private static let answerTimeout = TimeAmount.seconds(8)
     /// How long before expiry a role's credentials are renewed.
-    private static let renewalSeconds: Int64 = 300
+    private static let renewalMarginSeconds: Int64 = 300
 
     private struct State {
-        var node = 0
-        /// Idle connections, all to `node`.
-        var idle: [HTTPSConnection] = []
+        var nodeIndex = 0
+        /// Idle connections, all to the node at `nodeIndex`.
+        var idleConnections: [HTTPSConnection] = []
         var credentials: AccessCredentials?
     }
 
@@ -29,62 +29,66 @@ final class RunnerClient: Sendable {
         settings = try ClientSettings(source.withEndpoint(endpoints.first))
         guard !endpoints.isEmpty else { throw CommandFailure(description: "--endpoint-url names no node") }
         _ = try settings.identity.userCredentials()
-        if let file = settings.authoritiesFile { _ = try TextFile.readPEM(file) }
+        if let file = settings.caFile { _ = try TextFile.readPEM(file) }
     }
 
     /// The node that answered last, or is tried next.
-    var endpoint: APIEndpoint { endpoints[state.withLock { $0.node }] }
+    var endpoint: APIEndpoint { endpoints[state.withLock { $0.nodeIndex }] }
 
     var identityFiles: [String] {
         switch settings.identity {
         case .webIdentity(let file), .profile(_, let file): [file]
         case .login(let profile): [profile.cacheDirectory]
-        case .variables, .external: []
+        case .environmentVariables, .external: []
         }
     }
 
     /// Retries until a node responds or the task is cancelled.
     ///
     /// - Parameters:
-    ///   - function: An invocation's credentials, for a Secrets Manager operation; nil for the runner's own operations.
+    ///   - functionCredentials: An invocation's credentials, for a Secrets Manager operation; nil for the runner's own
+    ///     operations.
     ///   - write: Writes the members of the request, which must be idempotent.
     /// - Returns: The response, which may be an error response.
-    func call(_ operation: String, as function: AccessCredentials? = nil, _ write: (inout JSONWriter) -> Void)
+    func call(
+        _ operation: String, as functionCredentials: AccessCredentials? = nil, _ write: (inout JSONWriter) -> Void
+    )
         async throws -> SecretsAnswer
     {
-        var failures = 0
+        var failureCount = 0
         while true {
             try Task.checkCancellation()
-            do { return try await callOnce(operation, as: function, write) } catch {
+            do { return try await callOnce(operation, as: functionCredentials, write) } catch {
                 guard error.isRetryable else { throw error }
             }
-            failures += 1
-            try await Task.sleep(for: backoff(after: failures))
+            failureCount += 1
+            try await Task.sleep(for: backoff(after: failureCount))
         }
     }
 
     /// The delay before a retry: zero until every node has been tried, then growing to at most a second.
-    func backoff(after failures: Int) -> Swift.Duration {
-        .milliseconds(min(failures / endpoints.count, 10) * .random(in: 50...100))
+    func backoff(after failureCount: Int) -> Swift.Duration {
+        .milliseconds(min(failureCount / endpoints.count, 10) * .random(in: 50...100))
     }
 
     /// Sends the request to one node. On failure, the next call goes to the next node.
     func callOnce(
-        _ operation: String, as function: AccessCredentials? = nil, _ write: (inout JSONWriter) -> Void
+        _ operation: String, as functionCredentials: AccessCredentials? = nil, _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
-        let node = state.withLock { $0.node }
+        let node = state.withLock { $0.nodeIndex }
         do throws(ClientFailure) {
-            let credentials = if let function { function } else { try await ownCredentials(from: node) }
+            let credentials =
+                if let functionCredentials { functionCredentials } else { try await runnerCredentials(from: node) }
             let connection = try await connection(to: node)
             let answer = try await connection.call(
-                operation, of: function == nil ? "Conclave" : "secretsmanager", as: credentials,
+                operation, of: functionCredentials == nil ? "Conclave" : "secretsmanager", as: credentials,
                 region: settings.region, write)
             await returnToPool(connection, to: node)
             guard answer.status < 500, !answer.isThrottled else {
-                throw ClientFailure(busy: endpoints[node], refusal: answer.refusal)
+                throw ClientFailure(unavailable: endpoints[node], refusal: answer.refusal)
             }
             // Drop the cached credentials, since the access key may have been replaced.
-            if function == nil, answer.status != 200 { state.withLock { $0.credentials = nil } }
+            if functionCredentials == nil, answer.status != 200 { state.withLock { $0.credentials = nil } }
             return answer
         } catch {
             if !Task.isCancelled { failOver(node) }
@@ -92,8 +96,9 @@ final class RunnerClient: Sendable {
         }
     }
 
-    private func ownCredentials(from node: Int) async throws(ClientFailure) -> AccessCredentials {
-        if let cached = state.withLock({ $0.credentials }), cached.isValid(at: WallClock.seconds + Self.renewalSeconds)
+    private func runnerCredentials(from node: Int) async throws(ClientFailure) -> AccessCredentials {
+        if let cached = state.withLock({ $0.credentials }),
+            cached.isValid(at: WallClock.seconds + Self.renewalMarginSeconds)
         {
             return cached
         }
@@ -103,30 +108,30 @@ final class RunnerClient: Sendable {
     }
 
     private func connection(to node: Int) async throws(ClientFailure) -> HTTPSConnection {
-        while let pooled = state.withLock({ $0.node == node ? $0.idle.popLast() : nil }) {
+        while let pooled = state.withLock({ $0.nodeIndex == node ? $0.idleConnections.popLast() : nil }) {
             if pooled.isOpen { return pooled }
         }
         return try await HTTPSConnection.open(
-            endpoints[node], authoritiesFile: settings.authoritiesFile, answerTimeout: Self.answerTimeout)
+            endpoints[node], caFile: settings.caFile, responseTimeout: Self.answerTimeout)
     }
 
     private func returnToPool(_ connection: HTTPSConnection, to node: Int) async {
-        let isKept = state.withLock { state in
-            if state.node == node { state.idle.append(connection) }
-            return state.node == node
+        let isPooled = state.withLock { state in
+            if state.nodeIndex == node { state.idleConnections.append(connection) }
+            return state.nodeIndex == node
         }
-        if !isKept { await connection.close() }
+        if !isPooled { await connection.close() }
     }
 
     /// Switches to the next node. If several calls fail together, only the first one switches.
     private func failOver(_ node: Int) {
         let idle: [HTTPSConnection] = state.withLock { state in
-            guard state.node == node else { return [] }
+            guard state.nodeIndex == node else { return [] }
             defer {
-                state.node = (node + 1) % endpoints.count
-                state.idle = []
+                state.nodeIndex = (node + 1) % endpoints.count
+                state.idleConnections = []
             }
-            return state.idle
+            return state.idleConnections
         }
         // Close in the background, since a hung node would block the shutdown of the connection.
         for connection in idle { Task { await connection.close() } }

@@ -51,44 +51,46 @@ package struct RunnerCommand: AsyncParsableCommand {
         let events = ProcessEvents()
         let level = try RawSetting(text: logLevel, origin: "--log-level").parse(SettingParser.logLevel)
         let logger = Logger(label: "conclave.runner") { _ in JSONLogHandler(logLevel: level) }
-        let concurrency = try number(concurrency, "--concurrency", 1...256)
-        let grace = try number(shutdownGraceSeconds, "--shutdown-grace-seconds", 0...900)
-        let cluster = try RunnerClient(try identity.source())
-        let functions = try await makeFunctions(cluster, logger)
+        let concurrency = try parseInteger(concurrency, "--concurrency", 1...256)
+        let graceSeconds = try parseInteger(shutdownGraceSeconds, "--shutdown-grace-seconds", 0...900)
+        let cluster = try RunnerClient(try identity.settingsSource())
+        let functions = try await makeDispatcher(cluster, logger)
         await RunnerLoop(
-            cluster: cluster, functions: functions, functionNames: function, concurrency: concurrency, events: events,
+            cluster: cluster, dispatcher: functions, functionNames: function, concurrency: concurrency, events: events,
             logger: logger
         )
-        .run(grace: .seconds(grace))
+        .run(gracePeriod: .seconds(graceSeconds))
     }
 
-    private func makeFunctions(_ cluster: RunnerClient, _ logger: Logger) async throws -> FunctionDispatcher {
+    private func makeDispatcher(_ cluster: RunnerClient, _ logger: Logger) async throws -> FunctionDispatcher {
         let (trustFile, hosts) = try host.read()
-        let cacheBytes = try number(cacheMib, "--cache-mib", 0...1 << 20) << 20
+        let cacheBytes = try parseInteger(cacheMib, "--cache-mib", 0...1 << 20) << 20
         let sandbox = Sandbox(
-            trustFile: trustFile, processesMax: try number(processesMax, "--processes-max", 16...1_024),
-            temporaryBytes: try number(tmpMib, "--tmp-mib", 1...10_240) << 20)
+            trustFile: trustFile, processesMax: try parseInteger(processesMax, "--processes-max", 16...1_024),
+            tmpByteCount: try parseInteger(tmpMib, "--tmp-mib", 1...10_240) << 20)
         let python = await HostPython.find(host.python ?? "python3")
         if host.python != nil, case .failure(let failure) = python {
             throw CommandFailure(description: failure.message)
         }
         let directory = try RawSetting(text: workDir, origin: "--work-dir").parse(SettingParser.path)
         try DurableFile.makeDirectory(directory)
-        try SandboxView.checkHidden([directory] + cluster.identityFiles, besides: (try? python.get().paths) ?? [])
-        try DirectoryLock.take(in: directory, of: "functions", else: "give each runner a directory of its own")
+        try SandboxFileSystem.checkHidden(
+            [directory] + cluster.identityFiles, besides: (try? python.get().mountPaths) ?? [])
+        try DirectoryLock.acquire(in: directory, of: "functions", else: "give each runner a directory of its own")
         let cache = try await CodeCache(
             in: directory, byteCountMax: cacheBytes, unpacker: CodeUnpacker(cluster: cluster, sandbox: sandbox))
-        do { try await sandbox.check() } catch {
+        do { try await sandbox.checkHostSupport() } catch {
             logger.warning("programs and database functions will fail", metadata: ["reason": "\(error)"])
         }
         return FunctionDispatcher(
             cluster: cluster,
-            programs: ProgramFunction(cluster: cluster, sandbox: sandbox, cache: cache, python: python),
-            urls: URLFunction(cluster: cluster, hosts: hosts, trustFile: trustFile),
-            helper: DatabaseHelper(sandbox: sandbox))
+            programFunction: UploadedFunction(cluster: cluster, sandbox: sandbox, cache: cache, python: python),
+            urlFunction: URLFunction(cluster: cluster, allowedHosts: hosts, trustFile: trustFile),
+            databaseHelper: DatabaseHelper(sandbox: sandbox))
     }
 
-    private func number(_ text: String, _ option: String, _ range: ClosedRange<Int>) throws(CommandFailure) -> Int {
+    private func parseInteger(_ text: String, _ option: String, _ range: ClosedRange<Int>) throws(CommandFailure) -> Int
+    {
         try RawSetting(text: text, origin: option).parse(SettingParser.number(in: range))
     }
 }

@@ -28,7 +28,7 @@ package struct RunnerHostOptions: ParsableArguments {
             }
         }
         let entries = allowUrlHost.flatMap { RawSetting(text: $0, origin: "--allow-url-host").items }
-        return (trustFile, AllowedHosts(entries: try entries.map { try $0.parse(AllowedHosts.Entry.read) }))
+        return (trustFile, AllowedHosts(entries: try entries.map { try $0.parse(AllowedHosts.Entry.parse) }))
     }
 
     /// These options as command-line arguments.

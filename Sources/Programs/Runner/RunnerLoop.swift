@@ -10,27 +10,27 @@ struct RunnerLoop: Sendable {
     private static let batchMax = 32
     /// The long-poll duration. It is short because shutdown waits for the poll: an abandoned poll could still claim
     /// invocations that nobody would run.
-    private static let waitSeconds: Int64 = 1
+    private static let longPollSeconds: Int64 = 1
     /// Timeout for reporting an invocation that was interrupted by shutdown.
     private static let finalReportTimeout = Swift.Duration.seconds(5)
 
     let cluster: RunnerClient
-    let functions: FunctionDispatcher
+    let dispatcher: FunctionDispatcher
     /// The functions to run; empty means all.
     let functionNames: [String]
     let concurrency: Int
     let events: ProcessEvents
     let logger: Logger
 
-    /// - Parameter grace: How long invocations may keep running after shutdown is requested.
-    func run(grace: Swift.Duration) async {
+    /// - Parameter gracePeriod: How long invocations may keep running after shutdown is requested.
+    func run(gracePeriod: Swift.Duration) async {
         logger.notice("running functions", metadata: ["concurrency": "\(concurrency)"])
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await serve() }
             group.addTask {
                 for await event in events.events where event == .stop { break }
                 logger.notice("stopping")
-                try? await Task.sleep(for: grace)
+                try? await Task.sleep(for: gracePeriod)
             }
             await group.next()
             group.cancelAll()
@@ -40,25 +40,29 @@ struct RunnerLoop: Sendable {
 
     /// Counts finished tasks, which a task group does not expose.
     private final class CompletionCounter: Sendable {
-        let done = Atomic(0)
+        let finishedCount = Atomic(0)
     }
 
     private func serve() async {
         let counter = CompletionCounter()
         await withTaskGroup(of: Void.self) { group in
-            var started = 0
-            var collected = 0
+            var startedCount = 0
+            var collectedCount = 0
             while !events.isStopping {
-                if started - collected >= concurrency || collected < counter.done.load(ordering: .relaxed) {
+                if startedCount - collectedCount >= concurrency
+                    || collectedCount < counter.finishedCount.load(ordering: .relaxed)
+                {
                     await group.next()
-                    collected += 1
+                    collectedCount += 1
                     continue
                 }
-                for invocation in await receive(atMost: min(concurrency - (started - collected), Self.batchMax)) {
-                    started += 1
+                for invocation in await claimInvocations(
+                    atMost: min(concurrency - (startedCount - collectedCount), Self.batchMax))
+                {
+                    startedCount += 1
                     group.addTask {
                         await perform(invocation)
-                        counter.done.add(1, ordering: .relaxed)
+                        counter.finishedCount.add(1, ordering: .relaxed)
                     }
                 }
             }
@@ -67,14 +71,14 @@ struct RunnerLoop: Sendable {
 
     /// Retries with the same receipt ID until it gets a response, so that invocations claimed by a lost response are
     /// delivered again.
-    private func receive(atMost count: Int) async -> [ClaimedInvocation] {
-        let receipt = UUID().uuidString.lowercased()
-        var failures = 0
+    private func claimInvocations(atMost count: Int) async -> [ClaimedInvocation] {
+        let receiptID = UUID().uuidString.lowercased()
+        var failureCount = 0
         var lastWarning: ContinuousClock.Instant?
         while !events.isStopping {
             do throws(ClientFailure) {
-                let invocations = try await poll(count, receipt)
-                if failures > 0 {
+                let invocations = try await poll(count, receiptID)
+                if failureCount > 0 {
                     logger.notice("the cluster answers again", metadata: ["node": "\(cluster.endpoint.url)"])
                 }
                 return invocations
@@ -83,26 +87,26 @@ struct RunnerLoop: Sendable {
                     logger.warning("cannot fetch invocations", metadata: ["reason": "\(error)"])
                     lastWarning = .now
                 }
-                failures += 1
-                try? await Task.sleep(for: cluster.backoff(after: failures))
+                failureCount += 1
+                try? await Task.sleep(for: cluster.backoff(after: failureCount))
             }
         }
         return []
     }
 
-    private func poll(_ count: Int, _ receipt: String) async throws(ClientFailure) -> [ClaimedInvocation] {
+    private func poll(_ count: Int, _ receiptID: String) async throws(ClientFailure) -> [ClaimedInvocation] {
         let answer = try await cluster.callOnce("ReceiveInvocations") { json in
-            json.member("ReceiptId", receipt)
+            json.member("ReceiptId", receiptID)
             json.member("MaxResults", Int64(count))
-            json.member("WaitSeconds", Self.waitSeconds)
+            json.member("WaitSeconds", Self.longPollSeconds)
             json.member("Runner", cluster.settings.sessionName)
             if !functionNames.isEmpty { json.member("Functions", value: .array(functionNames.map(JSONValue.string))) }
         }
-        guard answer.status == 200, case .array(let listed)? = answer.members?["Invocations"] else {
+        guard answer.status == 200, case .array(let entries)? = answer.json?["Invocations"] else {
             throw ClientFailure(status: answer.status, code: answer.code, message: answer.message)
         }
-        let invocations = listed.compactMap(ClaimedInvocation.init)
-        if invocations.count < listed.count {
+        let invocations = entries.compactMap(ClaimedInvocation.init)
+        if invocations.count < entries.count {
             logger.error("the cluster gives invocations that this version cannot read")
         }
         return invocations
@@ -110,7 +114,7 @@ struct RunnerLoop: Sendable {
 
     private func perform(_ invocation: ClaimedInvocation) async {
         let start = ContinuousClock.now
-        let outcome = await functions.run(invocation)
+        let outcome = await dispatcher.run(invocation)
         log(outcome, of: invocation, after: ContinuousClock.now - start)
         var problem = await report(outcome, of: invocation, until: invocation.claimDeadline)
         if problem != nil, Task.isCancelled {
@@ -126,15 +130,18 @@ struct RunnerLoop: Sendable {
 
     private func log(_ outcome: FunctionOutcome, of invocation: ClaimedInvocation, after time: Swift.Duration) {
         var fields: Logger.Metadata = [
-            "function": "\(invocation.name)", "invocation": "\(invocation.id)", "ms": "\(Int(time / .milliseconds(1)))",
+            "function": "\(invocation.functionName)", "invocation": "\(invocation.id)",
+            "ms": "\(Int(time / .milliseconds(1)))",
         ]
         fields["secret"] = invocation.rotatedSecretARN.map { "\($0)" }
         fields["step"] = invocation.rotationStep.map { "\($0)" }
         guard outcome.isError else { return logger.info("an invocation succeeded", metadata: fields) }
         // Log nothing from an error reported by the function, not even its type, since the function controls both.
-        let elsewhere = invocation.rotatedSecretARN == nil ? "its caller gets it" : "'conclave rotation show' has it"
+        let errorLocation =
+            invocation.rotatedSecretARN == nil ? "its caller gets it" : "'conclave rotation show' has it"
         let reason =
-            outcome.failure.map { "\($0.type): \($0.message)" } ?? "the function has reported an error; \(elsewhere)"
+            outcome.failure.map { "\($0.type): \($0.message)" }
+            ?? "the function has reported an error; \(errorLocation)"
         fields["reason"] = "\(reason)"
         logger.warning("an invocation failed", metadata: fields)
     }

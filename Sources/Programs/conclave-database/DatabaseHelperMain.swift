@@ -6,7 +6,7 @@ import Glibc
 @main
 enum DatabaseHelperMain {
     /// Allows for four secret values of 64 KiB each, plus JSON escaping.
-    private static let inputLimit = 2 << 20
+    private static let inputBytesMax = 2 << 20
 
     static func main() {
         var noCoreDump = rlimit(rlim_cur: 0, rlim_max: 0)
@@ -34,12 +34,12 @@ enum DatabaseHelperMain {
         }
         var data = Data()
         var buffer = [UInt8](repeating: 0, count: 16_384)
-        while data.count <= inputLimit {
+        while data.count <= inputBytesMax {
             let count = read(STDIN_FILENO, &buffer, buffer.count)
             guard count > 0 else { return data }
             data.append(contentsOf: buffer[..<count])
         }
-        throw Failure(.request, "it is longer than \(inputLimit) bytes")
+        throw Failure(.request, "it is longer than \(inputBytesMax) bytes")
     }
 
     private static func printResult(_ message: String) {

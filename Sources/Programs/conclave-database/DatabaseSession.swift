@@ -4,13 +4,13 @@ import Glibc
 let serverTimeoutSeconds = 10
 
 /// Warnings for the operator from a step that succeeded, one sentence each.
-typealias Notes = [String]
+typealias Warnings = [String]
 
 /// A logged-in database session. Conforming types hold the engine-specific logic.
 protocol DatabaseSession {
-    /// Logs in. If `authorities` names a CA bundle, uses TLS and verifies the server's certificate and host name;
-    /// otherwise uses plaintext.
-    init(_ login: Login, authorities: String?) throws(Failure)
+    /// Logs in. If `caFile` names a CA bundle, uses TLS and verifies the server's certificate and host name; otherwise
+    /// uses plaintext.
+    init(_ login: Login, caFile: String?) throws(Failure)
 
     var isEncrypted: Bool { get }
 
@@ -29,17 +29,17 @@ protocol DatabaseSession {
 
     /// Removes anything else that could accept the old password. Called after `setOwnPassword`, possibly in a later
     /// session.
-    func retireOldPassword() throws(Failure) -> Notes
+    func retireOldPassword() throws(Failure) -> Warnings
 
     /// Fails if `setOwnPassword` or `retireOldPassword` would fail. Changes nothing.
-    func dryRunSetOwnPassword() throws(Failure) -> Notes
+    func dryRunSetOwnPassword() throws(Failure) -> Warnings
 
-    /// In an administrator's session, creates the user `other` if needed, sets its new password, and gives it the same
-    /// privileges as `model`'s user. Completes any work that an earlier call left unfinished.
-    func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes
+    /// In an administrator's session, creates the user of `alternateLogin` if needed, sets its new password, and gives
+    /// it the same privileges as the user of `sourceSession`. Completes any work that an earlier call left unfinished.
+    func ensureAlternateUser(_ alternateLogin: Login, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
 
-    /// Fails if `prepare` would fail. Changes nothing.
-    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes
+    /// Fails if `ensureAlternateUser` would fail. Changes nothing.
+    func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
 }
 
 extension DatabaseSession {
@@ -51,12 +51,12 @@ extension DatabaseSession {
 
     /// Logs in with the encryption that the secret specifies. `label` identifies the login in error messages.
     static func open(_ login: Login, as label: String) throws(Failure) -> Self {
-        let authorities = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? "/etc/ssl/certs/ca-certificates.crt"
+        let caFile = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? "/etc/ssl/certs/ca-certificates.crt"
         do throws(Failure) {
             do throws(Failure) {
-                return try Self(login, authorities: login.encryption == .plain ? nil : authorities)
-            } catch  where error.stage == .connection && login.encryption == .verifiedOrPlain {
-                return try Self(login, authorities: nil)
+                return try Self(login, caFile: login.encryption == .plaintext ? nil : caFile)
+            } catch  where error.stage == .connection && login.encryption == .verifiedTLSOrPlaintext {
+                return try Self(login, caFile: nil)
             }
         } catch {
             let isTLSError =

@@ -10,9 +10,9 @@ struct Failure: Error, CustomStringConvertible {
         case connection = "Connection failed"
         case login = "Login failed"
         /// Executing statements, which needs privileges.
-        case rights = "Rights failed"
+        case permissions = "Rights failed"
         /// Checking that the alternating users match, or can be made to match.
-        case users = "The two users differ"
+        case userComparison = "The two users differ"
 
         static func < (a: Stage, b: Stage) -> Bool { allCases.prefix { $0 != b }.contains(a) }
     }

@@ -3,11 +3,11 @@ import Glibc
 /// Connection settings and credentials, validated from a secret's JSON.
 struct Login {
     enum Encryption {
-        case verified
-        case plain
+        case verifiedTLS
+        case plaintext
         /// Falls back to plaintext. Only for a loopback server, where no attacker in the middle can force the
         /// downgrade.
-        case verifiedOrPlain
+        case verifiedTLSOrPlaintext
     }
 
     let host: String
@@ -34,8 +34,8 @@ struct Login {
             return text
         }
 
-        guard engine.names.contains(try text("engine")) else {
-            throw invalidField("engine", "one of \(engine.names.joined(separator: ", "))")
+        guard engine.acceptedNames.contains(try text("engine")) else {
+            throw invalidField("engine", "one of \(engine.acceptedNames.joined(separator: ", "))")
         }
         isRedshift = value?.isRedshift == true
         host = try text("host")
@@ -59,10 +59,10 @@ struct Login {
         self.port = port
 
         switch members["ssl"] {
-        case nil: encryption = Self.isLoopback(host) ? .verifiedOrPlain : .verified
-        case .flag(let isOn): encryption = isOn ? .verified : .plain
-        case .text(let text) where text.lowercased() == "true": encryption = .verified
-        case .text(let text) where text.lowercased() == "false": encryption = .plain
+        case nil: encryption = Self.isLoopback(host) ? .verifiedTLSOrPlaintext : .verifiedTLS
+        case .flag(let isOn): encryption = isOn ? .verifiedTLS : .plaintext
+        case .text(let text) where text.lowercased() == "true": encryption = .verifiedTLS
+        case .text(let text) where text.lowercased() == "false": encryption = .plaintext
         default: throw invalidField("ssl", "true or false")
         }
 

@@ -2,12 +2,14 @@ internal import FoundationEssentials
 
 /// The request that the runner writes to standard input.
 struct Request: Decodable {
-    enum Users: String, Decodable { case single, alternating }
+    enum UserMode: String, Decodable { case single, alternating }
+    /// The step to run: setSecret, testSecret, or a dry run (`check`).
     enum Action: String, Decodable { case set, test, check }
 
     let engine: Engine
-    let users: Users
+    let users: UserMode
     let action: Action
+    /// The values of the secret's AWSCURRENT, AWSPENDING and AWSPREVIOUS versions.
     let current: DatabaseSecret
     let pending: DatabaseSecret?
     let previous: DatabaseSecret?
@@ -29,7 +31,7 @@ enum Engine: String, Decodable {
     case postgresql, mysql, valkey
 
     /// The accepted values of a secret's `engine` member.
-    var names: [String] {
+    var acceptedNames: [String] {
         switch self {
         case .postgresql: ["postgres", "postgresql", "aurora-postgresql", "redshift"]
         case .mysql: ["mysql", "mariadb", "aurora-mysql"]

@@ -2,10 +2,10 @@ internal import Synchronization
 
 /// Tracks whether the API port is accepting connections. Thread-safe.
 final class APIListenerState: Sendable {
-    private let listens = Atomic<Bool>(false)
+    private let listeningFlag = Atomic<Bool>(false)
 
     var isListening: Bool {
-        get { listens.load(ordering: .relaxed) }
-        set { listens.store(newValue, ordering: .relaxed) }
+        get { listeningFlag.load(ordering: .relaxed) }
+        set { listeningFlag.store(newValue, ordering: .relaxed) }
     }
 }

@@ -40,5 +40,5 @@ extension Conclave: Program, SecretObserverProvider {
     }
 
     static var statusFlags: [StatusFlag] { [RotationCapability.pauseFlag] }
-    static var secretObservers: [any SecretObserver] { [RotationSecretObserver(), ReplicasFollower()] }
+    static var secretObservers: [any SecretObserver] { [RotationSecretObserver(), ReplicasSecretObserver()] }
 }

@@ -38,25 +38,27 @@ struct CheckCommand: AsyncParsableCommand {
         if ["snapshot-url", "audit-archive-url"].contains(where: { source.rawSetting($0) != nil }) {
             try S3Settings(source).checkFiles()
         }
-        try await check(settings)
-        let given = ServeSettings.names.compactMap { name in
+        try await checkStartupFiles(settings)
+        let configuredSettings = ServeSettings.names.compactMap { name in
             source.rawSetting(name).map { Setting(setting: name, value: $0.text, from: $0.origin) }
         }
         switch format {
-        case .json: FileHandles.print(JSONText.line(given))
+        case .json: FileHandles.print(JSONText.line(configuredSettings))
         case .text:
             FileHandles.print(
-                TextTable.text(["SETTING", "VALUE", "FROM"], given.map { [$0.setting, $0.value, $0.from] }))
+                TextTable.text(
+                    ["SETTING", "VALUE", "FROM"], configuredSettings.map { [$0.setting, $0.value, $0.from] }))
         }
-        for name in EnvironmentVariables.unknown(among: EnvironmentVariables.names, settings: ServeSettings.names) {
+        for name in EnvironmentVariables.unknownNames(among: EnvironmentVariables.names, settings: ServeSettings.names)
+        {
             FileHandles.printToStandardError("The variable \(name) is not a setting and is ignored.")
         }
     }
 
     /// Reads and validates everything that a node reads at startup before it changes anything.
-    private func check(_ settings: ServeSettings) async throws {
+    private func checkStartupFiles(_ settings: ServeSettings) async throws {
         if let files = settings.certificateFiles {
-            _ = try NodeCertificate.load(certificate: files.certificate, key: files.key)
+            _ = try NodeCertificate.load(certificateFile: files.certificate, keyFile: files.key)
         }
         guard settings.port == 0 || (settings.host, settings.port) != (settings.peerHost, settings.peerPort) else {
             throw CommandFailure(
@@ -70,15 +72,16 @@ struct CheckCommand: AsyncParsableCommand {
         }
         try directory.checkHasNode()
         try directory.checkCanRestrictToOwner()
-        let sealed = try SealedKeyring(path: directory.keyringFile)
+        let sealedKeyring = try SealedKeyring(path: directory.keyringFile)
         _ = try directory.region()
-        if CloseMarker(of: directory).state.isClosed, !shares.isGiven {
+        if CloseMarker(of: directory).state.isClosed, !shares.hasShareSource {
             return FileHandles.printToStandardError("The node is closed; it waits for 'conclave operator open'.")
         }
-        var keyring = try shares.key(for: sealed.labels).map { try sealed.open(with: $0) }
+        var keyring = try shares.key(for: sealedKeyring.labels).map { try sealedKeyring.open(with: $0) }
         if keyring == nil {
-            keyring = try await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID).openByFiles(
-                sealed)
+            keyring = try await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealedKeyring.clusterID)
+                .openWithFileSeals(
+                    sealedKeyring)
         }
         // This is not an error: the node must start before it can be unsealed.
         guard let keyring else {

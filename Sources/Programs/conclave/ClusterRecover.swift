@@ -66,45 +66,45 @@ struct ClusterRecover: AsyncParsableCommand {
         }
         let refounding = Refounding(data)
         let survey = try refounding.survey()
-        let others = try data.store.nodes().filter { $0.id != identity.node && survey.membership.isVoter($0.id) }
-        let answering = try await PeerProbe.answering(
-            among: others, identity: identity, version: Release.version, logger: .quiet)
-        let plan = RecoveryPlan(identity.node, survey, answering: answering)
-        if let obstacle = plan.blockedReason, acceptsLoss { throw CommandFailure(description: obstacle) }
+        let otherVoters = try data.store.nodes().filter { $0.id != identity.node && survey.membership.isVoter($0.id) }
+        let reachableNodes = try await PeerProbe.answering(
+            among: otherVoters, identity: identity, version: Release.version, logger: .quiet)
+        let plan = RecoveryPlan(identity.node, survey, reachableNodes: reachableNodes)
+        if let reason = plan.blockedReason, acceptsLoss { throw CommandFailure(description: reason) }
         if acceptsLoss { try await refounding.takeOver(at: WallClock.now) }
-        let start = directory.startCommand(
+        let startCommand = directory.startCommand(
             sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
         FileHandles.print(
             format == .json
                 ? JSONText.line(plan.report(isRecovered: acceptsLoss))
-                : plan.text(isRecovered: acceptsLoss, start: start))
+                : plan.text(isRecovered: acceptsLoss, startCommand: startCommand))
     }
 }
 
-/// The facts gathered before a recovery, and whether the recovery is allowed.
+/// The node's log position, the voters and which of them respond, and whether that allows a recovery.
 struct RecoveryPlan {
     private let node: NodeID
     private let survey: Refounding.Survey
-    private let answering: [NodeID]
+    private let reachableNodes: [NodeID]
 
-    init(_ node: NodeID, _ survey: Refounding.Survey, answering: [NodeID]) {
+    init(_ node: NodeID, _ survey: Refounding.Survey, reachableNodes: [NodeID]) {
         self.node = node
         self.survey = survey
-        self.answering = answering
+        self.reachableNodes = reachableNodes
     }
 
     /// Why this node must not be made the only member; nil if recovery is allowed.
     var blockedReason: String? {
         let membership = survey.membership
         if membership.allVoters == [node] { return "node \(node) is the only member already; start it" }
-        let alive = answering + [node]
+        let liveNodes = reachableNodes + [node]
         func hasMajority(_ voters: [NodeID]) -> Bool {
-            voters.isEmpty || voters.filter(alive.contains).count * 2 > voters.count
+            voters.isEmpty || voters.filter(liveNodes.contains).count * 2 > voters.count
         }
         guard hasMajority(membership.voters), hasMajority(membership.outgoing) else { return nil }
-        let (answer, they) = answering.count == 1 ? ("answers", "it is") : ("answer", "they are")
+        let (answer, they) = reachableNodes.count == 1 ? ("answers", "it is") : ("answer", "they are")
         return
-            "\(Self.list(answering)) \(answer). Together with this node \(they) a majority. Do not recover: start this node, and nothing is lost"
+            "\(Self.list(reachableNodes)) \(answer). Together with this node \(they) a majority. Do not recover: start this node, and nothing is lost"
     }
 
     struct Report: Encodable {
@@ -115,9 +115,11 @@ struct RecoveryPlan {
 
         let node: UInt64
         let lastEntry: Position
+        /// The highest log index known to be committed.
         let committed: UInt64
         let isDamaged: Bool
         let voters: [UInt64]
+        /// The other voters that responded to a probe.
         let answering: [UInt64]
         /// Why recovery is not allowed; nil if it is.
         let obstacle: String?
@@ -129,28 +131,28 @@ struct RecoveryPlan {
             node: node.raw, lastEntry: Report.Position(term: survey.last.term.raw, index: survey.last.index.raw),
             committed: survey.commit.raw,
             isDamaged: survey.isDamaged, voters: survey.membership.allVoters.map(\.raw),
-            answering: answering.map(\.raw), obstacle: blockedReason,
+            answering: reachableNodes.map(\.raw), obstacle: blockedReason,
             isRecovered: isRecovered)
     }
 
-    /// - Parameter start: The command that starts this node.
-    func text(isRecovered: Bool, start: String) -> String {
+    /// - Parameter startCommand: The command that starts this node.
+    func text(isRecovered: Bool, startCommand: String) -> String {
         if isRecovered {
             return """
-                Node \(node) is the only member now. Start it as before, or with: \(start)
+                Node \(node) is the only member now. Start it as before, or with: \(startCommand)
                 Delete the data of all other old nodes. Then let new nodes join with empty data directories.
 
                 """
         }
-        let facts = """
+        let summary = """
             Node \(node): last entry is index \(survey.last.index) of term \(survey.last.term); committed for certain up to \(survey.commit).
-            Voters: \(Self.list(survey.membership.allVoters)). Answering now: \(answering.isEmpty ? "none" : Self.list(answering)).
+            Voters: \(Self.list(survey.membership.allVoters)). Answering now: \(reachableNodes.isEmpty ? "none" : Self.list(reachableNodes)).
             \(survey.isDamaged ? "The log is damaged: entries that this node had confirmed are missing from its end.\n" : "")
             """
         if let blockedReason {
-            return facts + "\n\(blockedReason.prefix(1).uppercased())\(blockedReason.dropFirst()).\n"
+            return summary + "\n\(blockedReason.prefix(1).uppercased())\(blockedReason.dropFirst()).\n"
         }
-        return facts + """
+        return summary + """
 
             If the other voters are lost for good: run this on every survivor, and choose the one with the highest term, then the highest index.
             You may lose writes that were confirmed but are stored only on the lost nodes. Writes after entry \(survey.commit) that were never \

@@ -17,9 +17,9 @@ enum CommandSuggestion {
                     $0._commandName == word || $0.configuration.aliases.contains(word)
                 })
             else {
-                let meant = commands(meantBy: word, in: group).prefix(countMax).map { "'\(path) \($0)'" }
-                return meant.isEmpty
-                    ? nil : "'\(path)' has no command '\(word)'. Did you mean \(meant.joined(separator: " or "))?"
+                let suggestions = commands(resembling: word, in: group).prefix(countMax).map { "'\(path) \($0)'" }
+                return suggestions.isEmpty
+                    ? nil : "'\(path)' has no command '\(word)'. Did you mean \(suggestions.joined(separator: " or "))?"
             }
             group = subcommand
             path = "\(path) \(word)"
@@ -33,16 +33,19 @@ enum CommandSuggestion {
 
     /// Returns the group's commands that start with `word`; failing that, commands of that name one level down; failing
     /// that, commands with a similar spelling.
-    private static func commands(meantBy word: String, in group: any ParsableCommand.Type) -> [String] {
-        let shown = subcommands(of: group).filter { $0.configuration.shouldDisplay }
-        let names = shown.map { $0._commandName }
+    private static func commands(resembling word: String, in group: any ParsableCommand.Type) -> [String] {
+        let visibleCommands = subcommands(of: group).filter { $0.configuration.shouldDisplay }
+        let names = visibleCommands.map { $0._commandName }
         let prefixMatches = names.filter { !word.isEmpty && $0.hasPrefix(word) }
         guard prefixMatches.isEmpty else { return prefixMatches }
-        let parents = shown.filter { parent in subcommands(of: parent).contains { $0._commandName == word } }.map {
-            $0._commandName
-        }
+        let parents = visibleCommands.filter { parent in subcommands(of: parent).contains { $0._commandName == word } }
+            .map {
+                $0._commandName
+            }
         // Several groups have a `list` or a `delete`; suggest the most commonly used group, `secret`, first.
-        let below = (parents.filter { $0 == "secret" } + parents.filter { $0 != "secret" }).map { "\($0) \(word)" }
-        return below.isEmpty ? Spelling.nearest(to: word, among: names) : below
+        let nestedMatches = (parents.filter { $0 == "secret" } + parents.filter { $0 != "secret" }).map {
+            "\($0) \(word)"
+        }
+        return nestedMatches.isEmpty ? Spelling.nearest(to: word, among: names) : nestedMatches
     }
 }

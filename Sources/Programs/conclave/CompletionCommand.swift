@@ -45,13 +45,13 @@ struct CompletionCommand: ParsableCommand {
                 "$SHELL is not bash, zsh or fish; name the shell: conclave completion --install SHELL")
         }
         let file = try shell.startupFile()
-        let changed = try Self.append(shell.startupLine, to: file)
+        let didAppend = try Self.append(shell.startupLine, to: file)
         let sentence =
-            changed
+            didAppend
             ? "Added completion to \(file). It works in every new shell." : "\(file) loads the completion already."
         FileHandles.print(
             format == .json
-                ? JSONText.line(Report(shell: shell.rawValue, file: file, changed: changed)) : sentence + "\n")
+                ? JSONText.line(Report(shell: shell.rawValue, file: file, changed: didAppend)) : sentence + "\n")
     }
 
     /// Appends in place instead of replacing the file, because a startup file is often a link into a repository.

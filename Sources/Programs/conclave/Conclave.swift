@@ -28,14 +28,14 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, OperatorGroup.self, SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand.self,
             ] + capabilities.flatMap { $0.commands },
-            as:
+            inOrder:
                 "dev login logout serve check status cluster account access region run render agent rotation function audit secret import operator"
         ))
 
     static func main() async {
-        let startsProgram = RunCommand.rememberStart()
+        let isRunCommand = RunCommand.saveInitialProcessState()
         // Harden the process before any key is read or any file is opened.
-        ProcessHardening.apply(keepsHardCoreLimit: startsProgram)
+        ProcessHardening.apply(keepsHardCoreLimit: isRunCommand)
         signal(SIGPIPE, SIG_IGN)
         do {
             var command = try await parseCommand()
@@ -79,7 +79,7 @@ struct OperatorGroup: AsyncParsableCommand {
         subcommands: sorted(
             [OperatorInit.self, RotateKeys.self, RotateAuthority.self, Compact.self]
                 + Conclave.capabilities.flatMap { $0.operatorCommands },
-            as: "init seal rotate-keys rotate-authority close open snapshot compact"))
+            inOrder: "init seal rotate-keys rotate-authority close open snapshot compact"))
 }
 
 struct ClusterGroup: AsyncParsableCommand {
@@ -97,11 +97,11 @@ struct SecretGroup: AsyncParsableCommand {
 struct FunctionGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "function", abstract: "Register the functions that rotate secrets, and run them.",
-        subcommands: FunctionCommands.all + [RunnerCommand.self])
+        subcommands: FunctionCommands.subcommands + [RunnerCommand.self])
 }
 
 /// Sorts commands into the order shown by `--help`. Commands missing from `names` come last.
-private func sorted(_ commands: [any ParsableCommand.Type], as names: String) -> [any ParsableCommand.Type] {
+private func sorted(_ commands: [any ParsableCommand.Type], inOrder names: String) -> [any ParsableCommand.Type] {
     let order = names.split(separator: " ").map(String.init)
     func rank(_ command: any ParsableCommand.Type) -> Int {
         command.configuration.commandName.flatMap(order.firstIndex(of:)) ?? order.count

@@ -4,8 +4,8 @@ internal import ArgumentParser
 /// but an example belongs at the end and must stay on one line.
 enum HelpText {
     /// Starts the last paragraph of a discussion. `Deploy/manual.py` also searches for this text.
-    private static let marker = "Example:\n"
-    private static let usage = "\n\nUSAGE: "
+    private static let exampleMarker = "Example:\n"
+    private static let usageMarker = "\n\nUSAGE: "
 
     /// Formats a validation error with the subcommand's usage. ArgumentParser would show the usage of `root` for an
     /// error thrown outside its parser.
@@ -30,8 +30,8 @@ enum HelpText {
 
     /// - Parameter text: ArgumentParser's help for a command under `root`. Any other text is returned unchanged.
     static func endingWithExample(_ text: String, of root: any ParsableCommand.Type) -> String {
-        guard let usage = text.firstRange(of: usage),
-            let wrapped = text[..<usage.lowerBound].firstRange(of: "\n\n" + marker)
+        guard let usage = text.firstRange(of: usageMarker),
+            let wrappedExample = text[..<usage.lowerBound].firstRange(of: "\n\n" + exampleMarker)
         else { return text }
         var command = root
         for word in text[usage.upperBound...].prefix(while: { $0 != "\n" }).split(separator: " ").dropFirst() {
@@ -41,8 +41,8 @@ enum HelpText {
             command = subcommand
         }
         let discussion = command.configuration.discussion
-        guard let start = discussion.firstRange(of: marker)?.upperBound else { return text }
-        var rest = text[..<wrapped.lowerBound] + text[usage.lowerBound...]
+        guard let start = discussion.firstRange(of: exampleMarker)?.upperBound else { return text }
+        var rest = text[..<wrappedExample.lowerBound] + text[usage.lowerBound...]
         while rest.last == "\n" { rest.removeLast() }
         return "\(rest)\n\nEXAMPLE:\n\(discussion[start...])"
     }

@@ -26,11 +26,11 @@ struct NodeJoin {
     let settings: ServeSettings
     let directory: DataDirectory
     let logger: Logger
-    let process: ProcessEvents
+    let processEvents: ProcessEvents
 
     /// - Returns: False if the node was asked to stop before it was admitted.
     func run() async throws -> Bool {
-        guard try await waitForAuthorityFile() else { return false }
+        guard try await waitForCAFile() else { return false }
         // Validate the operator's input before creating anything.
         _ = try Self.loadCredential(settings)
         let joiningNode = try describeNode()
@@ -41,15 +41,15 @@ struct NodeJoin {
         let key = try PendingJoinKey.loadOrMake(path: directory.pendingJoinKeyFile, seal: seal)
         guard let grant = try await requestGrant(key, joiningNode) else { return false }
         // The keyring file marks the directory as holding a node, so it is renamed into place last.
-        let draft = directory.keyringFile + ".draft"
-        unlink(draft)
-        let keyring = try Keyring.importFromJoin(grant.keyring, seal: seal, path: draft)
+        let draftKeyringFile = directory.keyringFile + ".draft"
+        unlink(draftKeyringFile)
+        let keyring = try Keyring.importFromJoin(grant.keyring, seal: seal, path: draftKeyringFile)
         try NodeIdentity(grant, key: key).write(to: directory.identityFile, keyring: keyring)
-        try KnownNodes.write(grant.nodes, to: directory.knownNodesFile)
+        try KnownNodesFile.write(grant.nodes, to: directory.knownNodesFile)
         try TextFile.write(grant.region + "\n", to: directory.regionFile)
-        try TextFile.write(grant.authorityPEM, to: directory.authorityCertificateFile)
+        try TextFile.write(grant.authorityPEM, to: directory.caFile)
         try CertificateNames.write([], to: directory)
-        try DurableFile.rename(draft, to: directory.keyringFile)
+        try DurableFile.rename(draftKeyringFile, to: directory.keyringFile)
         try PendingJoinKey.remove(path: directory.pendingJoinKeyFile)
         logger.notice("joined the cluster", metadata: ["node": "\(grant.node)", "cluster": "\(grant.clusterID)"])
         return true
@@ -58,17 +58,17 @@ struct NodeJoin {
     private func requestGrant(_ key: PrivateKey, _ node: JoiningNode) async throws -> JoinGrant? {
         var attempt = 1
         while true {
-            guard try await waitForAuthorityFile() else { return nil }
+            guard try await waitForCAFile() else { return nil }
             // Re-read on every attempt: a pod's token is valid for only minutes, and Kubernetes refreshes the file.
-            let pass = try Self.loadCredential(settings)
+            let credential = try Self.loadCredential(settings)
             let client = JoinClient(
-                pass: pass, key: key, node: node, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
+                pass: credential, key: key, node: node, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
             do throws(JoinError) {
                 return try await client.join(settings.joinAddresses, now: WallClock.now)
             } catch {
                 // A pod retries without limit, since exiting would only make Kubernetes restart it with growing
                 // backoff.
-                guard error.mayPass, attempt < Self.attemptsMax || pass.isOfPod else {
+                guard error.mayPass, attempt < Self.attemptsMax || credential.isOfPod else {
                     throw CommandFailure(description: "cannot join: \(error)")
                 }
                 logger.notice("cannot join yet; retrying", metadata: ["reason": "\(error)"])
@@ -82,8 +82,8 @@ struct NodeJoin {
     /// ConfigMap to the init container and the new, empty one to the node.
     ///
     /// - Returns: False if the node was asked to stop.
-    private func waitForAuthorityFile() async throws -> Bool {
-        guard try ChartPlan.fromEnvironment() != nil, let file = settings.joinAuthorityFile else { return true }
+    private func waitForCAFile() async throws -> Bool {
+        guard try ChartPlan.fromEnvironment() != nil, let file = settings.joinCAFile else { return true }
         while access(file, F_OK) != 0 {
             logger.notice("the cluster's CA is not mounted yet; waiting", metadata: ["file": "\(file)"])
             guard try await sleepBeforeRetry() else { return false }
@@ -93,9 +93,9 @@ struct NodeJoin {
 
     /// - Returns: False if the node was asked to stop.
     private func sleepBeforeRetry() async throws -> Bool {
-        let next = ContinuousClock.now + Self.retryInterval
-        while ContinuousClock.now < next {
-            if process.isStopping { return false }
+        let retryTime = ContinuousClock.now + Self.retryInterval
+        while ContinuousClock.now < retryTime {
+            if processEvents.isStopping { return false }
             try await Task.sleep(for: .milliseconds(50))
         }
         return true
@@ -108,9 +108,9 @@ struct NodeJoin {
         guard settings.joinTokenFile == nil, EnvironmentVariables.text(EnvironmentVariables.joinToken) == nil,
             let file = settings.joinIdentityFile
         else {
-            return .token(try token(settings))
+            return .token(try loadJoinToken(settings))
         }
-        guard let authorityFile = settings.joinAuthorityFile else {
+        guard let caFile = settings.joinCAFile else {
             throw CommandFailure(
                 description:
                     "a pod that joins must know its cluster: give join-authority-file; a member makes it with: conclave cluster authority"
@@ -120,15 +120,15 @@ struct NodeJoin {
         guard (1...JoinProtocol.podTokenBytesMax).contains(token.count) else {
             throw CommandFailure(description: "'\(file)' has no token of a pod")
         }
-        guard let authorities = try? Certificate.bundle(pem: try TextFile.readPEM(authorityFile)) else {
+        guard let caCertificates = try? Certificate.bundle(pem: try TextFile.readPEM(caFile)) else {
             throw CommandFailure(
                 description:
-                    "'\(authorityFile)' has no certificate in PEM; a member makes it with: conclave cluster authority")
+                    "'\(caFile)' has no certificate in PEM; a member makes it with: conclave cluster authority")
         }
-        return .pod(token: token, authorities: Set(authorities.map(\.sha256)))
+        return .pod(token: token, authorities: Set(caCertificates.map(\.sha256)))
     }
 
-    private static func token(_ settings: ServeSettings) throws -> JoinToken {
+    private static func loadJoinToken(_ settings: ServeSettings) throws -> JoinToken {
         let text: SecretBytes
         if let file = settings.joinTokenFile {
             text = try PrivateFile.readText(file)
@@ -141,7 +141,7 @@ struct NodeJoin {
                     a member makes it with: conclave cluster token create
                     """)
         }
-        guard let token = JoinToken(text: text) else {
+        guard let token = JoinToken(textFormat: text) else {
             let origin =
                 settings.joinTokenFile.map { "the content of '\($0)'" }
                 ?? "the value of \(EnvironmentVariables.joinToken)"

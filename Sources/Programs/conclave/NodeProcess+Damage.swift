@@ -27,12 +27,12 @@ extension NodeProcess {
     /// - Parameter records: Receives the audit record of each repair.
     /// - Returns: Nil if the node is asked to stop before its state is intact.
     func openVerifiedStore(
-        _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents,
+        _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ processEvents: ProcessEvents,
         records: inout [AuditRecord]
     ) async throws -> StateStore? {
         while true {
             if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil {
-                guard let record = try await repair(damageRecord, keyring, region, identity, process) else {
+                guard let record = try await repair(damageRecord, keyring, region, identity, processEvents) else {
                     return nil
                 }
                 records.append(record)
@@ -44,20 +44,20 @@ extension NodeProcess {
                     "the state is verified", metadata: ["duration.ms": "\(Int((.now - start) / .milliseconds(1)))"])
                 return store
             } catch let damage as StateDamage {
-                try record(damage)
+                try recordDamage(damage)
             }
         }
     }
 
     private func repair(
         _ damageRecord: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity,
-        _ process: ProcessEvents
+        _ processEvents: ProcessEvents
     ) async throws -> AuditRecord? {
         var configuration = memberConfiguration(
             try directory.nodeSettings(keyring: keyring, node: identity.node), identity)
-        configuration.close = { [directory] number in
-            guard (try? CloseMarker(of: directory).close(number)) != nil else { return false }
-            process.stop(.closed)
+        configuration.closeNode = { [directory] closeNumber in
+            guard (try? CloseMarker(of: directory).markClosed(closeNumber)) != nil else { return false }
+            processEvents.stop(.closed)
             return true
         }
         let repair = try NodeRepair(damageRecord, in: directory, configuration, findings: findings, logger: logger)
@@ -67,7 +67,7 @@ extension NodeProcess {
         }
         let ops = try await startOpsServer(repair.responder, FileDescriptorBudget(settings, logger: .quiet))
         let record = try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
-            try await repair.run(keyring: keyring, region: region, process)
+            try await repair.run(keyring: keyring, region: region, processEvents)
         }
         unlink(directory.opsAddressFile)
         await ops?.shutdown(grace: .seconds(1))
@@ -75,8 +75,8 @@ extension NodeProcess {
         return record
     }
 
-    /// Called when the node starts serving. If it has crashed before, restarts stay off: the state was just verified,
-    /// so the crash had another cause and would repeat.
+    /// Called when the node starts serving. Enables a restart after a crash, unless the node has crashed before: the
+    /// state was just verified, so that crash had another cause and would repeat.
     func enableRestartAfterCrash() {
         guard unlink(directory.crashMarkerFile) == 0 else {
             return ProcessRestart.enableAfterStateCrash(marker: directory.crashMarkerFile)
@@ -86,7 +86,7 @@ extension NodeProcess {
         )
     }
 
-    func record(_ damage: StateDamage, source: NodeID? = nil) throws {
+    func recordDamage(_ damage: StateDamage, source: NodeID? = nil) throws {
         unlink(directory.crashMarkerFile)
         logger.critical(
             "the state is damaged; the node serves no clients until it is repaired",
@@ -97,16 +97,16 @@ extension NodeProcess {
 
     /// Records the damage and restarts a running node. Skips the graceful shutdown, since anything that waits on the
     /// damaged state would hang.
-    func restart(after damage: StateDamage, source: NodeID?, _ process: ProcessEvents) {
-        do { try record(damage, source: source) } catch {
+    func restart(after damage: StateDamage, source: NodeID?, _ processEvents: ProcessEvents) {
+        do { try recordDamage(damage, source: source) } catch {
             logger.error(
                 "the damage cannot be recorded; the next start verifies the state again",
                 metadata: ["error": "\(error)"])
         }
         _ = WorkerThread("restart") {
             usleep(Self.restartDelayMicroseconds)
-            if process.isStopping, process.stopCause != .closed { _exit(0) }
-            do { try ProcessRestart.now() } catch {
+            if processEvents.isStopping, processEvents.stopCause != .closed { _exit(0) }
+            do { try ProcessRestart.restartNow() } catch {
                 logger.critical("the node stops at once", metadata: ["error": "\(error)"])
             }
             _exit(1)

@@ -34,7 +34,7 @@ struct NodeProcess {
     let logger: Logger
     private let certificate = ServedCertificate()
     private let clientTrust = ClientTrust()
-    private let api = APIListenerState()
+    private let apiListener = APIListenerState()
     let findings: FindingRegistry
 
     init(_ settings: ServeSettings) {
@@ -42,15 +42,16 @@ struct NodeProcess {
         directory = DataDirectory(path: settings.dataDirectory)
         let level = settings.logLevel
         logger = Logger(label: "conclave") { _ in JSONLogHandler(logLevel: level) }
-        // Five seconds is still longer than one failed check of the snapshot directory.
-        findings = FindingRegistry(logger: logger, graceMax: settings.takesShortSchedules ? .seconds(5) : nil)
+        // With short schedules, a finding's grace period is capped at five seconds, which still outlasts one failed
+        // check of the snapshot directory.
+        findings = FindingRegistry(logger: logger, gracePeriodMax: settings.allowsShortSchedules ? .seconds(5) : nil)
     }
 
     /// Opens the data directory, serves until asked to stop, and shuts down.
     func run() async throws {
-        let process = ProcessEvents()
-        ProcessRestart.prepare()
-        let unknownVariables = EnvironmentVariables.unknown(
+        let processEvents = ProcessEvents()
+        ProcessRestart.preallocateArguments()
+        let unknownVariables = EnvironmentVariables.unknownNames(
             among: EnvironmentVariables.names, settings: ServeSettings.names
         ).map { Logger.MetadataValue.string($0) }
         if !unknownVariables.isEmpty {
@@ -61,25 +62,26 @@ struct NodeProcess {
         // Validate the Helm chart's plan and the certificate before the node joins or opens anything.
         _ = try ChartPlan.fromEnvironment()
         if let files = settings.certificateFiles {
-            _ = try NodeCertificate.load(certificate: files.certificate, key: files.key)
+            _ = try NodeCertificate.load(certificateFile: files.certificate, keyFile: files.key)
         }
         if !directory.hasNode, !settings.joinAddresses.isEmpty {
-            let join = NodeJoin(settings: settings, directory: directory, logger: logger, process: process)
+            let join = NodeJoin(settings: settings, directory: directory, logger: logger, processEvents: processEvents)
             guard try await join.run() else { return logger.notice("stopped") }
         } else {
             try directory.lock()
         }
-        for file in [directory.addressFile, directory.opsAddressFile] { unlink(file) }
-        guard case (let keyring, var startupRecords)? = try await openKeyring(process) else {
+        for file in [directory.apiAddressFile, directory.opsAddressFile] { unlink(file) }
+        guard case (let keyring, var startupRecords)? = try await openKeyring(processEvents) else {
             return logger.notice("stopped")
         }
         let region = try directory.region()
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
-        try directory.repairAuthorityCertificate(identity.authorityPEM)
-        guard let store = try await openVerifiedStore(keyring, region, identity, process, records: &startupRecords)
+        try directory.repairCAFile(identity.authorityPEM)
+        guard
+            let store = try await openVerifiedStore(keyring, region, identity, processEvents, records: &startupRecords)
         else {
-            if process.stopCause == .closed { try ProcessRestart.now() }
-            if case .node(let reason) = process.stopCause { throw CommandFailure(description: reason) }
+            if processEvents.stopCause == .closed { try ProcessRestart.restartNow() }
+            if case .node(let reason) = processEvents.stopCause { throw CommandFailure(description: reason) }
             return logger.notice("stopped")
         }
         let data = try NodeData(
@@ -88,42 +90,46 @@ struct NodeProcess {
         let taskCounter = EventLoopTaskCounter()
         // This group is never shut down, since a DNS lookup for a peer may finish after everything else.
         let nodeGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: taskCounter)
-        // These three are needed as soon as the first peer message arrives, which is before capabilities start.
-        let regions = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
+        // The region listener, the audit trail and the closer are needed as soon as the first peer message arrives,
+        // which is before capabilities start.
+        let regionListener = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
         let trail = try settings.audit.map {
             try Trail(of: identity.node, in: directory, $0, store: store, keyring: keyring, logger: logger)
         }
         let closer = NodeCloser(
-            closing: CloseMarker(of: directory), store: store, trail: trail, process: process, logger: logger)
+            closeMarker: CloseMarker(of: directory), store: store, trail: trail, process: processEvents, logger: logger)
         // If auditing is known to be on, write the startup records now, since startup may still fail.
         let isAuditOn = trail?.recording.isOn == true
         for record in startupRecords where isAuditOn { _ = trail?.append(record, on: nodeGroup.next()) }
         let member: ClusterMember
-        do { member = try await start(data, identity, regions, trail, closer, on: nodeGroup.next(), process) } catch let
+        do {
+            member = try await startMember(
+                data, identity, regionListener, trail, closer, on: nodeGroup.next(), processEvents)
+        } catch let
             damage as StateDamage
         {
             // Only the log can reveal that an otherwise intact state is too old.
-            try record(damage)
-            try ProcessRestart.now()
+            try recordDamage(damage)
+            try ProcessRestart.restartNow()
         }
         let copier = TrailCopier(
-            member: member, store: store, trail: trail, in: directory, retention: settings.auditRetention,
+            clusterMember: member, store: store, trail: trail, in: directory, retention: settings.auditRetention,
             reserveByteCount: settings.reserveFreeByteCount, logger: logger)
         let audit = await startAudit(trail, isAuditOn ? [] : startupRecords, copier)
-        var prepared: [any Sendable] = [
-            regions, closer, SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: keyring.clusterID),
+        var earlyComponents: [any Sendable] = [
+            regionListener, closer, SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: keyring.clusterID),
             settings.backups,
         ]
-        prepared.append(copier)
-        if let audit { prepared.append(audit) }
+        earlyComponents.append(copier)
+        if let audit { earlyComponents.append(audit) }
         let node = NodeContext(
             member: member, store: store, directory: directory, trail: trail,
             counters: RequestCounters(services: Conclave.services),
-            flags: Conclave.statusFlags, findings: findings, prepared: prepared, logger: logger)
-        try await run(node, identity, audit, taskCounter, process)
+            statusFlags: Conclave.statusFlags, findings: findings, dependencies: earlyComponents, logger: logger)
+        try await runCapabilities(node, identity, audit, taskCounter, processEvents)
         await member.close()
-        if process.stopCause == .closed { try ProcessRestart.now() }
-        if case .node = process.stopCause {
+        if processEvents.stopCause == .closed { try ProcessRestart.restartNow() }
+        if case .node = processEvents.stopCause {
             // Best effort: without the marker file, the other nodes report the removal again at the next start.
             if try store.node(identity.node)?.state != .active {
                 try? TextFile.write("", to: directory.removedMarkerFile)
@@ -134,9 +140,9 @@ struct NodeProcess {
     }
 
     /// Starts the capabilities and listeners, serves until asked to stop, and closes them.
-    private func run(
+    private func runCapabilities(
         _ node: NodeContext, _ identity: NodeIdentity, _ audit: NodeAudit?, _ taskCounter: EventLoopTaskCounter,
-        _ process: ProcessEvents
+        _ processEvents: ProcessEvents
     ) async throws {
         let capabilities = Conclave.capabilities.map { $0.init(on: node) }
         let handler = AdminHandler(node, capabilities: capabilities)
@@ -145,32 +151,33 @@ struct NodeProcess {
         ) {
             await handler.answer($0, on: $1)
         }
-        let watch = FindingMonitor(node, capabilities: capabilities, certificate: certificate)
+        let findingMonitor = FindingMonitor(node, capabilities: capabilities, certificate: certificate)
         let budget = FileDescriptorBudget(settings, logger: logger)
         let pages = OpsPages(
-            node: node, capabilities: capabilities, certificate: certificate, api: api, work: taskCounter)
-        let ops = try await startOpsServer(OpsResponder(health: { pages.health }, metrics: { pages.metrics }), budget)
-        if let record = try await waitForClusterRecord(node.store, with: identity, process) {
-            await audit?.awaitSwitchState()
+            node: node, capabilities: capabilities, certificate: certificate, api: apiListener, work: taskCounter)
+        let opsServer = try await startOpsServer(
+            OpsResponder(health: { pages.health }, metrics: { pages.metrics }), budget)
+        if let clusterRecord = try await waitForClusterRecord(node.store, with: identity, processEvents) {
+            await audit?.waitForSwitchState()
             let services = makeServices(node, capabilities, audit?.recorder, budget)
             let housekeeping = Housekeeping { services.everySecond() }
             let member = node.member
-            let tasks: [any LeaderTask] = [
-                Migrator(logger: logger), Rekeyer(member, logger: logger), AuthorityRotator(member, logger: logger),
+            let leaderTasks: [any LeaderTask] = [
+                Migrator(logger: logger), Rekeyer(member, logger: logger), CARotator(member, logger: logger),
             ]
-            await member.node.lead(with: capabilities.flatMap { $0.serve(services) } + tasks)
-            node.open(services)
-            watch.triggerRound()
-            try await serveClients(node, services, record, budget, process)
+            await member.node.lead(with: capabilities.flatMap { $0.serve(services) } + leaderTasks)
+            node.startServing(services)
+            findingMonitor.triggerRound()
+            try await serveClients(node, services, clusterRecord, budget, processEvents)
             await member.node.lead(with: [])
             housekeeping.close()
         } else {
-            logStopReason(process)
+            logStopReason(processEvents)
         }
         unlink(directory.opsAddressFile)
-        await ops?.shutdown(grace: .seconds(1))
+        await opsServer?.shutdown(grace: .seconds(1))
         await admin.close()
-        await watch.close()
+        await findingMonitor.close()
         for capability in capabilities.reversed() { await capability.close() }
     }
 
@@ -185,32 +192,36 @@ struct NodeProcess {
             state: ReplicatedState(
                 store: node.store, log: log, applier: log.applier, components: components, logger: logger),
             offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax,
-            watchersMax: budget.watchers,
-            takesShortSchedules: settings.takesShortSchedules, recorder: recorder, clock: { clock.now })
+            watchersMax: budget.watchersMax,
+            allowsShortSchedules: settings.allowsShortSchedules, recorder: recorder, clock: { clock.now })
     }
 
     /// - Returns: The keyring and the audit records of how it was unsealed; nil if the node is asked to stop first.
-    private func openKeyring(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {
-        let sealed = try SealedKeyring(path: directory.keyringFile)
-        let keys = SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID)
-        let closing = CloseMarker(of: directory)
-        if !closing.state.isClosed, let keyring = try await keys.openByFiles(sealed) { return (keyring, []) }
-        let node = SealedNode(sealed, keys: keys, closing: closing, findings: findings, logger: logger)
+    private func openKeyring(_ processEvents: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])?
+    {
+        let sealedKeyring = try SealedKeyring(path: directory.keyringFile)
+        let keyProvider = SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealedKeyring.clusterID)
+        let closeMarker = CloseMarker(of: directory)
+        if !closeMarker.state.isClosed, let keyring = try await keyProvider.openWithFileSeals(sealedKeyring) {
+            return (keyring, [])
+        }
+        let sealedNode = SealedNode(
+            sealedKeyring, keyProvider: keyProvider, closeMarker: closeMarker, findings: findings, logger: logger)
         let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton)
         {
-            Conclave.isKnownRequest($0) ? await node.answer($0, on: $1) : .unknownRequest
+            Conclave.isKnownRequest($0) ? await sealedNode.answer($0, on: $1) : .unknownRequest
         }
         // Start this after the admin socket, so that a script can unseal the node as soon as /health reports "sealed".
-        let ops = try await startOpsServer(node.responder, FileDescriptorBudget(settings, logger: .quiet))
+        let opsServer = try await startOpsServer(sealedNode.responder, FileDescriptorBudget(settings, logger: .quiet))
         // Ignore a port conflict here; the node reports it once it is unsealed.
-        let peers = try? await SealedListener(
+        let peerListener = try? await SealedNodeListener(
             host: settings.peerHost, port: settings.peerPort, on: MultiThreadedEventLoopGroup.singleton.next())
-        let opened = try await node.wait(process)
-        await peers?.close()
+        let unsealResult = try await sealedNode.waitUntilOpened(processEvents)
+        await peerListener?.close()
         unlink(directory.opsAddressFile)
-        await ops?.shutdown(grace: .seconds(1))
+        await opsServer?.shutdown(grace: .seconds(1))
         await admin.close()
-        return opened
+        return unsealResult
     }
 
     private func startAudit(_ trail: Trail?, _ startupRecords: [AuditRecord], _ copier: TrailCopier) async -> NodeAudit?
@@ -223,13 +234,15 @@ struct NodeProcess {
             }
             return nil
         }
-        return await NodeAudit(trail, settings, opening: startupRecords, beside: copier, in: directory, logger: logger)
+        return await NodeAudit(
+            trail, settings, startupRecords: startupRecords, copier: copier, in: directory, logger: logger)
     }
 
-    private func start(
-        _ data: NodeData, _ identity: NodeIdentity, _ regions: RegionListener, _ trail: Trail?, _ closer: NodeCloser,
+    private func startMember(
+        _ data: NodeData, _ identity: NodeIdentity, _ regionListener: RegionListener, _ trail: Trail?,
+        _ closer: NodeCloser,
         on eventLoop: any EventLoop,
-        _ process: ProcessEvents
+        _ processEvents: ProcessEvents
     ) async throws -> ClusterMember {
         if let ownRecord = try data.store.node(identity.node), ownRecord.state != .active,
             try !canStillVote(identity.node, data.store)
@@ -244,13 +257,13 @@ struct NodeProcess {
         configuration.keyringFile = directory.keyringFile
         configuration.logConflictFile = directory.logConflictFile
         configuration.outvotedFile = directory.outvotedFile
-        if settings.takesShortSchedules { configuration.verificationInterval = .seconds(5) }
-        configuration.onDamage = { restart(after: $0, source: $1, process) }
+        if settings.allowsShortSchedules { configuration.verificationInterval = .seconds(5) }
+        configuration.onDamage = { restart(after: $0, source: $1, processEvents) }
         configuration.joinAddresses = settings.joinAddresses
-        configuration.protocols = regions.channelInitializers
-        configuration.crossClusterProtocol = regions.linkProtocol
-        configuration.close = { closer.close($0) }
-        configuration.updateClients = { [clientTrust, directory] in try await clientTrust.apply($0, in: directory) }
+        configuration.protocols = regionListener.channelInitializers
+        configuration.crossClusterProtocol = regionListener.linkProtocol
+        configuration.closeNode = { closer.close($0) }
+        configuration.updateClientTrust = { [clientTrust, directory] in try await clientTrust.apply($0, in: directory) }
         configuration.node.trail = trail
         configuration.auditQueryHandler = { await TrailRequest.answer($0, from: trail) }
         configuration.findingsQueryHandler = { [findings] in findings.encoded }
@@ -258,14 +271,14 @@ struct NodeProcess {
         return try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
             try await ClusterMember.start(
                 configuration, store: data.store, eventLoop: eventLoop, logger: logger,
-                fatal: { sentence in
-                    logger.critical("the node stops at once", metadata: ["error": "\(sentence)"])
+                fatal: { message in
+                    logger.critical("the node stops at once", metadata: ["error": "\(message)"])
                     // Use `_exit` rather than `exit`: nothing may run after this, and above all nothing may be
                     // acknowledged.
                     _exit(1)
                 },
                 // May be called several times, since each peer can report it.
-                ended: { process.stop(.node($0)) })
+                ended: { processEvents.stop(.node($0)) })
         }
     }
 
@@ -280,27 +293,28 @@ struct NodeProcess {
     /// A removed node keeps voting until the membership change commits, since the others may need its vote for that
     /// very change.
     private func canStillVote(_ node: NodeID, _ store: StateStore) throws -> Bool {
-        guard !PrivateFile.exists(directory.removedMarkerFile), let stored = try store.committedMembership() else {
+        guard !PrivateFile.exists(directory.removedMarkerFile), let storedMembership = try store.committedMembership()
+        else {
             return false
         }
-        return Membership(encoded: stored.encoded)?.contains(node) == true
+        return Membership(encoded: storedMembership.encoded)?.contains(node) == true
     }
 
     /// Under the Helm chart, moves a removed node's data aside: nobody empties the volume by hand, and the cluster may
     /// scale up again.
     private func setAsideRemovedNodeData() throws {
         guard try ChartPlan.fromEnvironment() != nil else { return }
-        let path = try PodVolume(directory).setNodeAside()
+        let path = try PodVolume(directory).moveRemovedNodeAside()
         logger.notice("the data of the removed node is set aside", metadata: ["directory": "\(path)"])
     }
 
     /// Logs why the node stops. Call it after the last log line about serving clients, or a removed node would appear
     /// to keep running.
-    private func logStopReason(_ process: ProcessEvents) {
-        if case .node(let reason) = process.stopCause {
+    private func logStopReason(_ processEvents: ProcessEvents) {
+        if case .node(let reason) = processEvents.stopCause {
             return logger.notice("the node stops", metadata: ["reason": "\(reason)"])
         }
-        if process.stopCause == .closed { return logger.warning("an operator closes the cluster") }
+        if processEvents.stopCause == .closed { return logger.warning("an operator closes the cluster") }
         logger.notice("stopping: another node takes the lead if this one has it; requests that have begun are finished")
     }
 
@@ -325,11 +339,11 @@ struct NodeProcess {
     /// until it has applied its own admission, since earlier entries may name a CA that has been dropped.
     ///
     /// - Returns: Nil if the node is asked to stop first, which always happens to a removed node.
-    private func waitForClusterRecord(_ store: StateStore, with identity: NodeIdentity, _ process: ProcessEvents)
+    private func waitForClusterRecord(_ store: StateStore, with identity: NodeIdentity, _ processEvents: ProcessEvents)
         async throws -> ClusterRecord?
     {
         var hasLogged = false
-        while !process.isStopping {
+        while !processEvents.isStopping {
             let ownRecord = try store.node(identity.node)
             if ownRecord?.state == .active, let record = try store.clusterRecord() { return record }
             if !hasLogged {
@@ -345,46 +359,48 @@ struct NodeProcess {
     }
 
     private func serveClients(
-        _ node: NodeContext, _ services: Services, _ record: ClusterRecord, _ budget: FileDescriptorBudget,
-        _ process: ProcessEvents
+        _ node: NodeContext, _ services: Services, _ clusterRecord: ClusterRecord, _ budget: FileDescriptorBudget,
+        _ processEvents: ProcessEvents
     ) async throws {
         let member = node.member
         let store = node.store
         let counters = node.counters
         let region = node.store.scope.region
         let issuedAt = try await member.certificateTime()
-        let tls = TLSContextBox(try TLSContext.api(credential: try credential(record, store, at: issuedAt)))
+        let tls = TLSContextBox(
+            try TLSContext.api(credential: try refreshCredential(clusterRecord, store, at: issuedAt)))
         let server = try await Self.startListener("listen", settings.host, settings.port) {
             try await HTTPServer.start(
-                serverConfiguration(budget), tls: tls, responder: responder(services, counters, region), logger: logger)
+                serverConfiguration(budget), tls: tls, responder: makeResponder(services, counters, region),
+                logger: logger)
         }
         clientTrust.setListener(
             ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) {
-                record in
+                clusterRecord in
                 guard let now = member.node.clock.trustedNow else {
                     throw CommandFailure(description: "no majority confirms this node's clock")
                 }
                 tls.replace(
                     with: try TLSContext.api(
-                        credential: try credential(record, store, at: now.millisecondsSince1970 / 1_000)))
+                        credential: try refreshCredential(clusterRecord, store, at: now.millisecondsSince1970 / 1_000)))
             })
-        api.isListening = true
+        apiListener.isListening = true
         enableRestartAfterCrash()
-        if !process.isStopping { try announce(server, member) }
+        if !processEvents.isStopping { try announceAPIAddress(server, member) }
 
         // Renew as soon as the clock is confirmed: after months without power, a certificate issued with an unconfirmed
         // clock has already expired.
-        member.node.clock.whenConfirmed { process.runHourlyWork() }
-        await serve(until: process, tls, record, store, member.node.clock, issuedAt: issuedAt)
+        member.node.clock.whenConfirmed { processEvents.runHourlyWork() }
+        await renewCertificate(until: processEvents, tls, clusterRecord, store, member.node.clock, issuedAt: issuedAt)
 
-        api.isListening = false
-        logStopReason(process)
-        unlink(directory.addressFile)
-        let isClosing = process.stopCause == .closed
+        apiListener.isListening = false
+        logStopReason(processEvents)
+        unlink(directory.apiAddressFile)
+        let isClosing = processEvents.stopCause == .closed
         if !isClosing { await member.resignLeadership() }
         // Shutdown closes idle connections, which can race with a client's request. A pod has left its Service by now,
         // so let its clients move to other nodes first.
-        if process.stopCause == .signal, (try? ChartPlan.fromEnvironment()) != nil {
+        if processEvents.stopCause == .signal, (try? ChartPlan.fromEnvironment()) != nil {
             await server.retireConnections(idleGrace: .seconds(3))
         }
         await server.shutdown(grace: isClosing ? .zero : .seconds(Int64(settings.shutdownGraceSeconds)))
@@ -395,7 +411,7 @@ struct NodeProcess {
         var configuration = HTTPServer.Configuration()
         configuration.host = address.host
         configuration.port = address.port
-        configuration.connectionsMax = budget.ops
+        configuration.connectionsMax = budget.opsConnectionsMax
         let server = try await Self.startListener("ops-listen", address.host, address.port) {
             try await HTTPServer.start(
                 configuration, tls: nil, responder: responder, group: MultiThreadedEventLoopGroup.singleton,
@@ -406,24 +422,24 @@ struct NodeProcess {
         return server
     }
 
-    private func responder(_ services: Services, _ counters: RequestCounters, _ region: String) -> SiteResponder {
-        let keys = AccessKeyDirectory(services, logger: logger)
+    private func makeResponder(_ services: Services, _ counters: RequestCounters, _ region: String) -> SiteResponder {
+        let keys = AccessKeyCache(services, logger: logger)
         let hosts: @Sendable () -> [String] = { [certificate] in certificate.hosts }
         let api = APIResponder(services: services, counters: counters, knownHosts: hosts, logger: logger) { service in
             RequestVerifier(region: region, service: service, acceptsPresigned: true) {
                 keys.find($0, sessionToken: $1)
             }
         }
-        return SiteResponder(before: api, services, knownHosts: hosts)
+        return SiteResponder(fallback: api, services, knownHosts: hosts)
     }
 
     /// Waits for the stop request, renewing the certificate in the meantime.
-    private func serve(
-        until process: ProcessEvents, _ tls: TLSContextBox, _ record: ClusterRecord, _ store: StateStore,
+    private func renewCertificate(
+        until processEvents: ProcessEvents, _ tls: TLSContextBox, _ clusterRecord: ClusterRecord, _ store: StateStore,
         _ clock: ClusterClock, issuedAt: Int64
     ) async {
         var issuedAt = issuedAt
-        for await event in process.events {
+        for await event in processEvents.events {
             let now = WallClock.now
             let seconds = now.millisecondsSince1970 / 1_000
             switch event {
@@ -444,7 +460,8 @@ struct NodeProcess {
             do {
                 tls.replace(
                     with: try TLSContext.api(
-                        credential: try credential(try store.clusterRecord() ?? record, store, at: seconds)))
+                        credential: try refreshCredential(
+                            try store.clusterRecord() ?? clusterRecord, store, at: seconds)))
                 issuedAt = seconds
                 logger.notice("new connections get the new certificate")
             } catch {
@@ -454,7 +471,9 @@ struct NodeProcess {
         }
     }
 
-    private func credential(_ record: ClusterRecord, _ store: StateStore, at seconds: Int64) throws -> Credential {
+    /// Loads or issues the API's certificate and key, and records the certificate as the one being served.
+    private func refreshCredential(_ record: ClusterRecord, _ store: StateStore, at seconds: Int64) throws -> Credential
+    {
         let credential = try makeCredential(record, store, at: seconds)
         try certificate.update(credential)
         return credential
@@ -462,9 +481,9 @@ struct NodeProcess {
 
     private func makeCredential(_ record: ClusterRecord, _ store: StateStore, at seconds: Int64) throws -> Credential {
         if let files = settings.certificateFiles {
-            return try NodeCertificate.load(certificate: files.certificate, key: files.key)
+            return try NodeCertificate.load(certificateFile: files.certificate, keyFile: files.key)
         }
-        let names = try CertificateNames.read(directory, more: settings.apiHosts)
+        let names = try CertificateNames.read(directory, additionalNames: settings.apiHosts)
         return try NodeCertificate.issue(names: names, record: record, store: store, now: seconds)
     }
 
@@ -473,12 +492,12 @@ struct NodeProcess {
         configuration.host = settings.host
         configuration.port = settings.port
         configuration.eventLoopCount = settings.eventLoopCount
-        configuration.connectionsMax = budget.clients
-        configuration.longPollConnections = budget.watcherConnections
+        configuration.connectionsMax = budget.clientConnectionsMax
+        configuration.longPollConnections = budget.dedicatedWatcherCount
         return configuration
     }
 
-    private func announce(_ server: HTTPServer, _ member: ClusterMember) throws {
+    private func announceAPIAddress(_ server: HTTPServer, _ member: ClusterMember) throws {
         guard let port = server.address.port else {
             throw CommandFailure(description: "'\(settings.host)' is not an Internet address")
         }
@@ -487,6 +506,6 @@ struct NodeProcess {
             "serving the Secrets Manager API",
             metadata: ["address": "\(text)", "event_loops": "\(settings.eventLoopCount)"])
         if let address = settings.apiAddress(port: port) { member.announce(apiAddress: address) }
-        try TextFile.write(text + "\n", to: directory.addressFile)
+        try TextFile.write(text + "\n", to: directory.apiAddressFile)
     }
 }

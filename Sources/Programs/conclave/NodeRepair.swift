@@ -26,7 +26,7 @@ final class NodeRepair: Sendable {
     private static let backoff = Swift.Duration.seconds(30)
     /// How long to wait before reporting the repair as blocked: links take time to open, and peers take time to compare
     /// their states.
-    private static let blockedGrace = Swift.Duration.seconds(3)
+    private static let blockedGracePeriod = Swift.Duration.seconds(3)
 
     private static let recurringDamageReason =
         "this is the second time within a day, so its disk or memory is probably failing (to let it try again, delete its file 'state-damage' "
@@ -34,61 +34,63 @@ final class NodeRepair: Sendable {
 
     private let directory: DataDirectory
     private let configuration: ClusterMember.Configuration
-    private let record: DamageRecord
+    private let damageRecord: DamageRecord
     private let findings: FindingRegistry
     private let logger: Logger
     private let isOnlyMember: Bool
     private let blockedReason = Mutex<String?>(nil)
-    private let chosenSource = Mutex<NodeID?>(nil)
+    /// The peer that an operator has selected as the source of the repair, if any.
+    private let forcedSource = Mutex<NodeID?>(nil)
     private let links = Mutex<RepairLinks?>(nil)
 
     init(
-        _ record: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration,
+        _ damageRecord: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration,
         findings: FindingRegistry, logger: Logger
     )
         throws
     {
-        self.record = record
+        self.damageRecord = damageRecord
         self.directory = directory
         self.configuration = configuration
         self.findings = findings
         self.logger = logger
-        isOnlyMember = try !KnownNodes.read(directory.knownNodesFile).contains {
+        isOnlyMember = try !KnownNodesFile.read(directory.knownNodesFile).contains {
             $0.state == .active && $0.id != configuration.node.id
         }
-        chosenSource.withLock { $0 = record.chosenSource.map(NodeID.init) }
+        forcedSource.withLock { $0 = damageRecord.chosenSource.map(NodeID.init) }
     }
 
     /// Replaces the state, however long that takes.
     ///
     /// - Returns: The audit record of the repair; nil if the node is asked to stop first.
-    func run(keyring: Keyring, region: String, _ process: ProcessEvents) async throws -> AuditRecord? {
+    func run(keyring: Keyring, region: String, _ processEvents: ProcessEvents) async throws -> AuditRecord? {
         let environment = RepairLinks.Environment(
             eventLoop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger
-        ) { process.stop(.node($0)) }
-        let repair = try await StateRepair(configuration, damage: record.cause, links: environment)
+        ) { processEvents.stop(.node($0)) }
+        let repair = try await StateRepair(configuration, damageCause: damageRecord.cause, links: environment)
         // Closing the links ends a wait for a peer's snapshot.
-        let stopper = Task { [links = repair.links] in
-            while !process.isStopping, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(50)) }
+        let closeLinksTask = Task { [links = repair.links] in
+            while !processEvents.isStopping, !Task.isCancelled { try? await Task.sleep(for: .milliseconds(50)) }
             await links.close()
         }
         links.withLock { $0 = repair.links }
-        let source = await recover(by: repair, process) { [directory] in
+        let source = await recover(by: repair, processEvents) { [directory] in
             try directory.openStore(keyring: keyring, region: region, schema: Conclave.schema, at: $0)
         }
-        stopper.cancel()
-        await stopper.value
+        closeLinksTask.cancel()
+        await closeLinksTask.value
         guard let source else { return nil }
         try activateNewState(from: source)
         findings.update([], by: "repair", at: WallClock.now)
         logger.notice("the state is repaired", metadata: ["source": "\(source)"])
         return AuditRecord(
-            AuditFields(.act, "StateRepaired", ["source": "\(source)", "cause": record.cause]).with(.ok),
+            AuditFields(.act, "StateRepaired", ["source": "\(source)", "cause": damageRecord.cause]).with(.ok),
             at: WallClock.milliseconds)
     }
 
     /// Prefers a peer's state. If no peer can help, tries the node's own state file and log, once.
-    private func recover(by repair: StateRepair, _ process: ProcessEvents, open: (String) throws -> StateStore) async
+    private func recover(by repair: StateRepair, _ processEvents: ProcessEvents, open: (String) throws -> StateStore)
+        async
         -> DamageRecord.Source?
     {
         func makeStore() throws -> StateStore {
@@ -97,40 +99,40 @@ final class NodeRepair: Sendable {
         }
         let start = ContinuousClock.now
         var nextAttempt = start
-        var lastChoice = NodeID?.none
+        var lastForcedNode = NodeID?.none
         var hasTriedLocalData = false
-        while !process.isStopping {
-            if let received = repair.links.takeChosenSource() { chosenSource.withLock { $0 = received } }
-            let chosen = chosenSource.withLock { $0 }
-            if let reason = refusal(isChosen: chosen != nil) {
-                note(blockedReason: reason, in: repair.links)
+        while !processEvents.isStopping {
+            if let received = repair.links.takeChosenSource() { forcedSource.withLock { $0 = received } }
+            let forcedNode = forcedSource.withLock { $0 }
+            if let reason = refusal(isForcedByOperator: forcedNode != nil) {
+                updateStatus(blockedReason: reason, in: repair.links)
                 // Keep querying the peers, so that they learn this node's address and it learns theirs.
-                _ = await repair.links.candidates()
-            } else if .now >= nextAttempt || chosen != lastChoice {
-                lastChoice = chosen
-                do { return .node(try await repair.fetch(from: chosen, into: makeStore).raw) } catch {
-                    if isOnlyMember || error.needsBackoff || .now - start > Self.blockedGrace {
-                        if chosen == nil, !exchange(&hasTriedLocalData, with: true) {
+                _ = await repair.links.sourceCandidates()
+            } else if .now >= nextAttempt || forcedNode != lastForcedNode {
+                lastForcedNode = forcedNode
+                do { return .node(try await repair.fetch(from: forcedNode, into: makeStore).raw) } catch {
+                    if isOnlyMember || error.needsBackoff || .now - start > Self.blockedGracePeriod {
+                        if forcedNode == nil, !exchange(&hasTriedLocalData, with: true) {
                             let hasFile = PrivateFile.exists(directory.stateDirectory + "/data.mdb")
                             if hasFile, (try? open(directory.stateDirectory)).map(repair.canResume) == true {
                                 return .ownFile
                             }
                             if (try? makeStore()).map(repair.canResume) == true { return .ownLog }
                         }
-                        note(blockedReason: error.reason, in: repair.links)
+                        updateStatus(blockedReason: error.reason, in: repair.links)
                     }
                     try? Self.remove(directory.newStateDirectory)
                     nextAttempt = .now + (error.needsBackoff ? Self.backoff : Self.pollInterval)
                 }
             }
-            findings.update([finding], by: "repair", at: WallClock.now)
+            findings.update([stateDamagedFinding], by: "repair", at: WallClock.now)
             try? await Task.sleep(for: Self.pollInterval)
         }
         return nil
     }
 
     /// Returns the reason not to attempt a repair at all, or nil.
-    private func refusal(isChosen: Bool) -> String? {
+    private func refusal(isForcedByOperator: Bool) -> String? {
         if PrivateFile.exists(directory.logConflictFile) {
             return
                 "it has a log conflict, and may hold the only copy of confirmed writes, so salvage its directory and replace the node"
@@ -140,14 +142,15 @@ final class NodeRepair: Sendable {
         {
             return "its certificate has expired and cannot be extended without a state, so replace the node"
         }
-        return record.isRecurring && !isChosen ? Self.recurringDamageReason : nil
+        return damageRecord.isRecurring && !isForcedByOperator ? Self.recurringDamageReason : nil
     }
 
-    private func note(blockedReason text: String, in links: RepairLinks) {
+    private func updateStatus(blockedReason text: String, in links: RepairLinks) {
         links.setBlockedReason(text)
         guard blockedReason.withLock({ exchange(&$0, with: text) }) != text else { return }
         logger.error(
-            "the state cannot be repaired yet", metadata: ["reason": "\(text)", "advice": "\(finding.advice)"])
+            "the state cannot be repaired yet",
+            metadata: ["reason": "\(text)", "advice": "\(stateDamagedFinding.advice)"])
     }
 
     /// Swaps in the repaired state. The damage record is updated last, so a crash in between only repeats the repair.
@@ -160,10 +163,11 @@ final class NodeRepair: Sendable {
             }
             try DurableFile.rename(directory.newStateDirectory, to: directory.stateDirectory)
         }
-        // The finding is reported for as long as this directory exists, so create it even if there is no file to keep.
+        // The `state-repaired` finding is reported for as long as this directory exists, so create it even if there is
+        // no file to keep.
         _ = try DurableFile.makeDirectory(directory.damagedStateDirectory)
         if source != .ownFile { try Self.remove(directory.outvotedFile) }
-        var repaired = record
+        var repaired = damageRecord
         repaired.recordRepair(from: source, at: WallClock.now)
         try repaired.write(in: directory)
     }
@@ -174,11 +178,11 @@ final class NodeRepair: Sendable {
 
     // MARK: Admin requests and health checks
 
-    private var finding: Finding {
+    private var stateDamagedFinding: Finding {
         var finding = Finding.stateDamaged(
-            on: configuration.node.id.raw, cause: record.cause, blockedReason: blockedReason.withLock { $0 },
-            isAlone: isOnlyMember)
-        finding.since = Timestamp(millisecondsSince1970: record.foundAt)
+            on: configuration.node.id.raw, cause: damageRecord.cause, blockedReason: blockedReason.withLock { $0 },
+            isOnlyMember: isOnlyMember)
+        finding.since = Timestamp(millisecondsSince1970: damageRecord.foundAt)
         return finding
     }
 
@@ -196,30 +200,30 @@ final class NodeRepair: Sendable {
             })
     }
 
-    func answer(_ line: Data) async -> AdminHandler.Answer {
+    func answer(_ line: Data) async -> AdminHandler.Response {
         let id = configuration.node.id.raw
         switch ClusterRequest(line: line) {
-        case .findings: return AdminHandler.Answer(json: StatusReport(findings: [finding]))
+        case .findings: return AdminHandler.Response(json: StatusReport(findings: [stateDamagedFinding]))
         case .verify:
             let peers = await peers().map {
                 ($0.peer.raw, $0.problem.map { "it \($0)" } ?? "it answers, so run the command there")
             }
-            return .verification(ofDamagedNode: id, cause: record.cause, others: peers)
+            return .verification(ofDamagedNode: id, cause: damageRecord.cause, otherNodes: peers)
         case .repairStates(let source, let isConfirmed):
             guard let peer = await peers().first(where: { $0.peer.raw == source }) else {
-                return AdminHandler.Answer(
+                return AdminHandler.Response(
                     error: source == id ? "node \(id) is damaged itself" : "there is no node \(source)")
             }
-            if let problem = peer.problem { return AdminHandler.Answer(error: "node \(source) \(problem)") }
-            if isConfirmed { chosenSource.withLock { $0 = peer.peer } }
+            if let problem = peer.problem { return AdminHandler.Response(error: "node \(source) \(problem)") }
+            if isConfirmed { forcedSource.withLock { $0 = peer.peer } }
             return .repair(ofDamagedNode: id, from: source, isConfirmed: isConfirmed)
         default:
-            return AdminHandler.Answer(
+            return AdminHandler.Response(
                 error: "the state file of this node is damaged; 'conclave status' says what to do")
         }
     }
 
     private func peers() async -> [(peer: NodeID, problem: String?)] {
-        await links.withLock { $0 }?.candidates() ?? []
+        await links.withLock { $0 }?.sourceCandidates() ?? []
     }
 }

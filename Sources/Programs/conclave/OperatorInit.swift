@@ -68,32 +68,33 @@ struct OperatorInit: AsyncParsableCommand {
         }
         let key = try noRootKey ? nil : accessKey(of: account)
         try SettingParser.checkNewRegion(region)
-        let node = try firstNode.read()
+        let node = try firstNode.parse()
         let directory = try DataDirectory(flag: dataDir)
         let sealPath = try directory.sealKeyFile(flag: sealKeyFile)
         try directory.checkHasNoNode()
         // A package or platform may have provided the seal key, possibly in a read-only location.
-        let isKeyGiven = PrivateFile.exists(sealPath)
-        if isKeyGiven { _ = try SealKey(keyFile: sealPath) }
+        let hasExistingSealKey = PrivateFile.exists(sealPath)
+        if hasExistingSealKey { _ = try SealKey(keyFile: sealPath) }
         let setup = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
         let undo: @Sendable () -> Void = {
             setup.undo()
-            if !isKeyGiven { unlink(sealPath) }
+            if !hasExistingSealKey { unlink(sealPath) }
         }
         do {
-            if !isKeyGiven { try SealKey.createKeyFile(at: sealPath) }
+            if !hasExistingSealKey { try SealKey.createKeyFile(at: sealPath) }
             // The keyring file marks the directory as initialised, so it is renamed into place last.
-            let draft = directory.keyringFile + ".draft"
+            let draftKeyringFile = directory.keyringFile + ".draft"
             let keyring = try Keyring.create(
-                clusterID: Keyring.randomIdentifier(), seal: try SealKey(keyFile: sealPath), path: draft)
+                clusterID: Keyring.randomIdentifier(), seal: try SealKey(keyFile: sealPath), path: draftKeyringFile)
             try CertificateNames.write(node.certificateNames, to: directory)
             try TextFile.write(region + "\n", to: directory.regionFile)
             try await writeState(account, key, keyring, directory, node, undo: undo)
-            try DurableFile.rename(draft, to: directory.keyringFile)
-            let start = directory.startCommand(sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
+            try DurableFile.rename(draftKeyringFile, to: directory.keyringFile)
+            let startCommand = directory.startCommand(
+                sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
             let advice = """
                 Copy the seal key, '\(sealPath)', to a safe place on another machine: without it, nobody can open the data or a snapshot.
-                Start the node with: \(start)
+                Start the node with: \(startCommand)
                 """
             try report(account, key, keyring: keyring, directory: directory, advice: advice)
         } catch {
@@ -141,9 +142,9 @@ struct OperatorInit: AsyncParsableCommand {
         undo: @escaping @Sendable () -> Void
     ) async throws {
         let authority = try ClusterAuthority.make(keyring: keyring, now: WallClock.seconds)
-        try TextFile.write(authority.authorityPEM, to: directory.authorityCertificateFile)
+        try TextFile.write(authority.authorityPEM, to: directory.caFile)
         let nodeKey = try PrivateKey.generateP256()
-        let first = try firstNode.record(key: nodeKey)
+        let firstNodeRecord = try firstNode.registryEntry(key: nodeKey)
         let store = try directory.openStore(keyring: keyring, region: region, schema: Conclave.schema)
         let data = try NodeData(directory: directory, store: store, node: NodeID(1), reserveFreeByteCount: 0)
         var logger = Logger(label: "conclave")
@@ -151,22 +152,23 @@ struct OperatorInit: AsyncParsableCommand {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let node = try await Node.start(
             data.settings, store: data.store, eventLoop: group.next(), logger: logger,
-            fatal: { sentence in
+            fatal: { message in
                 undo()
-                FileHandles.printToStandardError(sentence)
+                FileHandles.printToStandardError(message)
                 _exit(1)
             })
         try await node.beginAtNewestLevel()
-        var commands: [Command] = [.switchAudit(SwitchAudit(isOn: true, by: nil)), .createAccount]
+        var commands: [Command] = [.setAuditSwitch(SetAuditSwitch(isOn: true, by: nil)), .createAccount]
         if let key {
-            let wrapped = keyring.wrapCredential(key.secret, accessKeyID: key.id, account: key.principal.account)
-            commands.append(.putAccessKey(PutAccessKey(id: key.id, wrappedSecret: wrapped, isActive: true)))
+            let wrappedSecret = keyring.wrapCredential(key.secret, accessKeyID: key.id, account: key.principal.account)
+            commands.append(.putAccessKey(PutAccessKey(id: key.id, wrappedSecret: wrappedSecret, isActive: true)))
         }
         commands.append(
             .cluster(
                 .createCluster(
                     CreateCluster(
-                        authorityPEM: authority.authorityPEM, sealedAuthorityKey: authority.sealedKey, firstNode: first)
+                        authorityPEM: authority.authorityPEM, sealedAuthorityKey: authority.sealedKey,
+                        firstNode: firstNodeRecord)
                 )))
         let state = StateHandle(store: store, log: node, visibility: node.applier) { WallClock.now }
         for command in commands {
@@ -189,26 +191,27 @@ struct OperatorInit: AsyncParsableCommand {
     private func report(
         _ account: AccountID, _ key: AccessKey?, keyring: Keyring, directory: DataDirectory, advice: String
     ) throws(CommandFailure) {
-        var facts = [("cluster_id", keyring.clusterID), ("region", region), ("account", account.description)]
-        if let key { facts.append(("access_key_id", key.id)) }
-        facts.append(("ca_file", directory.authorityCertificateFile))
-        guard let key else { return reportWithoutKey(facts, advice: advice) }
-        let before: String
-        let after: String
+        var fields = [("cluster_id", keyring.clusterID), ("region", region), ("account", account.description)]
+        if let key { fields.append(("access_key_id", key.id)) }
+        fields.append(("ca_file", directory.caFile))
+        guard let key else { return reportWithoutKey(fields, advice: advice) }
+        let textBeforeSecret: String
+        let textAfterSecret: String
         switch format {
         case .json:
-            before =
-                "{" + facts.map { "\"\($0)\":\"\(JSONEscape.escaped($1))\"," }.joined() + "\"secret_access_key\":\""
-            after = "\"}\n"
+            textBeforeSecret =
+                "{" + fields.map { "\"\($0)\":\"\(JSONEscape.escaped($1))\"," }.joined() + "\"secret_access_key\":\""
+            textAfterSecret = "\"}\n"
         case .text:
-            before = facts.map { $0.padding(to: 18) + $1 + "\n" }.joined() + "secret_access_key".padding(to: 18)
-            after = "\n\nThe secret access key is shown this once.\n\(advice)\n"
+            textBeforeSecret =
+                fields.map { $0.padding(to: 18) + $1 + "\n" }.joined() + "secret_access_key".padding(to: 18)
+            textAfterSecret = "\n\nThe secret access key is shown this once.\n\(advice)\n"
         }
         // This is the only place where the secret is printed. Its bytes go straight to standard output and never become
         // a `String`; its characters need no escaping.
         let isShown =
-            FileHandles.write(before) && key.secret.withUnsafeBytes { FileHandles.write($0) }
-            && FileHandles.write(after)
+            FileHandles.write(textBeforeSecret) && key.secret.withUnsafeBytes { FileHandles.write($0) }
+            && FileHandles.write(textAfterSecret)
         guard isShown else {
             throw CommandFailure(
                 description:
@@ -216,12 +219,12 @@ struct OperatorInit: AsyncParsableCommand {
         }
     }
 
-    private func reportWithoutKey(_ facts: [(name: String, value: String)], advice: String) {
+    private func reportWithoutKey(_ fields: [(name: String, value: String)], advice: String) {
         switch format {
         case .json:
-            FileHandles.print(JSONText.line(Dictionary(uniqueKeysWithValues: facts.map { ($0.name, $0.value) })))
+            FileHandles.print(JSONText.line(Dictionary(uniqueKeysWithValues: fields.map { ($0.name, $0.value) })))
         case .text:
-            FileHandles.print(facts.map { $0.name.padding(to: 18) + $0.value + "\n" }.joined() + "\n\(advice)\n")
+            FileHandles.print(fields.map { $0.name.padding(to: 18) + $0.value + "\n" }.joined() + "\n\(advice)\n")
         }
     }
 }

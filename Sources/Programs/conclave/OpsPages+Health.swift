@@ -10,9 +10,9 @@ extension OpsPages {
     /// A node can serve if it is the leader or follows a known leader, its API is listening, its clock is plausible, it
     /// can apply entries, and its audit trail is not refusing calls. Without a quorum no node can serve.
     var health: OpsResponder.Health {
-        let facts = member.node.board.facts
-        let role = "\(facts.role)"
-        let hasLeader = facts.leader != nil && (facts.role == .leader || facts.role == .follower)
+        let nodeStatus = member.node.board.facts
+        let role = "\(nodeStatus.role)"
+        let hasLeader = nodeStatus.leader != nil && (nodeStatus.role == .leader || nodeStatus.role == .follower)
         let isDiskHanging = member.isDiskHanging
         let isTrusted = node.store.isTrusted
         let canApply = isTrusted && !isDiskHanging && !member.node.applier.isInstalling
@@ -20,13 +20,14 @@ extension OpsPages {
             hasLeader && canApply && api.isListening && member.node.clock.isPlausible
             && node.trail?.refusesCalls != true
         let verdict = member.node.clock.verdict
-        let clock = verdict.isContradicted ? #","clock":"\#(verdict.rawValue)""# : ""
-        let trail = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
-        let disk = isDiskHanging ? #","disk":"hangs""# : ""
-        let state = isTrusted ? "" : #","state":"untrusted""#
+        let clockField = verdict.isContradicted ? #","clock":"\#(verdict.rawValue)""# : ""
+        let auditField = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
+        let diskField = isDiskHanging ? #","disk":"hangs""# : ""
+        let stateField = isTrusted ? "" : #","state":"untrusted""#
         let status = canServe ? "ok" : "unavailable"
-        let leader = facts.leader.map(\.description) ?? "null"
-        let line = #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(trail)\#(clock)\#(disk)\#(state)}"#
+        let leader = nodeStatus.leader.map(\.description) ?? "null"
+        let line =
+            #"{"status":"\#(status)","role":"\#(role)","leader":\#(leader)\#(auditField)\#(clockField)\#(diskField)\#(stateField)}"#
         return OpsResponder.Health(canServe: canServe, line: line)
     }
 

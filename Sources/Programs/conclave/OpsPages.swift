@@ -81,17 +81,17 @@ struct OpsPages: Sendable {
     /// What is a second old at most.
     private func add(_ view: ClusterView, to page: inout MetricsPage) {
         let now = member.node.clock.now.millisecondsSince1970 / 1_000
-        var expiries = [(labels: [("certificate", "node")], value: view.own.certificateNotAfter - now)]
+        var expiries = [(labels: [("certificate", "node")], value: view.localStatus.certificateNotAfter - now)]
         if let notAfter = certificate.notAfter { expiries.append((labels: [("certificate", "api")], value: notAfter - now)) }
         page.add("conclave_certificate_expiry_seconds", .gauge, "Seconds until a certificate of this node expires.", expiries)
-        if let verifiedAt = view.own.integrity?.verifiedAt {
+        if let verifiedAt = view.localStatus.integrity?.verifiedAt {
             page.add("conclave_state_verified_timestamp_seconds", .gauge, "When a verification of the state file last passed.", verifiedAt / 1_000)
         }
         page.add("conclave_waiting_reads", .gauge, "Reads of this node's clients that wait for their turn.", view.waitingReadCount)
-        let commit = view.own.commit
+        let commit = view.localStatus.commit
         page.add(
             "conclave_peer_lag_entries", .gauge, "Committed entries that a peer has not applied, as it said within the last seconds.",
-            view.others.map { peer in (labels: [("peer", "\(peer.id)")], value: commit > peer.applied ? commit - peer.applied : 0) })
+            view.peerStatuses.map { peer in (labels: [("peer", "\(peer.id)")], value: commit > peer.applied ? commit - peer.applied : 0) })
         let links = view.links.sorted { $0.key < $1.key }.map { (labels: [("peer", "\($0.key)")], link: $0.value) }
         page.add("conclave_peer_up", .gauge, "1 while this node has a link to the peer.", links.map { (labels: $0.labels, value: $0.link.isUp ? 1 : 0) })
         page.add("conclave_peer_queue_frames", .gauge, "Messages that wait for the link.", links.map { (labels: $0.labels, value: $0.link.queuedFrames) })

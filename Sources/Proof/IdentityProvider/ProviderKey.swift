@@ -16,21 +16,22 @@ package final class ProviderKey: @unchecked Sendable {
 
     package init(rsaBitCount: CInt) {
         kind = .rsa
-        pointer = Self.make("RSA") { EVP_PKEY_CTX_set_rsa_keygen_bits($0, rsaBitCount) }
+        pointer = Self.generateKey("RSA") { EVP_PKEY_CTX_set_rsa_keygen_bits($0, rsaBitCount) }
     }
 
     package init(_ curve: VerifyingKey.Curve, _ name: String) {
         kind = .ecdsa(curve)
-        pointer = Self.make("EC") { EVP_PKEY_CTX_set_group_name($0, name) }
+        pointer = Self.generateKey("EC") { EVP_PKEY_CTX_set_group_name($0, name) }
     }
 
     deinit { EVP_PKEY_free(pointer) }
 
-    private static func make(_ type: String, _ prepare: (OpaquePointer?) -> CInt) -> OpaquePointer {
+    private static func generateKey(_ type: String, _ configure: (OpaquePointer?) -> CInt) -> OpaquePointer {
         let context = EVP_PKEY_CTX_new_from_name(nil, type, nil)
         defer { EVP_PKEY_CTX_free(context) }
         var key: OpaquePointer?
-        guard EVP_PKEY_keygen_init(context) == 1, prepare(context) == 1, EVP_PKEY_generate(context, &key) == 1, let key
+        guard EVP_PKEY_keygen_init(context) == 1, configure(context) == 1, EVP_PKEY_generate(context, &key) == 1,
+            let key
         else {
             preconditionFailure("OpenSSL makes keys")
         }
@@ -71,16 +72,16 @@ package final class ProviderKey: @unchecked Sendable {
         precondition(EVP_DigestSignInit(context, nil, hash, nil, pointer) == 1)
         precondition(EVP_DigestSign(context, &signature, &count, text, text.count) == 1)
         guard case .ecdsa(let curve) = kind else { return Array(signature.prefix(count)) }
-        let numbers = signature.withUnsafeBufferPointer { bytes in
+        let ecdsaSignature = signature.withUnsafeBufferPointer { bytes in
             var start = bytes.baseAddress
             return d2i_ECDSA_SIG(nil, &start, count)
         }
-        defer { ECDSA_SIG_free(numbers) }
+        defer { ECDSA_SIG_free(ecdsaSignature) }
         var raw = [UInt8](repeating: 0, count: 2 * curve.coordinateByteCount)
         raw.withUnsafeMutableBufferPointer { bytes in
-            _ = BN_bn2binpad(ECDSA_SIG_get0_r(numbers), bytes.baseAddress, CInt(curve.coordinateByteCount))
+            _ = BN_bn2binpad(ECDSA_SIG_get0_r(ecdsaSignature), bytes.baseAddress, CInt(curve.coordinateByteCount))
             _ = BN_bn2binpad(
-                ECDSA_SIG_get0_s(numbers), bytes.baseAddress.map { $0 + curve.coordinateByteCount },
+                ECDSA_SIG_get0_s(ecdsaSignature), bytes.baseAddress.map { $0 + curve.coordinateByteCount },
                 CInt(curve.coordinateByteCount))
         }
         return raw

@@ -17,27 +17,27 @@ package struct TokenMaker: Sendable {
 
     package init() {}
 
-    package static func object(_ members: [String: String]) -> String {
+    package static func jsonObject(_ members: [String: String]) -> String {
         "{" + members.sorted { $0.key < $1.key }.map { "\"\($0)\":\($1)" }.joined(separator: ",") + "}"
     }
 
     package var token: String {
-        let text = [header, claims].map { Base64URL.encode(Array(Self.object($0).utf8)) }.joined(separator: ".")
+        let text = [header, claims].map { Base64URL.encode(Array(Self.jsonObject($0).utf8)) }.joined(separator: ".")
         let shaBitCount = header["alg"].flatMap { Int($0.dropLast().suffix(3)) } ?? 256
         return text + "." + Base64URL.encode(key.sign(text, sha: shaBitCount))
     }
 
-    /// Builds a provider's JWK set. `jwkMembers` are added to every key, replacing members of the same name.
+    /// Builds a provider's JWK set. `members` are added to every key, replacing members of the same name.
     package static func keySet(_ keys: [(id: String, key: ProviderKey)], adding members: [String: String] = [:])
         -> String
     {
         let keys = keys.map { id, key in
-            object(
+            jsonObject(
                 key.jwkMembers.merging(["kid": id], uniquingKeysWith: { $1 }).mapValues { "\"\($0)\"" }.merging(
                     members, uniquingKeysWith: { $1 }))
         }
         return "{\"keys\":[" + keys.joined(separator: ",") + "]}"
     }
 
-    package static let keys = keySet([("one", .rsa), ("two", .p256), ("three", .p384), ("four", .p521)])
+    package static let defaultKeySet = keySet([("one", .rsa), ("two", .p256), ("three", .p384), ("four", .p521)])
 }

@@ -4,7 +4,7 @@ package import Encodings
 /// The HTTPS address of a cluster's API.
 package struct APIEndpoint: Equatable, Sendable {
     private static let scheme = "https://"
-    private static let portDefault: UInt16 = 443
+    private static let defaultPort: UInt16 = 443
 
     package let address: NodeAddress
 
@@ -16,7 +16,7 @@ package struct APIEndpoint: Equatable, Sendable {
         }
         text.removeFirst(scheme.count)
         if text.hasSuffix("/") { text.removeLast() }
-        guard let address = NodeAddress(text) ?? NodeAddress("\(text):\(portDefault)") else {
+        guard let address = NodeAddress(text) ?? NodeAddress("\(text):\(defaultPort)") else {
             throw InvalidValue("is not an address like https://conclave.example.org:8443")
         }
         return APIEndpoint(address: address)
@@ -25,7 +25,7 @@ package struct APIEndpoint: Equatable, Sendable {
     /// The `Host` header as SDKs write it, without the default port.
     package var hostHeader: String {
         let text = address.description
-        return address.port == Self.portDefault ? String(text.dropLast(":\(Self.portDefault)".count)) : text
+        return address.port == Self.defaultPort ? String(text.dropLast(":\(Self.defaultPort)".count)) : text
     }
 
     package var url: String { Self.scheme + hostHeader }

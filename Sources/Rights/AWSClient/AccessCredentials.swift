@@ -31,10 +31,10 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
 
     /// The credentials in the output format of `credential_process`. The caller must wipe the buffer after sending it.
     package var processJSON: ByteBuffer {
-        var more: [(name: String, value: String)] = []
-        if let sessionToken { more.append(("SessionToken", sessionToken)) }
-        if let expiry { more.append(("Expiration", Self.time(expiry))) }
-        return json(beginning: #"{"Version":1,"#, more)
+        var extraMembers: [(name: String, value: String)] = []
+        if let sessionToken { extraMembers.append(("SessionToken", sessionToken)) }
+        if let expiry { extraMembers.append(("Expiration", Self.formatTime(expiry))) }
+        return json(prefix: #"{"Version":1,"#, extraMembers)
     }
 
     /// Returns the credentials in the response format of the container credentials endpoint. The caller must wipe the
@@ -45,18 +45,19 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
     ///
     /// - Parameter now: In seconds since 1970.
     package func containerJSON(at now: Int64) -> ByteBuffer {
-        json(beginning: "{", [("Token", sessionToken ?? ""), ("Expiration", Self.time(expiry ?? now + 3_600))])
+        json(prefix: "{", [("Token", sessionToken ?? ""), ("Expiration", Self.formatTime(expiry ?? now + 3_600))])
     }
 
-    private func json(beginning: String, _ more: [(name: String, value: String)]) -> ByteBuffer {
+    private func json(prefix: String, _ extraMembers: [(name: String, value: String)]) -> ByteBuffer {
         // Large enough even if every byte is escaped, since growing the buffer would leave an unwiped copy behind.
-        let size = 256 + 2 * (accessKeyID.utf8.count + secret.count + more.reduce(0) { $0 + $1.value.utf8.count })
+        let size =
+            256 + 2 * (accessKeyID.utf8.count + secret.count + extraMembers.reduce(0) { $0 + $1.value.utf8.count })
         var text = ByteBufferAllocator().buffer(capacity: size)
-        text.writeString(beginning + #""AccessKeyId":""#)
+        text.writeString(prefix + #""AccessKeyId":""#)
         Self.write(accessKeyID.utf8, to: &text)
         text.writeString(#"","SecretAccessKey":""#)
         secret.withUnsafeBytes { Self.write($0, to: &text) }
-        for (name, value) in more {
+        for (name, value) in extraMembers {
             text.writeString(#"",""# + name + #"":""#)
             Self.write(value.utf8, to: &text)
         }
@@ -73,7 +74,7 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
     }
 
     /// Formats to whole seconds, since not every SDK parses fractions.
-    private static func time(_ seconds: Int64) -> String {
+    private static func formatTime(_ seconds: Int64) -> String {
         UTCTime(millisecondsSince1970: seconds * 1_000).text.prefix(19) + "Z"
     }
 }

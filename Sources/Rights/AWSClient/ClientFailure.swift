@@ -19,7 +19,7 @@ package struct ClientFailure: Error, CustomStringConvertible {
     /// The reason that the server's certificate is untrusted, if that caused the failure.
     package var certificateError: String?
     /// Whether the response exceeded the connection's size limit.
-    package private(set) var isTooLong = false
+    package private(set) var isResponseTooLong = false
 
     package init(_ description: String, isRetryable: Bool = false) {
         self.description = description
@@ -41,7 +41,7 @@ package struct ClientFailure: Error, CustomStringConvertible {
     }
 
     /// A response saying that the server is temporarily unavailable.
-    package init(busy endpoint: APIEndpoint, refusal: String) {
+    package init(unavailable endpoint: APIEndpoint, refusal: String) {
         self.init("\(endpoint.url) is unavailable: \(refusal)", isRetryable: true)
     }
 
@@ -50,13 +50,13 @@ package struct ClientFailure: Error, CustomStringConvertible {
         description = "no answer from \(endpoint.url): \(Self.reason(error, advice: advice))"
         isRetryable = true
         certificateError = Self.certificateError(in: error)
-        isTooLong = error as? NIOHTTPObjectAggregatorError == .frameTooLong
+        isResponseTooLong = error as? NIOHTTPObjectAggregatorError == .frameTooLong
     }
 
-    /// Returns the same failure, with `subject` prepended to its description.
-    package func withContext(_ subject: String) -> ClientFailure {
+    /// Returns the same failure, with `context` prepended to its description.
+    package func withContext(_ context: String) -> ClientFailure {
         var failure = self
-        failure.description = "\(subject): \(description)"
+        failure.description = "\(context): \(description)"
         return failure
     }
 

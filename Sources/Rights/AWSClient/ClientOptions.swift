@@ -15,16 +15,16 @@ package struct ClientOptions: ParsableArguments {
     package init() {}
 
     package func connect() async throws -> CommandClient {
-        let settings = try ClientSettings(try identity.source())
+        let settings = try ClientSettings(try identity.settingsSource())
         return CommandClient(
             credentials: try await RenewingCredentials(settings), region: settings.region,
-            connection: try await HTTPSConnection.open(settings.endpoint, authoritiesFile: settings.authoritiesFile))
+            connection: try await HTTPSConnection.open(settings.endpoint, caFile: settings.caFile))
     }
 
     /// Creates a client for a command that accepts several nodes.
-    package func client() throws(CommandFailure) -> FailoverClient { try FailoverClient(try identity.source()) }
+    package func client() throws(CommandFailure) -> FailoverClient { try FailoverClient(try identity.settingsSource()) }
 
-    package func show(_ value: some Encodable, _ text: @autoclosure () -> String) {
+    package func printResult(_ value: some Encodable, _ text: @autoclosure () -> String) {
         FileHandles.print(format == .json ? JSONText.line(value) : text())
     }
 }
@@ -45,11 +45,11 @@ package struct CommandClient {
                 json.string(text)
             }
         }
-        return try answer.accepted()
+        return try answer.successBody()
     }
 
     package func secretsManager(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> JSONValue {
-        try await connection.call(operation, as: try await credentials.current(), region: region, write).accepted()
+        try await connection.call(operation, as: try await credentials.current(), region: region, write).successBody()
     }
 
     /// - Parameter path: The percent-encoded path after `/2015-03-31/functions`.
@@ -77,7 +77,7 @@ package struct CommandClient {
 
     /// - Parameter ignoredCode: An error code to treat as success.
     @discardableResult
-    package func iam(_ action: String, _ form: [String: String], unless ignoredCode: String = "") async throws
+    package func iam(_ action: String, _ form: [String: String], ignoring ignoredCode: String = "") async throws
         -> XMLAnswer
     {
         let form = form.map { (name: $0.key, value: $0.value) } + [("Action", action), ("Version", "2010-05-08")]
@@ -93,9 +93,9 @@ package struct CommandClient {
 extension SecretsAnswer {
     /// - Throws: ``ClientFailure`` with the service's code and message, unless the call succeeded.
     @discardableResult
-    package func accepted() throws(ClientFailure) -> JSONValue {
+    package func successBody() throws(ClientFailure) -> JSONValue {
         guard status < 300 else { throw ClientFailure(status: status, code: code, message: message) }
-        return members ?? .null
+        return json ?? .null
     }
 }
 

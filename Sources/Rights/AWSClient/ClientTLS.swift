@@ -11,36 +11,36 @@ package struct ClientTLS: Sendable {
     static let clusterAdvice = "is the CA bundle that of this server? A Conclave node has it in tls/ca.pem"
 
     /// A PEM file or a directory of them; nil to use the system's CAs.
-    var authorities: String?
+    var caPath: String?
     /// The files of a client certificate.
-    package var identity: (certificate: String, key: String)?
+    package var clientCertificate: (certificate: String, key: String)?
     /// The advice to show if the server's certificate was not issued by a trusted CA.
-    package var advice: String
+    package var unknownCAAdvice: String
 
-    package init(authorities: String? = nil, advice: String = ClientTLS.clusterAdvice) {
-        self.authorities = authorities
-        self.advice = advice
+    package init(caPath: String? = nil, unknownCAAdvice: String = ClientTLS.clusterAdvice) {
+        self.caPath = caPath
+        self.unknownCAAdvice = unknownCAAdvice
     }
 
     package func context() throws(ClientFailure) -> TLSContext {
         do {
-            let trusted = try authorities.map { try Self.certificates(at: $0) }
-            let credential = try identity.map {
+            let caCertificates = try caPath.map { try Self.certificates(at: $0) }
+            let credential = try clientCertificate.map {
                 Credential(
                     certificatePEM: try TextFile.readPEM($0.certificate),
                     privateKeyPEM: try PrivateFile.readText($0.key))
             }
-            return try TLSContext.apiClient(trusting: trusted, credential: credential)
+            return try TLSContext.apiClient(trusting: caCertificates, credential: credential)
         } catch let error as TLSError {
             // Either the CAs or the client certificate may be at fault. Retry without the certificate to find out
             // which.
-            if let identity, (try? ClientTLS(authorities: authorities).context()) != nil {
+            if let clientCertificate, (try? ClientTLS(caPath: caPath).context()) != nil {
                 throw ClientFailure(
-                    "'\(identity.certificate)' and '\(identity.key)' are not a client certificate and its key: \(error.reason)"
+                    "'\(clientCertificate.certificate)' and '\(clientCertificate.key)' are not a client certificate and its key: \(error.reason)"
                 )
             }
             throw ClientFailure(
-                "\(authorities.map { "'\($0)'" } ?? "what the system trusts") holds no authorities: \(error)")
+                "\(caPath.map { "'\($0)'" } ?? "what the system trusts") holds no authorities: \(error)")
         } catch { throw ClientFailure("\(error)") }
     }
 

@@ -6,46 +6,48 @@ package struct CredentialsFetcher: Sendable {
     private static let version = "2011-06-15"
 
     let settings: ClientSettings
-    /// The server's name in error messages, and the advice to show if its certificate is not trusted.
-    var server = "the cluster"
-    var advice = ClientTLS.clusterAdvice
-    private let answerTimeout: TimeAmount
+    /// The server's name in error messages.
+    var serverName = "the cluster"
+    /// The advice to show if the server's certificate is not trusted.
+    var unknownCAAdvice = ClientTLS.clusterAdvice
+    private let responseTimeout: TimeAmount
 
-    package init(settings: ClientSettings, answerTimeout: TimeAmount = .seconds(20)) {
+    package init(settings: ClientSettings, responseTimeout: TimeAmount = .seconds(20)) {
         self.settings = settings
-        self.answerTimeout = answerTimeout
+        self.responseTimeout = responseTimeout
     }
 
     /// - Throws: ``ClientFailure``. If it is retryable, the same call may succeed later.
     package func fetch() async throws(ClientFailure) -> AccessCredentials {
-        var user = try settings.identity.userCredentials()
+        var sourceCredentials = try settings.identity.userCredentials()
         if case .login(let profile) = settings.identity {
-            user = try await profile.credentials(
-                calling: settings.endpoint, authoritiesFile: settings.authoritiesFile, answerTimeout: answerTimeout)
+            sourceCredentials = try await profile.credentials(
+                calling: settings.endpoint, caFile: settings.caFile, responseTimeout: responseTimeout)
         }
-        if case .external(let external) = settings.identity { user = try await external.fetch() }
+        if case .external(let external) = settings.identity { sourceCredentials = try await external.fetch() }
         guard let role = settings.roleARN else {
-            guard let user else { throw ClientFailure("a web identity token requires a role") }
-            return user
+            guard let sourceCredentials else { throw ClientFailure("a web identity token requires a role") }
+            return sourceCredentials
         }
         var form: [(name: String, value: String)] = [("RoleArn", role), ("RoleSessionName", settings.sessionName)]
         if case .webIdentity(let file) = settings.identity {
-            form += [("Action", "AssumeRoleWithWebIdentity"), ("WebIdentityToken", try Self.token(file))]
+            form += [("Action", "AssumeRoleWithWebIdentity"), ("WebIdentityToken", try Self.readToken(file))]
         } else {
             form.append(("Action", "AssumeRole"))
         }
-        let tls = ClientTLS(authorities: settings.authoritiesFile, advice: advice)
-        let connection = try await HTTPSConnection.open(settings.endpoint, tls: tls, answerTimeout: answerTimeout)
+        let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
+        let connection = try await HTTPSConnection.open(settings.endpoint, tls: tls, responseTimeout: responseTimeout)
         let result: Result<AccessCredentials, ClientFailure>
         do throws(ClientFailure) {
-            result = .success(try await assumeRole(connection, form + [("Version", Self.version)], as: user))
+            result = .success(
+                try await assumeRole(connection, form + [("Version", Self.version)], as: sourceCredentials))
         } catch { result = .failure(error) }
         await connection.close()
         return try result.get()
     }
 
     /// Rereads the token each time, since the platform replaces it before it expires.
-    private static func token(_ file: String) throws(ClientFailure) -> String {
+    private static func readToken(_ file: String) throws(ClientFailure) -> String {
         let text: String
         do throws(CommandFailure) { text = try TextFile.read(file).trimmed } catch {
             throw ClientFailure(error.description)
@@ -55,14 +57,14 @@ package struct CredentialsFetcher: Sendable {
     }
 
     private func assumeRole(
-        _ connection: HTTPSConnection, _ form: [(name: String, value: String)], as user: AccessCredentials?
+        _ connection: HTTPSConnection, _ form: [(name: String, value: String)], as sourceCredentials: AccessCredentials?
     ) async throws(ClientFailure) -> AccessCredentials {
-        // With a web identity token, `user` is nil and the request is unsigned.
-        let answer = try await connection.query(form, of: "sts", as: user, region: settings.region)
+        // With a web identity token, `sourceCredentials` is nil and the request is unsigned.
+        let answer = try await connection.query(form, of: "sts", as: sourceCredentials, region: settings.region)
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 else {
             throw ClientFailure(
-                status: answer.status, code: document.text("Code"), message: document.text("Message"), from: server)
+                status: answer.status, code: document.text("Code"), message: document.text("Message"), from: serverName)
         }
         guard let id = document.text("AccessKeyId"), let secret = document.secret("SecretAccessKey"),
             let token = document.text("SessionToken"),

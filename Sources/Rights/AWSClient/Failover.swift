@@ -5,7 +5,7 @@ package import NIOCore
 /// The nodes that a client can send requests to. Sticks with one node for as long as it responds.
 package struct Failover: Sendable {
     private let endpoints: [APIEndpoint]
-    private var current = 0
+    private var currentIndex = 0
 
     /// Reads `endpoint-url`, a comma-separated list of addresses.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
@@ -21,7 +21,8 @@ package struct Failover: Sendable {
         throws(CommandFailure) -> [APIEndpoint]
     {
         let name = EnvironmentVariables.name(of: "endpoints")
-        guard endpoints.count == 1, source.given("endpoint-url", in: .flag) == nil, let list = source.variable(name)
+        guard endpoints.count == 1, source.rawSetting("endpoint-url", in: .flag) == nil,
+            let list = source.variable(name)
         else { return [] }
         var nodes: [APIEndpoint] = []
         for item in RawSetting(text: list, origin: name).items { nodes.append(try item.parse(APIEndpoint.parse)) }
@@ -29,7 +30,7 @@ package struct Failover: Sendable {
     }
 
     /// The timeout is shorter if there is another node to fail over to.
-    package var answerTimeout: TimeAmount { .seconds(endpoints.count > 1 ? 8 : 20) }
+    package var responseTimeout: TimeAmount { .seconds(endpoints.count > 1 ? 8 : 20) }
 
     /// The settings for the first node to try.
     package func settings(_ source: ClientSettingsSource) throws(CommandFailure) -> ClientSettings {
@@ -44,10 +45,10 @@ package struct Failover: Sendable {
         var reasons: [String] = []
         for _ in endpoints {
             do throws(ClientFailure) {
-                let answer = try await request(endpoints[current])
+                let answer = try await request(endpoints[currentIndex])
                 if !reasons.isEmpty {
                     let metadata: Logger.Metadata = [
-                        "endpoint": "\(endpoints[current].url)", "reason": "\(reasons.joined(separator: "; "))",
+                        "endpoint": "\(endpoints[currentIndex].url)", "reason": "\(reasons.joined(separator: "; "))",
                     ]
                     logger?.warning("changed to another node", metadata: metadata)
                 }
@@ -55,7 +56,7 @@ package struct Failover: Sendable {
             } catch {
                 guard error.isRetryable, endpoints.count > 1, !Task.isCancelled else { throw error }
                 reasons.append(error.description)
-                current = (current + 1) % endpoints.count
+                currentIndex = (currentIndex + 1) % endpoints.count
             }
         }
         throw ClientFailure(reasons.joined(separator: "; "), isRetryable: true)
@@ -68,10 +69,10 @@ package struct Failover: Sendable {
         if case .external(let external) = settings.identity, settings.roleARN == nil {
             return try await external.fetch()
         }
-        let timeout = answerTimeout
+        let timeout = responseTimeout
         return try await send(logger: logger) {
             (endpoint: APIEndpoint) async throws(ClientFailure) -> AccessCredentials in
-            try await CredentialsFetcher(settings: settings.withEndpoint(endpoint), answerTimeout: timeout).fetch()
+            try await CredentialsFetcher(settings: settings.withEndpoint(endpoint), responseTimeout: timeout).fetch()
         }
     }
 }

@@ -9,11 +9,11 @@ internal import Telemetry
 package struct FailoverClient: Sendable {
     private static let renewalLeadSeconds: Int64 = 60
     /// Enough for a page of secrets with all their tags.
-    private static let answerByteCountMax = 16 << 20
+    private static let responseByteCountMax = 16 << 20
 
     package let settings: ClientSettings
     /// The node list, in which the node that responded last is the current one.
-    package private(set) var nodes: Failover
+    package private(set) var failover: Failover
     private let logger: Logger?
     private let renewsCredentials: Bool
     private var credentials: AccessCredentials?
@@ -22,13 +22,13 @@ package struct FailoverClient: Sendable {
     /// Fetches credentials on the first call, and again before they expire. Supports ``ExternalCredentials``.
     package init(_ source: ClientSettingsSource, logger: Logger? = nil) throws(CommandFailure) {
         let source = try source.withExternalCredentials()
-        let nodes = try Failover(source)
-        self.init(nodes: nodes, settings: try nodes.settings(source), credentials: nil, logger: logger)
+        let failover = try Failover(source)
+        self.init(failover: failover, settings: try failover.settings(source), credentials: nil, logger: logger)
     }
 
     /// - Parameter credentials: Credentials that the caller renews itself, or nil to let the client fetch its own.
-    package init(nodes: Failover, settings: ClientSettings, credentials: AccessCredentials?, logger: Logger?) {
-        self.nodes = nodes
+    package init(failover: Failover, settings: ClientSettings, credentials: AccessCredentials?, logger: Logger?) {
+        self.failover = failover
         self.settings = settings
         self.credentials = credentials
         self.logger = logger
@@ -45,22 +45,22 @@ package struct FailoverClient: Sendable {
         _ operation: String, of service: String = "secretsmanager", _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
         let credentials = try await currentCredentials()
-        var nodes = self.nodes
-        defer { self.nodes = nodes }
-        var busy: SecretsAnswer?
+        var failover = self.failover
+        defer { self.failover = failover }
+        var busyResponse: SecretsAnswer?
         do throws(ClientFailure) {
-            return try await nodes.send(logger: logger) {
+            return try await failover.send(logger: logger) {
                 (endpoint: APIEndpoint) async throws(ClientFailure) -> SecretsAnswer in
                 let answer = try await connect(to: endpoint).call(
                     operation, of: service, as: credentials, region: settings.region, write)
                 let failure = ClientFailure(status: answer.status, code: answer.code, message: answer.message)
                 guard failure.isRetryable else { return answer }
-                busy = answer
+                busyResponse = answer
                 throw failure
             }
         } catch {
-            guard let busy, error.isRetryable else { throw error }
-            return busy
+            guard let busyResponse, error.isRetryable else { throw error }
+            return busyResponse
         }
     }
 
@@ -70,19 +70,19 @@ package struct FailoverClient: Sendable {
         if let credentials, !renewsCredentials || credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
             return credentials
         }
-        let new = try await nodes.fetchCredentials(settings, logger: logger)
-        credentials = new
-        return new
+        let newCredentials = try await failover.fetchCredentials(settings, logger: logger)
+        credentials = newCredentials
+        return newCredentials
     }
 
     private mutating func connect(to endpoint: APIEndpoint) async throws(ClientFailure) -> HTTPSConnection {
         if let connection, connection.endpoint == endpoint, connection.isOpen { return connection }
         await close()
         connection = nil
-        let new = try await HTTPSConnection.open(
-            endpoint, tls: ClientTLS(authorities: settings.authoritiesFile), answerTimeout: nodes.answerTimeout,
-            answerByteCountMax: Self.answerByteCountMax)
-        connection = new
-        return new
+        let newConnection = try await HTTPSConnection.open(
+            endpoint, tls: ClientTLS(caPath: settings.caFile), responseTimeout: failover.responseTimeout,
+            responseByteCountMax: Self.responseByteCountMax)
+        connection = newConnection
+        return newConnection
     }
 }

@@ -10,67 +10,68 @@ package import TLS
 package struct HTTPSConnection: Sendable {
     private static let connectTimeout = TimeAmount.seconds(5)
     /// The default response size limit. Exceeds the largest value with every character escaped.
-    static let answerByteCountDefault = 1 << 20
+    static let responseByteCountDefault = 1 << 20
 
     package let endpoint: APIEndpoint
     private let channel: any Channel
 
     package var isOpen: Bool { channel.isActive }
 
-    /// - Parameter authoritiesFile: The CA file. Reread for each connection, since it may have been replaced.
-    /// - Parameter answerTimeout: The default is longer than the time a node spends trying to reach the other nodes.
+    /// - Parameter caFile: The file of trusted CAs. Reread for each connection, since it may have been replaced.
+    /// - Parameter responseTimeout: The default is longer than the time a node spends trying to reach the other nodes.
     /// - Throws: ``ClientFailure`` if the connection fails or the server's identity cannot be verified.
     package static func open(
-        _ endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount = .seconds(20)
+        _ endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount = .seconds(20)
     ) async throws(ClientFailure) -> HTTPSConnection {
-        try await open(endpoint, tls: ClientTLS(authorities: authoritiesFile), answerTimeout: answerTimeout)
+        try await open(endpoint, tls: ClientTLS(caPath: caFile), responseTimeout: responseTimeout)
     }
 
     package static func open(
-        _ endpoint: APIEndpoint, tls: ClientTLS, answerTimeout: TimeAmount = .seconds(20),
-        answerByteCountMax: Int = answerByteCountDefault
+        _ endpoint: APIEndpoint, tls: ClientTLS, responseTimeout: TimeAmount = .seconds(20),
+        responseByteCountMax: Int = responseByteCountDefault
     ) async throws(ClientFailure) -> HTTPSConnection {
         let context = try tls.context()
         return try await open(
-            endpoint, dialing: endpoint.address.host, context: context, advice: tls.advice,
-            answerTimeout: answerTimeout,
-            answerByteCountMax: answerByteCountMax)
+            endpoint, dialing: endpoint.address.host, context: context, advice: tls.unknownCAAdvice,
+            responseTimeout: responseTimeout,
+            responseByteCountMax: responseByteCountMax)
     }
 
     /// - Parameter host: The endpoint's host name or one of its IP addresses. A proxy is given exactly this value, so
     ///   it cannot choose a different address than the caller has checked.
     package static func open(
         _ endpoint: APIEndpoint, dialing host: String, context: TLSContext, advice: String = ClientTLS.clusterAdvice,
-        answerTimeout: TimeAmount,
-        answerByteCountMax: Int = answerByteCountDefault
+        responseTimeout: TimeAmount,
+        responseByteCountMax: Int = responseByteCountDefault
     ) async throws(ClientFailure) -> HTTPSConnection {
         let address = endpoint.address
         func connect(through proxy: OutgoingProxy?) async throws -> HTTPSConnection {
             let loop = MultiThreadedEventLoopGroup.singleton.next()
-            let ready = loop.makePromise(of: Void.self)
+            let handshakeDone = loop.makePromise(of: Void.self)
             do {
                 // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
                 let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing {
                     channel in
                     let pipeline = channel.pipeline.syncOperations
                     try pipeline.addHTTPClientHandlers()
-                    try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: answerByteCountMax))
-                    try pipeline.addHandler(OutgoingRequestHandler(ready: ready, answerTimeout: answerTimeout))
+                    try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: responseByteCountMax))
+                    try pipeline.addHandler(
+                        OutgoingRequestHandler(ready: handshakeDone, responseTimeout: responseTimeout))
                     // TLS is added last because that starts the handshake, but sits before the HTTP handlers in the
                     // pipeline.
                     let tls = TLSHandler(session: try context.makeClientSession(to: .host(address.host)))
                     try pipeline.addHandler(tls, position: .before(try pipeline.handler(type: HTTPRequestEncoder.self)))
                     return channel
                 }.get()
-                try await ready.futureResult.get()
+                try await handshakeDone.futureResult.get()
                 return HTTPSConnection(endpoint: endpoint, channel: channel)
             } catch {
                 // If the connection failed, no handler exists to complete the promise.
-                ready.fail(error)
+                handshakeDone.fail(error)
                 throw error
             }
         }
-        if let proxy = OutgoingProxy.choose(for: address, dialing: host, variable: EnvironmentVariables.text) {
+        if let proxy = OutgoingProxy.choose(for: address, dialing: host, environmentValue: EnvironmentVariables.text) {
             return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) {
                 try await connect(through: $0)
             }
@@ -93,16 +94,16 @@ package struct HTTPSConnection: Sendable {
         // Verify the proxy against the system's CAs, as curl does. The server's CAs do not apply to it.
         let context = proxy.hasTLS ? try TLSContext.apiClient(trusting: nil) : nil
         return bootstrap.connect(host: proxy.address.host, port: Int(proxy.address.port)).flatMap { channel in
-            let opened = loop.makePromise(of: Void.self)
+            let tunnelOpened = loop.makePromise(of: Void.self)
             do {
-                let tunnel = TunnelHandler(to: target, through: proxy, opened: opened)
+                let tunnel = TunnelHandler(to: target, through: proxy, openPromise: tunnelOpened)
                 try channel.pipeline.syncOperations.addHandler(tunnel)
                 if let session = try context?.makeClientSession(to: .host(proxy.address.host)) {
                     try channel.pipeline.syncOperations.addHandler(TLSHandler(session: session), position: .first)
                 }
                 tunnel.start(on: channel)
-            } catch { opened.fail(error) }
-            return opened.futureResult.map { channel }.flatMapErrorThrowing { error in
+            } catch { tunnelOpened.fail(error) }
+            return tunnelOpened.futureResult.map { channel }.flatMapErrorThrowing { error in
                 channel.close(promise: nil)
                 guard let reason = ClientFailure.certificateError(in: error) else { throw error }
                 throw ClientFailure(
@@ -131,11 +132,13 @@ package struct HTTPSConnection: Sendable {
         var head = HTTPRequestHead(version: .http1_1, method: method, uri: uri)
         for (name, value) in headers { head.headers.add(name: name, value: value) }
         head.headers.add(name: "content-length", value: "\(body.readableBytes)")
-        let answer = channel.eventLoop.makePromise(of: ClientResponse.self)
-        channel.writeAndFlush(OutgoingRequest(head: head, body: body, answer: answer)).whenFailure { answer.fail($0) }
+        let responsePromise = channel.eventLoop.makePromise(of: ClientResponse.self)
+        channel.writeAndFlush(OutgoingRequest(head: head, body: body, responsePromise: responsePromise)).whenFailure {
+            responsePromise.fail($0)
+        }
         do {
             return try await withTaskCancellationHandler {
-                try await answer.futureResult.get()
+                try await responsePromise.futureResult.get()
             } onCancel: {
                 channel.close(promise: nil)
             }

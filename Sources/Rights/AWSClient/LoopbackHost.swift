@@ -7,10 +7,10 @@ package enum LoopbackHost {
     /// Guards against DNS rebinding: a web page whose name resolves to 127.0.0.1 would send its own name.
     package static func isNamed(by header: String) -> Bool {
         if header.hasPrefix("["), let end = header.firstIndex(of: "]") {
-            return isLoopback(String(header[..<end].dropFirst())) && isPort(header[header.index(after: end)...])
+            return isLoopback(String(header[..<end].dropFirst())) && isPortSuffix(header[header.index(after: end)...])
         }
         let host = header.prefix { $0 != ":" }
-        return !host.contains("[") && isLoopback(String(host)) && isPort(header[host.endIndex...])
+        return !host.contains("[") && isLoopback(String(host)) && isPortSuffix(header[host.endIndex...])
     }
 
     /// Whether only this machine can reach a host: `localhost`, 127.0.0.0/8 or `::1`, without brackets.
@@ -21,7 +21,7 @@ package enum LoopbackHost {
         return host.lowercased() == "localhost"
     }
 
-    private static func isPort(_ rest: Substring) -> Bool {
+    private static func isPortSuffix(_ rest: Substring) -> Bool {
         rest.isEmpty
             || rest.first == ":" && rest.dropFirst().utf8.allSatisfy { (0x30...0x39).contains($0) }
                 && UInt16(rest.dropFirst()) != nil

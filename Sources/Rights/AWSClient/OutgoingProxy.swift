@@ -10,18 +10,20 @@ struct OutgoingProxy: Sendable {
     /// The value of `Proxy-Authorization`. Secret.
     let authorization: String?
 
-    /// Returns the proxy for a connection, or nil for a direct one. Depends only on `variable` and performs no I/O.
+    /// Returns the proxy for a connection, or nil for a direct one. Depends only on `environmentValue` and performs no
+    /// I/O.
     ///
     /// - Parameter host: The host to dial: the name in `target`, or an address that the caller has resolved for it.
     /// - Returns: A failure if the variable does not name a usable proxy. The error never quotes the variable's value.
-    static func choose(for target: NodeAddress, dialing host: String, variable: (String) -> String?) -> Result<
+    static func choose(for target: NodeAddress, dialing host: String, environmentValue: (String) -> String?) -> Result<
         OutgoingProxy, InvalidValue
     >? {
         // The lower-case variable takes precedence, as in curl and botocore.
-        guard let text = (variable("https_proxy") ?? variable("HTTPS_PROXY"))?.trimmed, !text.isEmpty else {
+        guard let text = (environmentValue("https_proxy") ?? environmentValue("HTTPS_PROXY"))?.trimmed, !text.isEmpty
+        else {
             return nil
         }
-        let exceptions = ProxyExceptions(variable("no_proxy") ?? variable("NO_PROXY") ?? "")
+        let exceptions = ProxyExceptions(environmentValue("no_proxy") ?? environmentValue("NO_PROXY") ?? "")
         if [target.host, host].contains(where: { exceptions.contains($0, port: target.port) }) { return nil }
         do throws(InvalidValue) { return .success(try parse(text)) } catch { return .failure(error) }
     }
@@ -41,8 +43,10 @@ struct OutgoingProxy: Sendable {
             throw InvalidValue(
                 "HTTPS_PROXY is not an address like http://proxy.example.org:3128; SOCKS is not supported")
         }
-        let login = atSign.map { rest[..<$0] }.map { $0.percentDecoded + ($0.contains(":") ? [] : [UInt8(ascii: ":")]) }
+        let userInfo = atSign.map { rest[..<$0] }.map {
+            $0.percentDecoded + ($0.contains(":") ? [] : [UInt8(ascii: ":")])
+        }
         return OutgoingProxy(
-            address: address, hasTLS: hasTLS, authorization: login.map { "Basic " + Data($0).base64EncodedString() })
+            address: address, hasTLS: hasTLS, authorization: userInfo.map { "Basic " + Data($0).base64EncodedString() })
     }
 }

@@ -8,7 +8,7 @@ internal import TLS
 struct OutgoingRequest: Sendable {
     let head: HTTPRequestHead
     let body: ByteBuffer
-    let answer: EventLoopPromise<ClientResponse>
+    let responsePromise: EventLoopPromise<ClientResponse>
 }
 
 /// The client side of an HTTP connection, placed after the TLS and HTTP handlers. Handles one request at a time.
@@ -27,12 +27,12 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
     }
 
     private var state: State
-    private let answerTimeout: TimeAmount
+    private let responseTimeout: TimeAmount
 
     /// - Parameter ready: Completed when the TLS handshake succeeds or fails. Nil for a connection without TLS.
-    init(ready: EventLoopPromise<Void>?, answerTimeout: TimeAmount) {
+    init(ready: EventLoopPromise<Void>?, responseTimeout: TimeAmount) {
         state = ready.map(State.connecting) ?? .idle
-        self.answerTimeout = answerTimeout
+        self.responseTimeout = responseTimeout
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -54,10 +54,10 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
             }
             return
         }
-        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: answerTimeout) {
-            self.end(context, ResponseTimeoutError())
+        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: responseTimeout) {
+            self.closeWithError(context, ResponseTimeoutError())
         }
-        state = .awaitingResponse(request.answer, deadline: deadline)
+        state = .awaitingResponse(request.responsePromise, deadline: deadline)
         context.write(wrapOutboundOut(.head(request.head)), promise: nil)
         context.write(wrapOutboundOut(.body(.byteBuffer(request.body))), promise: nil)
         context.write(wrapOutboundOut(.end(nil)), promise: promise)
@@ -70,13 +70,13 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
         // Safe to wipe, since the aggregator has released the buffer.
         received.wipe()
         guard case .awaitingResponse(let answer, let deadline) = state else {
-            return end(context, ChannelError.operationUnsupported)
+            return closeWithError(context, ChannelError.operationUnsupported)
         }
         deadline.cancel()
         state = .idle
         // Close before the caller resumes and sends its next request on this connection. The server may wait for this
         // side to close first.
-        if !response.head.isKeepAlive { end(context, ChannelError.eof) }
+        if !response.head.isKeepAlive { closeWithError(context, ChannelError.eof) }
         let status = Int(response.head.status.code)
         let headers = response.head.headers
         answer.succeed(
@@ -86,20 +86,20 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
                 entityTag: headers.first(name: "etag"), contentRange: headers.first(name: "content-range")))
     }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { end(context, error) }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { closeWithError(context, error) }
 
     func channelInactive(context: ChannelHandlerContext) {
-        end(context, ChannelError.eof)
+        closeWithError(context, ChannelError.eof)
         context.fireChannelInactive()
     }
 
-    func handlerRemoved(context: ChannelHandlerContext) { end(context, ChannelError.eof) }
+    func handlerRemoved(context: ChannelHandlerContext) { closeWithError(context, ChannelError.eof) }
 
-    private func end(_ context: ChannelHandlerContext, _ error: any Error) {
-        let before = state
-        if case .ended = before { return }
+    private func closeWithError(_ context: ChannelHandlerContext, _ error: any Error) {
+        let previousState = state
+        if case .ended = previousState { return }
         state = .ended(error)
-        switch before {
+        switch previousState {
         case .connecting(let ready): ready.fail(error)
         case .awaitingResponse(let answer, let deadline):
             deadline.cancel()

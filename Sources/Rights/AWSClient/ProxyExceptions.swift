@@ -7,22 +7,22 @@ internal import Glibc
 /// DNS labels match.
 struct ProxyExceptions {
     /// Sent to a proxy, these would refer to the proxy's own machine.
-    private static let local = ["localhost", "127.0.0.0/8", "::1", "0.0.0.0", "::"]
+    private static let localHosts = ["localhost", "127.0.0.0/8", "::1", "0.0.0.0", "::"]
 
     private let entries: [String]
 
     init(_ list: String) {
-        entries = Self.local + list.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init)
+        entries = Self.localHosts + list.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init)
     }
 
     /// - Parameter host: A host name, or an IP address without brackets.
     func contains(_ host: String, port: UInt16) -> Bool {
         let name = Self.withoutEmptyLabels(host.lowercased())
-        let address = Self.bits(of: host)
+        let address = Self.parseAddress(of: host)
         return entries.contains { entry in
-            let withPort = NodeAddress(entry.hasPrefix("*.") ? String(entry.dropFirst()) : entry)
-            if let withPort, withPort.port != port { return false }
-            let pattern = withPort?.host ?? entry
+            let hostAndPort = NodeAddress(entry.hasPrefix("*.") ? String(entry.dropFirst()) : entry)
+            if let hostAndPort, hostAndPort.port != port { return false }
+            let pattern = hostAndPort?.host ?? entry
             if pattern == "*" { return true }
             if let address { return Self.network(pattern, contains: address) }
             let domain = Self.withoutEmptyLabels(pattern.hasPrefix("*.") ? String(pattern.dropFirst()) : pattern)
@@ -34,14 +34,14 @@ struct ProxyExceptions {
     private static func network(_ pattern: String, contains address: UInt128) -> Bool {
         let parts = pattern.filter { $0 != "[" && $0 != "]" }.split(
             separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-        guard let start = bits(of: String(parts[0])) else { return false }
+        guard let start = parseAddress(of: String(parts[0])) else { return false }
         let width = parts[0].contains(":") ? 128 : 32
         guard let length = parts.count == 1 ? width : Int(parts[1]), (0...width).contains(length) else { return false }
         return (start ^ address) >> (width - length) == 0
     }
 
     /// Parses an IP address. An IPv4 address is returned in its IPv4-mapped IPv6 form.
-    private static func bits(of address: String) -> UInt128? {
+    private static func parseAddress(of address: String) -> UInt128? {
         var bytes = [UInt8](repeating: 0, count: 16)
         guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else {
             return nil

@@ -11,7 +11,7 @@ enum ProxyFallback {
     /// How long direct connections are tried first after a proxy failure, so that a hanging proxy does not delay every
     /// connection.
     private static let preferDirectDuration = Swift.Duration.seconds(600)
-    private static let directUntil = Mutex<[NodeAddress: ContinuousClock.Instant]>([:])
+    private static let preferDirectUntil = Mutex<[NodeAddress: ContinuousClock.Instant]>([:])
     private static let logger = Logger(label: "conclave") { _ in JSONLogHandler(logLevel: .warning) }
 
     /// - Parameter connect: Connects through the given proxy, or directly if passed nil.
@@ -21,21 +21,22 @@ enum ProxyFallback {
     ) async throws(ClientFailure) -> HTTPSConnection {
         let target = endpoint.address
         var directError: (any Error)?
-        if directUntil.withLock({ $0[target].map { $0 > .now } ?? false }) {
+        if preferDirectUntil.withLock({ $0[target].map { $0 > .now } ?? false }) {
             do { return try await connect(nil) } catch { directError = error }
-            directUntil.withLock { $0[target] = nil }
+            preferDirectUntil.withLock { $0[target] = nil }
         }
         let proxyError: any Error
         do { return try await connect(try proxy.mapError { ClientFailure($0.reason) }.get()) } catch {
             proxyError = error
         }
-        let name = (try? proxy.get()).map { "the proxy \($0.address)" } ?? "the proxy"
+        let proxyName = (try? proxy.get()).map { "the proxy \($0.address)" } ?? "the proxy"
         let reason = ClientFailure.reason(proxyError, advice: advice)
         if directError == nil, Task.isCancelled {
             // The caller's deadline may be shorter than the proxy timeout, so make its next attempt try a direct
             // connection first.
             if preferDirect(target) {
-                logger.warning("the proxy failed", metadata: ["to": "\(endpoint.url)", "error": "\(name): \(reason)"])
+                logger.warning(
+                    "the proxy failed", metadata: ["to": "\(endpoint.url)", "error": "\(proxyName): \(reason)"])
             }
         } else if directError == nil {
             do {
@@ -43,14 +44,14 @@ enum ProxyFallback {
                 if preferDirect(target) {
                     logger.warning(
                         "connected directly, because the proxy failed; if that is right, add the host to NO_PROXY",
-                        metadata: ["to": "\(endpoint.url)", "error": "\(name): \(reason)"])
+                        metadata: ["to": "\(endpoint.url)", "error": "\(proxyName): \(reason)"])
                 }
                 return connection
             } catch { directError = error }
         }
-        let direct = directError.map { ", nor directly: " + ClientFailure.reason($0, advice: advice) } ?? ""
+        let directFailureText = directError.map { ", nor directly: " + ClientFailure.reason($0, advice: advice) } ?? ""
         var failure = ClientFailure(
-            "no answer from \(endpoint.url) through \(name) (\(reason))\(direct)", isRetryable: true)
+            "no answer from \(endpoint.url) through \(proxyName) (\(reason))\(directFailureText)", isRetryable: true)
         failure.certificateError =
             ClientFailure.certificateError(in: proxyError)
             ?? directError.flatMap { ClientFailure.certificateError(in: $0) }
@@ -59,10 +60,10 @@ enum ProxyFallback {
 
     /// - Returns: True if direct connections were not already preferred for `target`.
     private static func preferDirect(_ target: NodeAddress) -> Bool {
-        directUntil.withLock { known in
+        preferDirectUntil.withLock { expiryByTarget in
             let now = ContinuousClock.now
-            known = known.filter { $0.value > now }
-            return known.updateValue(now + preferDirectDuration, forKey: target) == nil
+            expiryByTarget = expiryByTarget.filter { $0.value > now }
+            return expiryByTarget.updateValue(now + preferDirectDuration, forKey: target) == nil
         }
     }
 }

@@ -12,15 +12,15 @@ package actor ReconnectingClient {
     private static let renewalLeadSeconds: Int64 = 60
 
     private let settings: ClientSettings
-    private let answerByteCountMax: Int
+    private let responseByteCountMax: Int
     private var connection: HTTPSConnection?
     private var credentials: AccessCredentials?
 
     package nonisolated var endpoint: APIEndpoint { settings.endpoint }
 
-    package init(_ settings: ClientSettings, answerByteCountMax: Int) {
+    package init(_ settings: ClientSettings, responseByteCountMax: Int) {
         self.settings = settings
-        self.answerByteCountMax = answerByteCountMax
+        self.responseByteCountMax = responseByteCountMax
     }
 
     /// - Parameter allowsStaleRead: Whether to fall back to a stale read if the cluster has no quorum.
@@ -59,11 +59,11 @@ package actor ReconnectingClient {
                 .POST, headers: headers, body: ByteBuffer(bytes: json), to: "conclave", as: credentials, region: region)
         }
         if let connection, connection.isOpen, let answer = try? await send(on: connection) { return answer }
-        let fresh = try await HTTPSConnection.open(
-            settings.endpoint, tls: ClientTLS(authorities: settings.authoritiesFile), answerTimeout: .seconds(60),
-            answerByteCountMax: answerByteCountMax)
-        connection = fresh
-        return try await send(on: fresh)
+        let newConnection = try await HTTPSConnection.open(
+            settings.endpoint, tls: ClientTLS(caPath: settings.caFile), responseTimeout: .seconds(60),
+            responseByteCountMax: responseByteCountMax)
+        connection = newConnection
+        return try await send(on: newConnection)
     }
 
     /// Credentials without an expiry are reread each time, since another program may rotate them in their file.

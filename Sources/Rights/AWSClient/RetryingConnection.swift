@@ -18,71 +18,73 @@ package struct RetryingConnection {
 
     let endpoint: APIEndpoint
     private let tls: ClientTLS
-    private let answerByteCountMax: Int
+    private let responseByteCountMax: Int
     private var connection: HTTPSConnection?
 
-    package init(endpoint: APIEndpoint, authoritiesFile: String?) {
-        self.init(endpoint: endpoint, tls: ClientTLS(authorities: authoritiesFile))
+    package init(endpoint: APIEndpoint, caFile: String?) {
+        self.init(endpoint: endpoint, tls: ClientTLS(caPath: caFile))
     }
 
     package init(
-        endpoint: APIEndpoint, tls: ClientTLS, answerByteCountMax: Int = HTTPSConnection.answerByteCountDefault
+        endpoint: APIEndpoint, tls: ClientTLS, responseByteCountMax: Int = HTTPSConnection.responseByteCountDefault
     ) {
         self.endpoint = endpoint
         self.tls = tls
-        self.answerByteCountMax = answerByteCountMax
+        self.responseByteCountMax = responseByteCountMax
     }
 
     /// - Parameter request: Must be idempotent, since it may be retried.
     package mutating func send<Answer>(
         _ request: (HTTPSConnection) async throws(ClientFailure) -> Outcome<Answer>
     ) async throws(ClientFailure) -> Answer {
-        var waited = 0
+        var waitedSeconds = 0
         while true {
-            switch try await retrying(request) {
+            switch try await sendWithRetry(request) {
             case .answered(let answer): return answer
             case .rateLimited(let retryAfter):
                 // Vault and AWS send seconds. If the header is a date or is missing, back off exponentially.
-                let seconds = max(retryAfter.flatMap { Int($0) } ?? min(waited, Self.backoffSecondsMax), 1)
-                guard seconds <= Self.waitSecondsMax - waited, !Task.isCancelled else {
+                let seconds = max(retryAfter.flatMap { Int($0) } ?? min(waitedSeconds, Self.backoffSecondsMax), 1)
+                guard seconds <= Self.waitSecondsMax - waitedSeconds, !Task.isCancelled else {
                     throw ClientFailure(
                         "the rate limit of \(endpoint.url) lasts more than an hour; raise the limit, or run the command again later"
                     )
                 }
                 FileHandles.printToStandardError("\(endpoint.url) limits the rate of requests; waiting \(seconds) s.")
                 try? await Task.sleep(for: .seconds(seconds))
-                waited += seconds
+                waitedSeconds += seconds
             }
         }
     }
 
-    private mutating func retrying<Answer>(_ request: (HTTPSConnection) async throws(ClientFailure) -> Answer)
+    private mutating func sendWithRetry<Answer>(_ request: (HTTPSConnection) async throws(ClientFailure) -> Answer)
         async throws(ClientFailure) -> Answer
     {
-        var schedule = RetrySchedule(due: .now)
+        var schedule = RetrySchedule(nextRunAt: .now)
         var attempt = 1
         while true {
             do throws(ClientFailure) {
-                let open = try await connect()
-                return try await request(open)
+                let openConnection = try await connect()
+                return try await request(openConnection)
             } catch {
                 await connection?.close()
                 connection = nil
-                guard error.isRetryable, error.certificateError == nil, !error.isTooLong, attempt < Self.attemptsMax
+                guard error.isRetryable, error.certificateError == nil, !error.isResponseTooLong,
+                    attempt < Self.attemptsMax
                 else { throw error }
             }
             attempt += 1
             schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
             // If the task is cancelled, the next attempt fails immediately.
-            try? await Task.sleep(until: schedule.due)
+            try? await Task.sleep(until: schedule.nextRunAt)
         }
     }
 
     private mutating func connect() async throws(ClientFailure) -> HTTPSConnection {
         if let connection, connection.isOpen { return connection }
-        let new = try await HTTPSConnection.open(endpoint, tls: tls, answerByteCountMax: answerByteCountMax)
-        connection = new
-        return new
+        let newConnection = try await HTTPSConnection.open(
+            endpoint, tls: tls, responseByteCountMax: responseByteCountMax)
+        connection = newConnection
+        return newConnection
     }
 }
 
@@ -100,29 +102,30 @@ package struct SecretsClient {
 
     package var url: String { connection.endpoint.url }
 
-    /// - Parameter isRepeatable: False for a write without an idempotency token; it is not resent once it may have
+    /// - Parameter isIdempotent: False for a write without an idempotency token; it is not resent once it may have
     ///   taken effect.
     /// - Parameter write: Writes the request's members. Must write the same on every attempt.
     /// - Returns: The response, which may be a refusal.
     /// - Throws: ``ClientFailure`` if the service does not respond, or only reports that it is busy.
     package mutating func call(
-        _ operation: String, of service: String = "secretsmanager", isRepeatable: Bool = true,
+        _ operation: String, of service: String = "secretsmanager", isIdempotent: Bool = true,
         _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
         let credentials = self.credentials
         let region = self.region
         return try await connection.send {
             connection async throws(ClientFailure) -> RetryingConnection.Outcome<SecretsAnswer> in
-            let signer = try await credentials.current()
+            let currentCredentials = try await credentials.current()
             do throws(ClientFailure) {
-                let answer = try await connection.call(operation, of: service, as: signer, region: region, write)
+                let answer = try await connection.call(
+                    operation, of: service, as: currentCredentials, region: region, write)
                 if answer.isThrottled { return .rateLimited(retryAfter: nil) }
                 guard answer.status < 500 else {
-                    throw ClientFailure(busy: connection.endpoint, refusal: answer.refusal)
+                    throw ClientFailure(unavailable: connection.endpoint, refusal: answer.refusal)
                 }
                 return .answered(answer)
             } catch {
-                throw isRepeatable || !error.isRetryable
+                throw isIdempotent || !error.isRetryable
                     ? error : ClientFailure("\(error); run the command again to continue")
             }
         }

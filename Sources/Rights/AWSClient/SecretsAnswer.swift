@@ -5,26 +5,26 @@ package import JSON
 /// A response from Secrets Manager or Parameter Store, whether from a cluster or from AWS.
 package struct SecretsAnswer: Sendable {
     /// A page of secrets with 50 tags each exceeds the JSON reader's default limit.
-    private static let valuesMax = 100_000
+    private static let jsonValuesMax = 100_000
     private static let secretMembers = ["SecretString", "SecretBinary", "RandomPassword"]
 
     package let status: Int
     /// The parsed body, or nil if it is not JSON.
-    package let members: JSONValue?
+    package let json: JSONValue?
 
     /// - Parameter hasParameters: Whether `Value` members hold parameter values, which are secret, rather than tag
     ///   values.
     package init(_ answer: ClientResponse, hasParameters: Bool = false) {
         status = answer.status
         var limits = JSONLimits()
-        limits.values = Self.valuesMax
-        members = try? JSONReader.read(
+        limits.values = Self.jsonValuesMax
+        json = try? JSONReader.read(
             answer.body.bytes, secretMembers: hasParameters ? ["Value"] : Self.secretMembers, limits: limits)
     }
 
     /// The error code, if the response is an error.
-    package var code: String? { members?["__type"]?.text.map { String($0.split(separator: "#").last ?? "") } }
-    package var message: String? { (members?["Message"] ?? members?["message"])?.text }
+    package var code: String? { json?["__type"]?.text.map { String($0.split(separator: "#").last ?? "") } }
+    package var message: String? { (json?["Message"] ?? json?["message"])?.text }
 
     /// The service's error code and message, for display.
     package var refusal: String { (code ?? "status \(status)") + (message.map { ": \($0)" } ?? "") }
@@ -33,8 +33,8 @@ package struct SecretsAnswer: Sendable {
     package var isThrottled: Bool { status == 429 || code == "ThrottlingException" }
 
     package var value: FetchedSecretValue? {
-        if case .secret(let text)? = members?["SecretString"] { return FetchedSecretValue(isText: true, bytes: text) }
-        if case .secret(let text)? = members?["SecretBinary"] {
+        if case .secret(let text)? = json?["SecretString"] { return FetchedSecretValue(isText: true, bytes: text) }
+        if case .secret(let text)? = json?["SecretBinary"] {
             return Base64.decode(text).map { FetchedSecretValue(isText: false, bytes: $0) }
         }
         return nil

@@ -13,32 +13,32 @@ final class TunnelHandler: ChannelInboundHandler {
     private let request: String
     private let hasCredentials: Bool
     /// Completed when the tunnel opens or fails, and nil from then on.
-    private var opened: EventLoopPromise<Void>?
-    private var deadline: Scheduled<Void>?
-    private var head: [UInt8] = []
+    private var openPromise: EventLoopPromise<Void>?
+    private var timeoutTask: Scheduled<Void>?
+    private var responseHead: [UInt8] = []
 
-    init(to target: NodeAddress, through proxy: OutgoingProxy, opened: EventLoopPromise<Void>) {
+    init(to target: NodeAddress, through proxy: OutgoingProxy, openPromise: EventLoopPromise<Void>) {
         let authorization = proxy.authorization.map { "Proxy-Authorization: \($0)\r\n" } ?? ""
         request = "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\n\(authorization)\r\n"
         hasCredentials = proxy.authorization != nil
-        self.opened = opened
+        self.openPromise = openPromise
     }
 
     /// Sends the CONNECT request. The channel must be active, with TLS to the proxy already in place if the proxy uses
     /// it.
     func start(on channel: any Channel) {
-        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) {
+        timeoutTask = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) {
             self.finish(.failure(ResponseTimeoutError()))
         }
         channel.writeAndFlush(ByteBuffer(string: request), promise: nil)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard opened != nil else { return context.fireChannelRead(data) }
+        guard openPromise != nil else { return context.fireChannelRead(data) }
         // No data follows the headers of a successful response, since in TLS the client sends first.
-        head += unwrapInboundIn(data).readableBytesView.filter { $0 != UInt8(ascii: "\r") }
-        let text = String(decoding: head, as: UTF8.self)
-        guard text.hasPrefix("HTTP/1.") || "HTTP/1.".hasPrefix(text), head.count <= Self.headByteCountMax else {
+        responseHead += unwrapInboundIn(data).readableBytesView.filter { $0 != UInt8(ascii: "\r") }
+        let text = String(decoding: responseHead, as: UTF8.self)
+        guard text.hasPrefix("HTTP/1.") || "HTTP/1.".hasPrefix(text), responseHead.count <= Self.headByteCountMax else {
             return fail(nil)
         }
         guard text.contains("\n\n") else { return }
@@ -69,11 +69,11 @@ final class TunnelHandler: ChannelInboundHandler {
     }
 
     private func finish(_ result: Result<Void, any Error>) {
-        deadline?.cancel()
-        let promise = opened
-        opened = nil
-        deadline = nil
-        head = []
+        timeoutTask?.cancel()
+        let promise = openPromise
+        openPromise = nil
+        timeoutTask = nil
+        responseHead = []
         promise?.completeWith(result)
     }
 }

@@ -7,7 +7,7 @@ package struct VersionPlan {
     package static let currentLabel = "AWSCURRENT"
     package static let previousLabel = "AWSPREVIOUS"
 
-    /// The writes in order. `place` is the version's index in the input.
+    /// The writes in order. `place` is the version's index in the initializer's `labels`.
     package let writes: [(place: Int, labels: [String])]
     /// The version from which AWSPREVIOUS must be removed at the end; nil if no version is left holding it temporarily.
     package let removePreviousFrom: Int?
@@ -16,13 +16,14 @@ package struct VersionPlan {
 
     /// - Parameter labels: Each version's labels, oldest version first.
     package init(_ labels: [[String]]) {
-        let unlabelled = labels.indices.filter { labels[$0].isEmpty }
-        let current = labels.indices.filter { labels[$0].contains(Self.currentLabel) }
-        let others = labels.indices.filter { !unlabelled.contains($0) && !current.contains($0) }
+        let unlabelledIndices = labels.indices.filter { labels[$0].isEmpty }
+        let currentIndices = labels.indices.filter { labels[$0].contains(Self.currentLabel) }
+        let otherIndices = labels.indices.filter { !unlabelledIndices.contains($0) && !currentIndices.contains($0) }
         writes =
-            current.map { ($0, labels[$0]) } + unlabelled.map { ($0, [Self.previousLabel]) }
-            + others.map { ($0, labels[$0]) }
-        restorePreviousTo = current.first { labels[$0].contains(Self.previousLabel) }
-        removePreviousFrom = others.contains { labels[$0].contains(Self.previousLabel) } ? nil : unlabelled.last
+            currentIndices.map { ($0, labels[$0]) } + unlabelledIndices.map { ($0, [Self.previousLabel]) }
+            + otherIndices.map { ($0, labels[$0]) }
+        restorePreviousTo = currentIndices.first { labels[$0].contains(Self.previousLabel) }
+        removePreviousFrom =
+            otherIndices.contains { labels[$0].contains(Self.previousLabel) } ? nil : unlabelledIndices.last
     }
 }

@@ -9,17 +9,17 @@ package struct XMLAnswer {
 
     /// Returns the unescaped text of the first element with that name.
     package func text(_ element: String) -> String? {
-        content(element) { String(decoding: $0, as: UTF8.self) }.map(Self.unescaped)
+        withElementBytes(element) { String(decoding: $0, as: UTF8.self) }.map(Self.unescaped)
     }
 
     /// Returns the first such element's text as secret bytes. Meant for Base64, which needs no unescaping.
     package func secret(_ element: String) -> SecretBytes? {
-        content(element) { $0.isEmpty ? nil : SecretBytes(copying: $0) }
+        withElementBytes(element) { $0.isEmpty ? nil : SecretBytes(copying: $0) }
     }
 
     /// Returns the unescaped texts of all elements with that name.
     package func texts(_ element: String) -> [String] {
-        body.revealed.split(separator: "<\(element)>").dropFirst().map {
+        body.unwipedString.split(separator: "<\(element)>").dropFirst().map {
             Self.unescaped(String($0.prefix { $0 != "<" }))
         }
     }
@@ -34,7 +34,7 @@ package struct XMLAnswer {
         return Int64(date.timeIntervalSince1970)
     }
 
-    private func content<Value>(_ element: String, _ read: (UnsafeRawBufferPointer) -> Value?) -> Value? {
+    private func withElementBytes<Value>(_ element: String, _ read: (UnsafeRawBufferPointer) -> Value?) -> Value? {
         body.withUnsafeBytes { bytes in
             guard let start = bytes.firstRange(of: "<\(element)>".utf8)?.upperBound,
                 let end = bytes[start...].firstRange(of: "</\(element)>".utf8)?.lowerBound
@@ -50,7 +50,7 @@ package struct XMLAnswer {
         var result = String(pieces.removeFirst())
         for piece in pieces {
             let parts = piece.split(separator: ";", maxSplits: 1, omittingEmptySubsequences: false)
-            if parts.count == 2, let character = character(String(parts[0])) {
+            if parts.count == 2, let character = decodeEntity(String(parts[0])) {
                 result += character + parts[1]
             } else {
                 result += "&" + piece
@@ -59,7 +59,7 @@ package struct XMLAnswer {
         return result
     }
 
-    private static func character(_ entity: String) -> String? {
+    private static func decodeEntity(_ entity: String) -> String? {
         if let text = entities[entity] { return text }
         guard entity.hasPrefix("#") else { return nil }
         let number = entity.dropFirst()

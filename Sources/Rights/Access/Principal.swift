@@ -38,14 +38,14 @@ package final class Principal: Equatable, Sendable {
     /// The key that signed the request.
     package let accessKeyID: String
 
-    // These are stored because every request reads them, and going through ``session`` would copy the whole token's
-    // contents.
+    // The next three properties are stored rather than computed, because every request reads them and going through
+    // ``session`` would copy the whole token's contents.
 
     /// The unique ID of the user or role behind the caller. Calls with the same owner are counted together.
     package let ownerID: String
     /// Whether ``ownerID`` identifies a role.
-    package let isInRole: Bool
-    /// The runner's lease that a rotation function's session ends with. See ``Session/runnerClaim``.
+    package let isRoleSession: Bool
+    /// For a rotation function's session, the runner's lease on the invocation. The session ends with that lease.
     package let runnerClaim: Session.RunnerClaim?
 
     /// - Parameter partition: The partition to use in the ARN.
@@ -87,15 +87,15 @@ package final class Principal: Equatable, Sendable {
         switch session?.source {
         case .role(let id, _):
             ownerID = id
-            isInRole = true
+            isRoleSession = true
         // A user can create any number of federated names, so they all count as that user. The root's federated users
         // have no ID but their name.
         case .federatedUser(of: let user?):
             ownerID = user.id
-            isInRole = false
+            isRoleSession = false
         default:
             ownerID = userID
-            isInRole = false
+            isRoleSession = false
         }
     }
 
@@ -108,7 +108,7 @@ package final class Principal: Equatable, Sendable {
     package static let anonymous = Principal(.anonymous, in: "000000000000", accessKeyID: "")
 
     /// Whether the root signed with a long-term key rather than a session.
-    package var hasRootKey: Bool { if case .root = kind { true } else { false } }
+    package var isSignedWithRootKey: Bool { if case .root = kind { true } else { false } }
 
     /// The session from the caller's token; nil for a key that needs no token.
     package var session: Session? {
@@ -119,7 +119,7 @@ package final class Principal: Equatable, Sendable {
     package var longTermKey: Session.LongTermKey? {
         switch kind {
         case .root, .user: Session.LongTermKey(id: accessKeyID, account: account)
-        case .session(let session): session.key
+        case .session(let session): session.longTermKey
         case .anonymous: nil
         }
     }

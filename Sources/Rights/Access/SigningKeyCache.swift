@@ -17,21 +17,22 @@ final class SigningKeyCache: Sendable {
         let secret: SecretBytes
         /// Signing keys by day, newest first. Two days are in use around midnight; a signing window of minutes never
         /// needs a third.
-        let days: [(day: UInt64, key: HMACKey)]
+        let keysByDay: [(day: UInt64, key: HMACKey)]
 
-        init(_ key: AccessKey, days: [(day: UInt64, key: HMACKey)]) {
+        init(_ key: AccessKey, keysByDay: [(day: UInt64, key: HMACKey)]) {
             generation = key.generation
             secret = key.secret
-            self.days = days.sorted { $0.day > $1.day }
+            self.keysByDay = keysByDay.sorted { $0.day > $1.day }
         }
 
         func belongs(to key: AccessKey) -> Bool {
-            let mine = secret
-            let other = key.secret
-            return generation == key.generation && (mine === other || isEqualInConstantTime(mine.bytes, other.bytes))
+            let cachedSecret = secret
+            let currentSecret = key.secret
+            return generation == key.generation
+                && (cachedSecret === currentSecret || isEqualInConstantTime(cachedSecret.bytes, currentSecret.bytes))
         }
 
-        func signingKey(_ day: UInt64) -> HMACKey? { days.first { $0.day == day }?.key }
+        func signingKey(_ day: UInt64) -> HMACKey? { keysByDay.first { $0.day == day }?.key }
     }
 
     private let entries = SharedCache<String, Entry>(countMax: accessKeyCountMax)
@@ -53,8 +54,8 @@ final class SigningKeyCache: Sendable {
         }
         let key = derive()
         counts.withLocal { $0.derivations += 1 }
-        let other = entries.value(for: id) { $0.belongs(to: accessKey) }?.days.first { $0.day != day }
-        entries.insert(Entry(accessKey, days: [(day, key)] + (other.map { [$0] } ?? [])), for: id)
+        let otherDayKey = entries.value(for: id) { $0.belongs(to: accessKey) }?.keysByDay.first { $0.day != day }
+        entries.insert(Entry(accessKey, keysByDay: [(day, key)] + (otherDayKey.map { [$0] } ?? [])), for: id)
         return key
     }
 
@@ -62,12 +63,12 @@ final class SigningKeyCache: Sendable {
     var statistics: (uses: UInt64, derivations: Int, accessKeys: Int, signingKeys: Int) {
         var uses = UInt64(0)
         var derivations = 0
-        let held = entries.values
+        let cachedEntries = entries.values
         counts.forEach {
             uses = uses + $0.uses
             derivations = derivations + $0.derivations
         }
-        return (uses, derivations, held.count, held.reduce(0) { $0 + $1.days.count })
+        return (uses, derivations, cachedEntries.count, cachedEntries.reduce(0) { $0 + $1.keysByDay.count })
     }
 
     /// For tests: whether the cache has an entry for the access key.

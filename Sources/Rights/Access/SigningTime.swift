@@ -13,8 +13,8 @@ struct SigningTime: Hashable, Sendable {
 
     /// Rounds down to a whole second.
     init(millisecondsSince1970: Int64) {
-        let (seconds, rest) = millisecondsSince1970.quotientAndRemainder(dividingBy: 1000)
-        secondsSince1970 = rest < 0 ? seconds - 1 : seconds
+        let (seconds, remainder) = millisecondsSince1970.quotientAndRemainder(dividingBy: 1000)
+        secondsSince1970 = remainder < 0 ? seconds - 1 : seconds
     }
 
     /// Parses the bytes of `range`. Fails unless they are exactly 16 ASCII characters that form a valid time. Leap

@@ -1,17 +1,17 @@
 /// The complete IAM state of one account, as a value that is built from the account's rows and tracks which rows have
 /// changed.
 ///
-/// Each IAM operation is a method of this type, grouped by subject in the neighbouring files. A method that throws has
+/// Each IAM operation is a method of this type, grouped by topic in the neighbouring files. A method that throws has
 /// changed nothing. The caller supplies the time and new IDs. Policy documents are stored and returned byte for byte.
 package struct AccountIdentities: Sendable {
     /// The 12-digit account ID.
     package let account: String
     package let partition: String
     /// The cluster's other accounts; nil if this account is used in isolation.
-    private(set) var others: (any OtherAccounts)?
+    private(set) var otherAccounts: (any OtherAccounts)?
 
     // Modify these tables only through `put` and `remove`, which keep the derived state consistent.
-    var accounts = Table<AccountSettingsRecord>()
+    var accountSettings = Table<AccountSettingsRecord>()
     var users = Table<UserRecord>()
     var groups = Table<GroupRecord>()
     var roles = Table<RoleRecord>()
@@ -25,19 +25,19 @@ package struct AccountIdentities: Sendable {
     private var referenceCounts = ShardedDictionary<RecordReference, Int>()
     private(set) var dirtyKeys: Set<RowKey> = []
     /// The compiled policies of this state. Copies share the cache until one of them changes.
-    private(set) var compiled = CompiledPolicyCache()
+    private(set) var policyCache = CompiledPolicyCache()
 
     /// - Parameter account: The 12-digit account ID.
-    package init(account: String, partition: String, others: (any OtherAccounts)? = nil) {
+    package init(account: String, partition: String, otherAccounts: (any OtherAccounts)? = nil) {
         self.account = account
         self.partition = partition
-        self.others = others
+        self.otherAccounts = otherAccounts
     }
 
     /// A copy for use within one request, which may list many roles. It loads the list of other accounts at most once.
     package var cachingOtherAccounts: AccountIdentities {
         var copy = self
-        copy.others = others.map { CachedOtherAccounts($0) }
+        copy.otherAccounts = otherAccounts.map { CachedOtherAccounts($0) }
         return copy
     }
 
@@ -45,11 +45,11 @@ package struct AccountIdentities: Sendable {
 
     /// Inserts a record, replacing any record with the same key or the same ID; the latter may have had another name.
     mutating func put<Record: IdentityRecord>(_ record: Record) {
-        let old =
-            record.ids.first.flatMap { self[keyPath: Record.table][id: $0] }
+        let existingRecord =
+            record.lookupIDs.first.flatMap { self[keyPath: Record.table][id: $0] }
             ?? self[keyPath: Record.table][record.sortKey]
-        guard record != old else { return }
-        if let old, old.sortKey != record.sortKey { remove(old) }
+        guard record != existingRecord else { return }
+        if let existingRecord, existingRecord.sortKey != record.sortKey { remove(existingRecord) }
         install(record, byteCount: RowCoding.encode(record).count)
         dirtyKeys.insert(RowKey(record))
     }
@@ -62,22 +62,24 @@ package struct AccountIdentities: Sendable {
     /// Whether any record holds this reference.
     func isReferenced(_ reference: RecordReference) -> Bool { referenceCounts[reference] != nil }
 
-    func count(_ reference: RecordReference) -> Int { referenceCounts[reference] ?? 0 }
+    func referenceCount(_ reference: RecordReference) -> Int { referenceCounts[reference] ?? 0 }
 
+    /// Stores a record and updates the derived state, without marking its row as changed.
     private mutating func install<Record: IdentityRecord>(_ record: Record, byteCount: Int) {
-        count(self[keyPath: Record.table][record.sortKey]?.references ?? [], by: -1)
+        adjustReferenceCounts(self[keyPath: Record.table][record.sortKey]?.references ?? [], by: -1)
         self[keyPath: Record.table].put(record, byteCount: byteCount + record.reservedByteCount)
-        count(record.references, by: 1)
-        if Record.kind.affectsAuthorization { compiled = CompiledPolicyCache() }
+        adjustReferenceCounts(record.references, by: 1)
+        if Record.kind.affectsAuthorization { policyCache = CompiledPolicyCache() }
     }
 
+    /// Drops a record and updates the derived state, without marking its row as changed.
     private mutating func uninstall<Record: IdentityRecord>(_ type: Record.Type, at sortKey: SortKey) {
-        count(self[keyPath: Record.table][sortKey]?.references ?? [], by: -1)
+        adjustReferenceCounts(self[keyPath: Record.table][sortKey]?.references ?? [], by: -1)
         self[keyPath: Record.table].remove(at: sortKey)
-        if Record.kind.affectsAuthorization { compiled = CompiledPolicyCache() }
+        if Record.kind.affectsAuthorization { policyCache = CompiledPolicyCache() }
     }
 
-    private mutating func count(_ references: [RecordReference], by difference: Int) {
+    private mutating func adjustReferenceCounts(_ references: [RecordReference], by difference: Int) {
         for reference in references {
             let count = (referenceCounts[reference] ?? 0) + difference
             referenceCounts[reference] = count == 0 ? nil : count
@@ -88,7 +90,7 @@ package struct AccountIdentities: Sendable {
 
     /// The account's total size, all of which every node keeps in memory.
     private var byteCount: Int {
-        accounts.byteCount + users.byteCount + groups.byteCount + roles.byteCount + policies.byteCount
+        accountSettings.byteCount + users.byteCount + groups.byteCount + roles.byteCount + policies.byteCount
             + instanceProfiles.byteCount
             + openIDProviders.byteCount + providerKeys.byteCount + lastUses.byteCount
     }
@@ -97,7 +99,7 @@ package struct AccountIdentities: Sendable {
     ///
     /// - Parameter old: The account before the change.
     package func checkGrowth(since old: AccountIdentities, quota: Quota = .accountSize) throws(IdentityFailure) {
-        guard byteCount <= max(quota.max, old.byteCount) else { throw quota.exceeded }
+        guard byteCount <= max(quota.max, old.byteCount) else { throw quota.exceededError }
     }
 
     // MARK: Rows

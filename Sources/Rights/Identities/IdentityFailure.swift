@@ -31,12 +31,12 @@ package struct IdentityFailure: Error, Equatable, Sendable {
         self.message = message
     }
 
-    static func missing(_ message: String) -> IdentityFailure { IdentityFailure(.noSuchEntity, message) }
+    static func notFound(_ message: String) -> IdentityFailure { IdentityFailure(.noSuchEntity, message) }
     static func alreadyExists(_ message: String) -> IdentityFailure { IdentityFailure(.entityAlreadyExists, message) }
 
-    /// Builds a DeleteConflict error. `what` names the step that must precede the deletion.
-    static func deletionBlocked(_ what: String) -> IdentityFailure {
-        IdentityFailure(.deleteConflict, "Cannot delete entity, must \(what) first.")
+    /// Builds a DeleteConflict error. `requiredStep` says what must precede the deletion.
+    static func deletionBlocked(_ requiredStep: String) -> IdentityFailure {
+        IdentityFailure(.deleteConflict, "Cannot delete entity, must \(requiredStep) first.")
     }
 
     static let documentsTooLong = IdentityFailure(

@@ -49,8 +49,8 @@ package struct Quota: Sendable {
 
     /// - Throws: LimitExceeded if `count` exceeds the quota.
     func check(_ count: Int) throws(IdentityFailure) {
-        guard count <= max else { throw exceeded }
+        guard count <= max else { throw exceededError }
     }
 
-    var exceeded: IdentityFailure { IdentityFailure(.limitExceeded, "Cannot exceed quota for \(name): \(max)") }
+    var exceededError: IdentityFailure { IdentityFailure(.limitExceeded, "Cannot exceed quota for \(name): \(max)") }
 }

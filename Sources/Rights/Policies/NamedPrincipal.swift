@@ -12,24 +12,24 @@ package enum NamedPrincipal: Hashable, Sendable {
 }
 
 extension Policy {
-    /// All principals that the policy treats specially. A `NotPrincipal` also adds `everyone`.
+    /// All principals that the policy names. A `NotPrincipal` also adds `everyone`.
     package var namedPrincipals: Set<NamedPrincipal> {
-        var named: Set<NamedPrincipal> = []
+        var result: Set<NamedPrincipal> = []
         for principals in statements.compactMap(\.principals) {
-            if principals.isInverted { named.insert(.everyone) }
+            if principals.isInverted { result.insert(.everyone) }
             for entry in principals.entries {
                 switch entry {
-                case .everyone: named.insert(.everyone)
-                case .account(let account): named.insert(.account(account))
-                case .identity(let identity): named.insert(.arn(identity.text))
-                case .id(let id): named.insert(.id(id))
-                case .service(let name): named.insert(.service(name))
-                case .federated(let name): named.insert(.provider(name))
-                case .nobody: break
+                case .everyone: result.insert(.everyone)
+                case .account(let account): result.insert(.account(account))
+                case .identity(let identity): result.insert(.arn(identity.text))
+                case .id(let id): result.insert(.id(id))
+                case .service(let name): result.insert(.service(name))
+                case .federated(let name): result.insert(.provider(name))
+                case .unsupported: break
                 }
             }
         }
-        return named
+        return result
     }
 
     /// Whether any statement allows the action, regardless of principal and conditions.

@@ -9,7 +9,7 @@ extension Policy {
 /// A condition that must hold for a Deny to apply.
 package struct DenyCondition: Hashable, Sendable {
     /// The statement's `Sid` in quotes, or its number.
-    package let statement: String
+    package let statementLabel: String
     /// The operator and key, as written in the policy.
     package let text: String
     /// A request without this key does not meet the condition.
@@ -21,7 +21,7 @@ package struct DenyCondition: Hashable, Sendable {
 
 extension Policy {
     /// Whether a trust policy may allow tokens from the issuer that the condition key refers to.
-    package func admitsIssuer(of key: ConditionKey) -> Bool {
+    package func mayAllowIssuer(of key: ConditionKey) -> Bool {
         statements.contains { statement in
             guard statement.isAllow, let principals = statement.principals else { return false }
             return principals.isInverted
@@ -35,12 +35,13 @@ extension Policy {
     package var denyConditions: [DenyCondition] {
         zip(1..., statements).filter { !$0.1.isAllow }.flatMap { number, statement in
             statement.conditions.filter(\.requiresKey).map { condition in
-                let isNull = if case .absence = condition.values { true } else { false }
+                let isNull = if case .mustBeAbsent = condition.values { true } else { false }
                 let isList = [.known(.tagKeys), .known(.transitiveTagKeys)].contains(condition.key)
                 return DenyCondition(
-                    statement: statement.sid.map { "'\($0)'" } ?? "\(number)", text: condition.text, key: condition.key,
-                    isSatisfiable: condition.values != .unreadable
-                        && (isNull || !isList || condition.comparison.quantifier != .one))
+                    statementLabel: statement.sid.map { "'\($0)'" } ?? "\(number)", text: condition.text,
+                    key: condition.key,
+                    isSatisfiable: condition.values != .unparsable
+                        && (isNull || !isList || condition.conditionOperator.quantifier != .single))
             }
         }
     }

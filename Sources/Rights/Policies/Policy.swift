@@ -11,7 +11,7 @@ package struct Policy: Sendable {
     package init(_ document: String, for use: PolicyUse, arn: String? = nil) throws(PolicyError) {
         var reader = PolicyReader(use: use, isStored: false)
         statements = try reader.read(document)
-        if let flaw = reader.violation { throw flaw }
+        if let violation = reader.violation { throw violation }
         self.use = use
         self.arn = arn
     }
@@ -51,7 +51,7 @@ package struct Policy: Sendable {
                 switch principal {
                 case .account(let account): account
                 case .identity(let identity): identity.account
-                case .everyone, .id, .service, .federated, .nobody: nil
+                case .everyone, .id, .service, .federated, .unsupported: nil
                 }
             })
     }

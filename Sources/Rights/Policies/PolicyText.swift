@@ -4,7 +4,7 @@ internal import JSON
 /// The text of a policy document, as it is stored and shown.
 package enum PolicyText {
     /// The number of characters that count towards IAM's quotas, which exclude whitespace (iam.md section 1).
-    package static func countedCharacters(of document: String) -> Int {
+    package static func quotaCharacterCount(of document: String) -> Int {
         document.unicodeScalars.count { $0 != " " && $0 != "\t" && $0 != "\n" && $0 != "\r" }
     }
 
@@ -21,23 +21,23 @@ package enum PolicyText {
         // Invalid JSON has no principals.
         if let json = try? JSONReader.read(document.utf8.span.bytes) { finder.visit(json, level: 0) }
         var replacements: [Int: String] = [:]
-        for (number, name) in finder.principals { replacements[number] = try replacement(name) }
+        for (stringIndex, name) in finder.principals { replacements[stringIndex] = try replacement(name) }
         guard !replacements.isEmpty else { return document }
 
         let text = Array(document.utf8)
         var result: [UInt8] = []
         var position = 0
-        var number = 0
+        var stringIndex = 0
         while position < text.count {
             var end = position + 1
             if text[position] == UInt8(ascii: "\"") {
                 while text[end] != UInt8(ascii: "\"") { end += text[end] == UInt8(ascii: "\\") ? 2 : 1 }
                 end += 1
-                if let other = replacements[number] {
-                    result += "\"\(JSONEscape.escaped(other))\"".utf8
+                if let newName = replacements[stringIndex] {
+                    result += "\"\(JSONEscape.escaped(newName))\"".utf8
                     position = end
                 }
-                number += 1
+                stringIndex += 1
             }
             result += text[position..<end]
             position = end
@@ -53,19 +53,19 @@ private struct PrincipalFinder {
     private static let path: [Set<String>] = [["Statement"], ["Principal", "NotPrincipal"], ["AWS"]]
 
     private(set) var principals: [(number: Int, name: String)] = []
-    private var count = 0
+    private var stringCount = 0
 
     /// - Parameter level: The number of `path` components matched so far; nil when off the path.
     mutating func visit(_ json: JSONValue, level: Int?) {
         switch json {
         case .string(let text):
-            if level == Self.path.count { principals.append((count, text)) }
-            count += 1
+            if level == Self.path.count { principals.append((stringCount, text)) }
+            stringCount += 1
         case .array(let elements):
             for element in elements { visit(element, level: level) }
         case .object(let members):
             for member in members {
-                count += 1
+                stringCount += 1
                 let isOnPath = level.map { $0 < Self.path.count && Self.path[$0].contains(member.name) } ?? false
                 visit(member.value, level: isOnPath ? level.map { $0 + 1 } : nil)
             }

@@ -8,7 +8,8 @@ package enum PolicyUse: Sendable {
     case resource
     /// Attached to a KMS key. The account's identity policies apply only if the key policy delegates to them.
     case key
-    /// Attached to a role, to define who may assume it. Gates identity policies as a key policy does.
+    /// Attached to a role, to define who may assume it. As with a key policy, the account's identity policies apply
+    /// only if it delegates to them.
     case trust
 
     var hasPrincipals: Bool {
@@ -20,10 +21,10 @@ package enum PolicyUse: Sendable {
 
     /// Whether the account's policies apply only if the resource's policy delegates the decision to the account (iam.md
     /// section 4, step 4).
-    var gatesIdentityPolicies: Bool { self == .key || self == .trust }
+    var requiresDelegation: Bool { self == .key || self == .trust }
 
     /// Whether the missing fields of a short ARN count as `*` (iam.md section 2.3).
-    func completes(shortARN text: String) -> Bool {
+    func padsWithWildcards(shortARN text: String) -> Bool {
         switch self {
         case .identity, .session: true
         case .resource, .key, .trust: text.contains("*")

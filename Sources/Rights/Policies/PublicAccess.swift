@@ -5,14 +5,14 @@ extension Policy {
         statements.contains { statement in
             guard statement.isAllow, let principals = statement.principals else { return false }
             return (principals.isInverted || principals.entries.contains(.everyone))
-                && !statement.conditions.contains(where: \.pinsCaller)
+                && !statement.conditions.contains(where: \.restrictsCaller)
         }
     }
 }
 
 extension Condition {
     /// Keys whose values identify the caller or its location.
-    private static let pinningKeys: Set<KnownKey> = [
+    private static let callerIdentifyingKeys: Set<KnownKey> = [
         .principalARN, .principalAccount, .principalOrganization, .principalOrganizationPaths, .userID, .sourceARN,
         .sourceAccount, .sourceIP,
         .sourceVPC, .sourceVPCEndpoint,
@@ -22,18 +22,19 @@ extension Condition {
     private static let v6BitsMin = 32
 
     /// Whether only specific callers can meet the condition.
-    var pinsCaller: Bool {
-        guard case .known(let key) = key, Self.pinningKeys.contains(key), !comparison.isNegated, !comparison.isIfExists,
-            comparison.quantifier != .all
+    var restrictsCaller: Bool {
+        guard case .known(let key) = key, Self.callerIdentifyingKeys.contains(key), !conditionOperator.isNegated,
+            !conditionOperator.hasIfExistsSuffix,
+            conditionOperator.quantifier != .all
         else { return false }
         switch values {
         case .texts(let patterns), .textsIgnoringCase(let patterns), .arns(let patterns):
-            return !patterns.isEmpty && patterns.allSatisfy(\.isFixed)
+            return !patterns.isEmpty && patterns.allSatisfy(\.identifiesCaller)
         case .numbers(let numbers, .equal): return !numbers.isEmpty
         case .networks(let networks):
             return !networks.isEmpty
                 && networks.allSatisfy { $0.prefixLength >= ($0.isV4 ? Self.v4BitsMin : Self.v6BitsMin) }
-        case .numbers, .dates, .bools, .binaries, .absence, .unreadable: return false
+        case .numbers, .dates, .bools, .binaries, .mustBeAbsent, .unparsable: return false
         }
     }
 }
@@ -41,10 +42,10 @@ extension Condition {
 extension Pattern {
     /// Whether the pattern identifies at least an account, an organization or a role. A pattern with a variable may
     /// match any caller.
-    fileprivate var isFixed: Bool {
+    fileprivate var identifiesCaller: Bool {
         if hasVariables { return false }
         if !hasWildcards { return true }
-        let fields = bytes[..<literalCount].split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
+        let fields = bytes[..<literalPrefixLength].split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
         if fields[0].elementsEqual("arn".utf8) { return fields.count > 5 && !fields[4].isEmpty }
         return fields.count > 1 || fields[0].contains(UInt8(ascii: "/"))
     }

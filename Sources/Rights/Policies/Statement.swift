@@ -29,13 +29,13 @@ final class Statement: Sendable {
         -> Applicability
     {
         guard actions.selects({ $0.matches(request.action.lowercasedName.span, context, steps) }) else {
-            return .otherAction
+            return .actionMismatch
         }
-        guard selects(request.resource, context, steps) else { return .otherResource }
-        guard steps.take(4 * (principals?.entries.count ?? 0)),
+        guard selects(request.resource, context, steps) else { return .resourceMismatch }
+        guard steps.consume(4 * (principals?.entries.count ?? 0)),
             let match = match(request.caller, hasBoundary: hasBoundary)
         else {
-            return .otherPrincipal
+            return .principalMismatch
         }
         for position in conditions.indices where !conditions[position].isMet(context, steps) {
             return .failedCondition(position)
@@ -44,18 +44,19 @@ final class Statement: Sendable {
     }
 
     func selects(_ resource: ResourceName, _ context: RequestContext, _ steps: StepBudget) -> Bool {
-        // Section 2.2: a `NotResource` with an unresolved variable matches nothing, since the exception would otherwise
-        // vanish and the statement would cover too much.
+        // A `NotResource` with an unresolved variable matches nothing, since the exception would otherwise vanish and
+        // the statement would cover too much (iam.md section 2.2).
         if resources.isInverted, !resources.entries.allSatisfy({ $0.canResolveVariables(context) }) { return false }
         return resources.selects { $0.matches(resource, context, steps) }
     }
 
     private func match(_ caller: Caller, hasBoundary: Bool) -> PrincipalMatch? {
         guard let principals else { return .caller }
-        let closest = principals.entries.lazy.compactMap { $0.match(caller) }.max()
-        guard principals.isInverted else { return closest }
-        // Section 2.6: AWS applies a Deny with `NotPrincipal` to every caller that has a boundary, even a listed one.
-        return closest == nil || !isAllow && hasBoundary ? .everyone : nil
+        let bestMatch = principals.entries.lazy.compactMap { $0.match(caller) }.max()
+        guard principals.isInverted else { return bestMatch }
+        // AWS applies a Deny with `NotPrincipal` to every caller that has a boundary, even a listed one (iam.md section
+        // 2.6).
+        return bestMatch == nil || !isAllow && hasBoundary ? .everyone : nil
     }
 }
 
@@ -87,9 +88,9 @@ struct InvertibleList<Entry: Hashable & Sendable>: Hashable, Sendable {
 /// Whether a statement applies to a request, or else the first reason why it does not.
 package enum Applicability: Hashable, Sendable {
     case applies(PrincipalMatch)
-    case otherAction
-    case otherResource
-    case otherPrincipal
+    case actionMismatch
+    case resourceMismatch
+    case principalMismatch
     /// The index of the failed condition in the statement.
     case failedCondition(Int)
 }

@@ -39,16 +39,20 @@ package struct AuditFields: Equatable, Sendable {
     }
 
     package func without(_ field: AuditField) -> AuditFields {
-        var rest = AuditFields()
-        read { for (other, text) in $0 where other != field { rest.add(other, text.text) } }
-        return rest
+        var remainingFields = AuditFields()
+        read { for (other, text) in $0 where other != field { remainingFields.add(other, text.text) } }
+        return remainingFields
     }
 
     /// Returns a copy with each text truncated to the length that `byteCountMax` gives for its field.
-    package func shortened(to byteCountMax: (AuditField) -> Int) -> AuditFields {
-        var short = AuditFields(capacity: 768)
-        read { for (field, text) in $0 { short.add(field, utf8: text.bytes.extracting(first: byteCountMax(field))) } }
-        return short
+    package func truncated(to byteCountMax: (AuditField) -> Int) -> AuditFields {
+        var truncatedFields = AuditFields(capacity: 768)
+        read {
+            for (field, text) in $0 {
+                truncatedFields.add(field, utf8: text.bytes.extracting(first: byteCountMax(field)))
+            }
+        }
+        return truncatedFields
     }
 
     package func has(_ field: AuditField) -> Bool { read { $0[field] != nil } }
@@ -57,7 +61,7 @@ package struct AuditFields: Equatable, Sendable {
     package subscript(field: AuditField) -> String? { read { $0[field]?.text } }
 
     /// Returns the field's values without duplicates, which a retried call may have added.
-    package func all(_ field: AuditField) -> [String] {
+    package func values(_ field: AuditField) -> [String] {
         var texts: [String] = []
         read {
             for (other, text) in $0 where other == field && !texts.contains(where: text.equals) {
@@ -68,29 +72,29 @@ package struct AuditFields: Equatable, Sendable {
     }
 
     private func read<Result>(_ body: (FieldReader) -> Result) -> Result {
-        bytes.withUnsafeBytes { body(FieldReader(rest: $0)) }
+        bytes.withUnsafeBytes { body(FieldReader(remainingBytes: $0)) }
     }
 }
 
 /// Iterates over fields in place, without copying, since searches scan millions of them. Stops at bytes that are not a
 /// valid field.
 package struct FieldReader: Sequence, IteratorProtocol {
-    var rest: UnsafeRawBufferPointer
+    var remainingBytes: UnsafeRawBufferPointer
 
-    package init(rest: UnsafeRawBufferPointer) { self.rest = rest }
+    package init(remainingBytes: UnsafeRawBufferPointer) { self.remainingBytes = remainingBytes }
 
     package mutating func next() -> (field: AuditField, text: UnsafeRawBufferPointer)? {
-        while let tag = rest.first {
+        while let tag = remainingBytes.first {
             var start = 1
             var count = 0
             repeat {
-                guard start < rest.count, start < 5 else { return nil }
-                count |= Int(rest[start] & 0x7F) << (7 * (start - 1))
+                guard start < remainingBytes.count, start < 5 else { return nil }
+                count |= Int(remainingBytes[start] & 0x7F) << (7 * (start - 1))
                 start += 1
-            } while rest[start - 1] >= 0x80
-            guard count <= rest.count - start else { return nil }
-            let text = rest.part(start, count)
-            rest = rest.part(from: start + count)
+            } while remainingBytes[start - 1] >= 0x80
+            guard count <= remainingBytes.count - start else { return nil }
+            let text = remainingBytes.part(start, count)
+            remainingBytes = remainingBytes.part(from: start + count)
             if let field = AuditField(rawValue: tag) { return (field, text) }
         }
         return nil

@@ -2,27 +2,27 @@ package import ByteCodec
 internal import Crypto
 internal import Synchronization
 
-/// The audit record of one call or system event: `time (8) | request (16) | fields`. It is converted to CloudTrail's
+/// The audit record of one call or system event: `time (8) | request ID (16) | fields`. It is converted to CloudTrail's
 /// format when it is read.
 package struct AuditRecord: Equatable, Sendable {
     package static let headerByteCount = 24
 
     /// When the call or event began, in milliseconds since 1970.
     package var time: Int64
-    package var request: AuditID
+    package var requestID: AuditID
     package var fields: AuditFields
 
-    package init(_ fields: AuditFields, at time: Int64, request: AuditID = .random()) {
+    package init(_ fields: AuditFields, at time: Int64, requestID: AuditID = .random()) {
         self.fields = fields
         self.time = time
-        self.request = request
+        self.requestID = requestID
     }
 
     /// Writes the record with a length prefix.
     package func write(to bytes: inout [UInt8]) {
         bytes.write(count: Self.headerByteCount + fields.bytes.count, .uint32)
         bytes.write(time)
-        request.write(to: &bytes)
+        requestID.write(to: &bytes)
         bytes.write(raw: fields.bytes)
     }
 
@@ -30,7 +30,7 @@ package struct AuditRecord: Equatable, Sendable {
         let count = try reader.count(.uint32) - Self.headerByteCount
         guard count >= 0 else { throw .truncated }
         time = try reader.number()
-        request = try AuditID(from: &reader)
+        requestID = try AuditID(from: &reader)
         fields = AuditFields(bytes: try reader.bytes(count))
     }
 }
@@ -51,7 +51,7 @@ package final class AuditRecordBuilder: Sendable {
 
     /// Sets the record's time, in milliseconds since 1970. A call that has waited is recorded with the time of its
     /// response.
-    package func moveTime(to time: Int64) { state.withLock { $0.time = time } }
+    package func setTime(to time: Int64) { state.withLock { $0.time = time } }
 
     /// Whether the call has changed the state, which then keeps this record pending until the trail has it. See
     /// ``Receipts``.

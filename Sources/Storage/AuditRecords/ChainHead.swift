@@ -5,6 +5,7 @@ package struct ChainHead: Equatable, Codable, Sendable {
     package static let empty = ChainHead(count: 0, link: AuditID(high: 0, low: 0))
 
     package var count: UInt64
+    /// The chain hash: the last record's HMAC, which also covers the previous record's. The name is sent in JSON.
     package var link: AuditID
 
     package init(count: UInt64, link: AuditID) {

@@ -6,8 +6,8 @@ internal import Synchronization
 /// Age and size limits for an audit trail.
 package struct Retention: Sendable {
     /// The system event that records a deletion, and the name of its detail that holds the last deleted record number.
-    static let action = "AuditRecordsDeleted"
-    static let detail = "through"
+    static let deletionAction = "AuditRecordsDeleted"
+    static let lastDeletedDetail = "through"
 
     package var days = 400
     /// The size limit for the compressed files.
@@ -22,32 +22,34 @@ package struct Retention: Sendable {
 extension Trail {
     /// Compresses closed files and creates any missing spare files.
     ///
-    /// - Parameter isConfirmed: Whether a clock reading can be trusted. A file's age counts from its compression, so
+    /// - Parameter isTimeTrusted: Whether a clock reading can be trusted. A file's age counts from its compression, so
     ///   compression waits for a trusted time.
-    package func pack(with packing: Packing, isConfirmed: (Int64) -> Bool = { _ in true }) throws {
-        for file in try directory.files(through: head.count).dropLast() where directory.packedByteCount(of: file) == nil
-        {
+    package func compressClosedFiles(with compression: TrailCompression, isTimeTrusted: (Int64) -> Bool = { _ in true })
+        throws
+    {
+        for file in try directory.files(through: head.count).dropLast()
+        where directory.compressedByteCount(of: file) == nil {
             let now = clock()
-            guard isConfirmed(now) else { break }
-            try directory.pack(file, with: packing, at: now)
+            guard isTimeTrusted(now) else { break }
+            try directory.compressFile(file, with: compression, at: now)
         }
         try directory.preallocateSpares()
     }
 
     /// The disk space that the trail uses in addition to its compressed files.
-    package func unpackedByteCount() throws -> Int { try directory.unpackedByteCount() }
+    package func uncompressedByteCount() throws -> Int { try directory.uncompressedByteCount() }
 
     /// Deletes the oldest files while they exceed the age or size limit. The deletion is first recorded on disk.
     ///
-    /// - Parameter needed: Records from this number on are always kept.
-    /// - Parameter isConfirmed: Whether a clock reading can be trusted. If not, nothing is deleted.
+    /// - Parameter firstNeededRecord: Records from this number on are always kept.
+    /// - Parameter isTimeTrusted: Whether a clock reading can be trusted. If not, nothing is deleted.
     /// - Returns: The total size in bytes of the remaining compressed files.
     package func prune(
-        to retention: Retention, keepingFrom needed: UInt64, on eventLoop: any EventLoop,
-        isConfirmed: (Int64) -> Bool = { _ in true }
+        to retention: Retention, keepingFrom firstNeededRecord: UInt64, on eventLoop: any EventLoop,
+        isTimeTrusted: (Int64) -> Bool = { _ in true }
     ) throws -> Int {
         var files = try directory.files(through: head.count).dropLast().map {
-            (file: $0, byteCount: directory.packedByteCount(of: $0))
+            (file: $0, byteCount: directory.compressedByteCount(of: $0))
         }
         // Recount with authenticated sizes, so that padding a file cannot cause records to be deleted.
         if files.compactMap(\.byteCount).reduce(0, +) > retention.byteCount {
@@ -57,29 +59,35 @@ extension Trail {
         }
         let total = files.reduce(0) { $0 + ($1.byteCount ?? 0) }
         let now = clock()
-        guard isConfirmed(now) else { return total }
-        let oldest = now - Int64(retention.days) * 86_400_000
+        guard isTimeTrusted(now) else { return total }
+        let expiryTime = now - Int64(retention.days) * 86_400_000
         var filesToDelete = [TrailFile]()
-        var remaining = total
+        var remainingByteCount = total
         for (file, byteCount) in files {
-            guard let byteCount, file.last < needed,
-                try remaining > retention.byteCount || directory.summary(of: file)?.packedAt ?? .max < oldest
+            guard let byteCount, file.lastRecord < firstNeededRecord,
+                try remainingByteCount > retention.byteCount
+                    || directory.summary(of: file)?.compressedAt ?? .max < expiryTime
             else {
                 break
             }
             filesToDelete.append(file)
-            remaining -= byteCount
+            remainingByteCount -= byteCount
         }
-        guard let first = filesToDelete.first?.first, let last = filesToDelete.last?.last else { return total }
-        if isFailing, directory.releaseLastSpare() {
+        guard let first = filesToDelete.first?.firstRecord, let last = filesToDelete.last?.lastRecord else {
+            return total
+        }
+        if isFailing, directory.releaseReservedSpare() {
             for _ in 0..<200 where isFailing { usleep(10_000) }
         }
         guard !isFailing else { return total }
-        let act = AuditFields(
-            .act, Retention.action,
-            [Retention.detail: "\(last)", "from": "\(first)", "reason": total > retention.byteCount ? "size" : "age"])
-        guard try append(AuditRecord(act.with(.ok), at: clock()), on: eventLoop).wait() else { return total }
+        let deletionEvent = AuditFields(
+            .act, Retention.deletionAction,
+            [
+                Retention.lastDeletedDetail: "\(last)", "from": "\(first)",
+                "reason": total > retention.byteCount ? "size" : "age",
+            ])
+        guard try append(AuditRecord(deletionEvent.with(.ok), at: clock()), on: eventLoop).wait() else { return total }
         try deletionLock.withLock { _ in try filesToDelete.forEach(directory.remove) }
-        return remaining
+        return remainingByteCount
     }
 }

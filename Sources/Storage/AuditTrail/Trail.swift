@@ -67,19 +67,19 @@ package final class Trail: Sendable {
     /// Finds the end of the chain and starts the writer thread. ``close()`` stops the thread.
     ///
     /// - Parameter key: The HMAC key specific to this node's chain.
-    /// - Parameter anchored: The number of the chain's records that the cluster has anchored.
+    /// - Parameter anchoredCount: The record count of the chain's anchor, the head that the replicated state records.
     /// - Parameter clock: Returns milliseconds since 1970.
     package init(
-        path: String, key: HMACKey, anchored: UInt64 = 0, failureMode: FailureMode,
+        path: String, key: HMACKey, anchoredCount: UInt64 = 0, failureMode: FailureMode,
         recording: RecordingState = RecordingState(isForcedOn: true), logger: Logger,
         clock: @escaping @Sendable () -> Int64
     ) throws {
         directory = TrailDirectory(path: path, key: key)
-        let (head, damaged) = try directory.recover(anchored: anchored)
-        if let damaged {
+        let (head, firstDamagedRecord) = try directory.recover(anchoredCount: anchoredCount)
+        if let firstDamagedRecord {
             logger.error(
                 "a record of the audit trail is damaged; run 'conclave audit verify'",
-                metadata: ["record": "\(damaged)"])
+                metadata: ["record": "\(firstDamagedRecord)"])
         }
         self.failureMode = failureMode
         self.logger = logger
@@ -87,7 +87,7 @@ package final class Trail: Sendable {
         atStartup = (head.count, clock())
         self.recording = recording
         state = Mutex(State(head: head))
-        if damaged != nil { reportDamage() }
+        if firstDamagedRecord != nil { reportDamage() }
         thread.withLock { $0 = WorkerThread("audit") { self.run() } }
     }
 
@@ -103,7 +103,7 @@ package final class Trail: Sendable {
     /// to the replicated state.
     package var isInUse: Bool { recording.isOn || head.count > 0 }
     /// Whether the trail is off and empty, and the cluster's audit switch was never set.
-    package var isUnused: Bool { !isInUse && recording.followedIndex == 0 }
+    package var isUnused: Bool { !isInUse && recording.appliedSwitchIndex == 0 }
     /// Whether so many calls were served without a record that the replicated state can hold no more pending records
     /// for writes.
     package var hasExceededPendingLimit: Bool {
@@ -114,7 +114,7 @@ package final class Trail: Sendable {
 
     /// - Returns: A future for whether the record reached the disk. The future never fails.
     package func append(_ record: AuditRecord, on eventLoop: any EventLoop) -> EventLoopFuture<Bool> {
-        let (written, isFirst): (EventLoopFuture<Bool>, Bool) = state.withLock { state in
+        let (written, isFirstWaiter): (EventLoopFuture<Bool>, Bool) = state.withLock { state in
             guard state.failure == nil, record.fields.bytes.count <= Self.recordByteCountMax else {
                 state.missedCount += 1
                 return (eventLoop.makeSucceededFuture(false), false)
@@ -128,7 +128,7 @@ package final class Trail: Sendable {
             return (promise.futureResult, true)
         }
         // Wake the writer at the end of this loop iteration, so that the loop's other requests share the sync.
-        if isFirst { eventLoop.execute { self.wakeup.nudge() } }
+        if isFirstWaiter { eventLoop.execute { self.wakeup.nudge() } }
         return written
     }
 
@@ -195,19 +195,20 @@ package final class Trail: Sendable {
 
     /// - Parameter records: An empty buffer. It is swapped with the queue, and holds the dequeued records on return.
     private func writeQueued(_ writer: inout ChainWriter, _ records: inout QueuedRecords) {
-        let gap: Int? = state.withLock { state in
+        let unreportedCount: Int? = state.withLock { state in
             swap(&records, &state.records)
             swap(&state.inFlightWaiters, &state.waiters)
             state.stallTicks = 0
             return state.failure != nil || state.missedCount > state.reportedCount
                 ? state.missedCount - state.reportedCount : nil
         }
-        let end = writer.head.count + UInt64(records.count)
+        let lastQueuedRecord = writer.head.count + UInt64(records.count)
         // Writing this record also tests whether the disk has recovered.
-        if let gap {
+        if let unreportedCount {
             records.append(
                 AuditRecord(
-                    AuditFields(.act, "AuditGap", ["count": "\(gap)", "onFailure": failureMode.rawValue]).with(.failed),
+                    AuditFields(.act, "AuditGap", ["count": "\(unreportedCount)", "onFailure": failureMode.rawValue])
+                        .with(.failed),
                     at: clock()))
         }
         do {
@@ -216,7 +217,7 @@ package final class Trail: Sendable {
             state.withLock {
                 $0.head = writer.head
                 $0.stallTicks = nil
-                $0.missedCount = $0.missedCount + Int(end - writer.head.count)
+                $0.missedCount = $0.missedCount + Int(lastQueuedRecord - writer.head.count)
             }
             return fail("\(error)")
         }
@@ -228,7 +229,7 @@ package final class Trail: Sendable {
             hasFailure.store(false, ordering: .relaxed)
             state.head = writer.head
             state.stallTicks = nil
-            state.reportedCount += gap ?? 0
+            state.reportedCount += unreportedCount ?? 0
             return (state.inFlightWaiters, state.failure != nil)
         }
         for waiter in completed { waiter.promise.succeed(true) }

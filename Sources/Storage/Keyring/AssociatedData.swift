@@ -1,7 +1,7 @@
 internal import ByteCodec
 
 /// What a ciphertext or derived key is used for. Included in all associated data and in every derivation label.
-enum Purpose: String, Sendable {
+enum KeyPurpose: String, Sendable {
     case keyCheck = "key-check"
     case rootKey = "root-key"
     case sealPair = "seal-pair"
@@ -36,23 +36,23 @@ enum Purpose: String, Sendable {
 /// bytes.
 struct AssociatedData: ByteWriter {
     /// Inline storage, which avoids an allocation in nearly all cases.
-    private var short = ShortBytes()
-    /// Holds all the bytes once they no longer fit in `short`.
-    private var long: [UInt8] = []
+    private var inlineBytes = ShortBytes()
+    /// Holds all the bytes once they no longer fit in `inlineBytes`.
+    private var heapBytes: [UInt8] = []
 
-    init(cluster: String, purpose: Purpose, keyReference: String) {
+    init(clusterID: String, purpose: KeyPurpose, keyReference: String) {
         write(raw: "conclave-aad-v1".utf8.span.bytes)
-        append(cluster)
+        append(clusterID)
         append(purpose.rawValue)
         append(keyReference)
     }
 
     /// A copy of the bytes.
-    var bytes: [UInt8] { long.isEmpty ? short.array : long }
+    var bytes: [UInt8] { heapBytes.isEmpty ? inlineBytes.array : heapBytes }
 
     func withBytes<Result, Failure: Error>(_ body: (RawSpan) throws(Failure) -> Result) throws(Failure) -> Result {
-        if long.isEmpty { return try body(short.span.bytes) }
-        return try body(long.span.bytes)
+        if heapBytes.isEmpty { return try body(inlineBytes.span.bytes) }
+        return try body(heapBytes.span.bytes)
     }
 
     mutating func append(_ text: String) { write(text, length: .uint32) }
@@ -62,11 +62,11 @@ struct AssociatedData: ByteWriter {
         write(number)
     }
 
-    mutating func write(raw more: RawSpan) {
-        if long.isEmpty {
-            if short.count + more.byteCount <= ShortBytes.capacity { return short.write(raw: more) }
-            long = short.array
+    mutating func write(raw newBytes: RawSpan) {
+        if heapBytes.isEmpty {
+            if inlineBytes.count + newBytes.byteCount <= ShortBytes.capacity { return inlineBytes.write(raw: newBytes) }
+            heapBytes = inlineBytes.array
         }
-        long.write(raw: more)
+        heapBytes.write(raw: newBytes)
     }
 }

@@ -4,19 +4,19 @@ package import Crypto
 package final class KeyMaterial: Sendable {
     private static let checksumByteCount = 4
 
-    let wrapping: WrappingKey
-    private let cluster: String
+    let wrappingKey: WrappingKey
+    private let clusterID: String
 
     /// - Parameter wrapped: The output of ``Keyring/wrapKeyMaterial(_:reference:)``.
     package init(wrapped: [UInt8], reference: String, keyring: Keyring) throws(KeyringError) {
-        cluster = keyring.clusterID
-        wrapping = WrappingKey(
+        clusterID = keyring.clusterID
+        wrappingKey = WrappingKey(
             reference: reference, key: try keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference),
-            cluster: cluster)
+            clusterID: clusterID)
     }
 
-    /// The key reference embedded in this key's ciphertexts.
-    package var reference: String { wrapping.reference }
+    /// The key reference: the text, embedded in each of this key's ciphertexts, that identifies the key.
+    package var reference: String { wrappingKey.reference }
 
     /// Returns a `CiphertextBlob`: a ``MessageWrap`` followed by a prefix of its SHA-256, which distinguishes a damaged
     /// blob from one made with an unknown key.
@@ -25,7 +25,9 @@ package final class KeyMaterial: Sendable {
     ///
     /// - Parameter context: The names and values of the encryption context, in a canonical order.
     package func encrypt(_ plaintext: SecretBytes, context: [String]) -> [UInt8] {
-        let message = MessageWrap.seal(plaintext.bytes, under: wrapping, cluster: cluster, purpose: .kmsCiphertext) {
+        let message = MessageWrap.seal(
+            plaintext.bytes, under: wrappingKey, clusterID: clusterID, purpose: .kmsCiphertext
+        ) {
             data in
             for text in context { data.append(text) }
         }
@@ -37,7 +39,7 @@ package final class KeyMaterial: Sendable {
         guard Self.reference(in: blob) == reference else { throw .notAuthentic }
         let message = Array(blob.dropLast(Self.checksumByteCount))
         return try MessageWrap.open(
-            message.span.bytes, cluster: cluster, purpose: .kmsCiphertext, find: { _ in wrapping },
+            message.span.bytes, clusterID: clusterID, purpose: .kmsCiphertext, findKey: { _ in wrappingKey },
             fields: { data in for text in context { data.append(text) } })
     }
 

@@ -23,25 +23,26 @@ final class KeySet: Sendable {
     /// The keys of one term.
     final class Generation: Sendable {
         let term: UInt32
-        let domain: Keyring.DomainKey
-        let secretsManager: WrappingKey
-        let credentials: WrappingKey
+        let domainKey: Keyring.DomainKey
+        let secretsManagerKey: WrappingKey
+        let credentialsKey: WrappingKey
 
         fileprivate init(_ term: UInt32, of file: KeyringFile, under root: WrappingKey) throws(KeyringError) {
             func open(_ family: KeyFamily, under parent: WrappingKey) throws(KeyringError) -> WrappingKey {
                 let reference = family.reference(term)
                 return WrappingKey(
-                    reference: reference, key: try file.open(reference, under: parent), cluster: file.clusterID)
+                    reference: reference, key: try file.open(reference, under: parent), clusterID: file.clusterID)
             }
-            let wrapping = try open(.domain, under: root)
+            let domainWrappingKey = try open(.domain, under: root)
             self.term = term
-            domain = Keyring.DomainKey(
-                wrapping: wrapping, recordSaltKey: HMACKey(wrapping.messageKey(.recordSalt, salt: RawSpan())),
+            domainKey = Keyring.DomainKey(
+                wrappingKey: domainWrappingKey,
+                recordSaltKey: HMACKey(domainWrappingKey.messageKey(.recordSalt, salt: RawSpan())),
                 recordAADPrefix: AssociatedData(
-                    cluster: file.clusterID, purpose: .record, keyReference: wrapping.reference
+                    clusterID: file.clusterID, purpose: .record, keyReference: domainWrappingKey.reference
                 ).bytes)
-            secretsManager = try open(.secretsManager, under: wrapping)
-            credentials = try open(.credentials, under: wrapping)
+            secretsManagerKey = try open(.secretsManager, under: domainWrappingKey)
+            credentialsKey = try open(.credentials, under: domainWrappingKey)
         }
     }
 
@@ -49,7 +50,7 @@ final class KeySet: Sendable {
     static let fingerprintReference = "kek/fingerprint/1"
 
     let file: KeyringFile
-    let root: SecretBytes
+    let rootKey: SecretBytes
     /// Oldest first. There is more than one generation only during a key rotation.
     let generations: [Generation]
     let terms: ClosedRange<UInt32>
@@ -60,73 +61,79 @@ final class KeySet: Sendable {
     let fingerprintKey: HMACKey
 
     init(_ file: KeyringFile, root: SecretBytes) throws(KeyringError) {
-        let rootKey = WrappingKey(root: root, id: file.rootKeyID, cluster: file.clusterID)
-        let found = Set(file.keys.compactMap { KeyFamily.domain.term(of: $0.reference) }).sorted()
-        generations = try found.map { term throws(KeyringError) in try Generation(term, of: file, under: rootKey) }
+        let rootKey = WrappingKey(root: root, id: file.rootKeyID, clusterID: file.clusterID)
+        let storedTerms = Set(file.keys.compactMap { KeyFamily.domain.term(of: $0.reference) }).sorted()
+        generations = try storedTerms.map { term throws(KeyringError) in try Generation(term, of: file, under: rootKey)
+        }
         guard let oldest = generations.first, let newest = generations.last else {
             throw .file("the keyring has no domain key")
         }
         self.file = file
-        self.root = root
+        self.rootKey = root
         terms = oldest.term...newest.term
         keyEncryptionKeys = Dictionary(
-            uniqueKeysWithValues: generations.flatMap { [$0.secretsManager, $0.credentials] }.map { ($0.reference, $0) }
+            uniqueKeysWithValues: generations.flatMap { [$0.secretsManagerKey, $0.credentialsKey] }.map {
+                ($0.reference, $0)
+            }
         )
-        fingerprintKey = HMACKey(try file.open(Self.fingerprintReference, under: newest.domain.wrapping))
+        fingerprintKey = HMACKey(try file.open(Self.fingerprintReference, under: newest.domainKey.wrappingKey))
     }
 
     func generation(withDomainKey reference: String) -> Generation? {
-        generations.first { $0.domain.wrapping.reference == reference }
+        generations.first { $0.domainKey.wrappingKey.reference == reference }
     }
 
     /// Generates random keys for a term, wrapped for storage in a keyring file.
-    static func make(term: UInt32, fingerprintKey: SecretBytes, under root: WrappingKey, cluster: String)
+    static func generateKeys(term: UInt32, fingerprintKey: SecretBytes, under root: WrappingKey, clusterID: String)
         -> [KeyringFile.Key]
     {
         let bytes = SecretBytes.random(count: AESGCM.keyByteCount)
-        let domain = WrappingKey(reference: KeyFamily.domain.reference(term), key: bytes, cluster: cluster)
+        let domain = WrappingKey(reference: KeyFamily.domain.reference(term), key: bytes, clusterID: clusterID)
         return [
-            .init(domain.reference, bytes, under: root, cluster: cluster),
+            .init(domain.reference, bytes, under: root, clusterID: clusterID),
             .init(
                 KeyFamily.secretsManager.reference(term), .random(count: AESGCM.keyByteCount), under: domain,
-                cluster: cluster),
+                clusterID: clusterID),
             .init(
                 KeyFamily.credentials.reference(term), .random(count: AESGCM.keyByteCount), under: domain,
-                cluster: cluster),
-            .init(fingerprintReference, fingerprintKey, under: domain, cluster: cluster),
+                clusterID: clusterID),
+            .init(fingerprintReference, fingerprintKey, under: domain, clusterID: clusterID),
         ]
     }
 
     /// Returns the existing keys plus keys for a newer term, wrapped for a file with a new root key.
     func adding(term: UInt32, under newRoot: WrappingKey) throws(KeyringError) -> [KeyringFile.Key] {
-        let oldRoot = WrappingKey(root: root, id: file.rootKeyID, cluster: file.clusterID)
-        let kept = try file.keys.filter { $0.reference != Self.fingerprintReference }.map {
+        let oldRoot = WrappingKey(root: rootKey, id: file.rootKeyID, clusterID: file.clusterID)
+        let existingKeys = try file.keys.filter { $0.reference != Self.fingerprintReference }.map {
             key throws(KeyringError) -> KeyringFile.Key in
             guard KeyFamily.domain.term(of: key.reference) != nil else { return key }
             return .init(
-                key.reference, try file.open(key.reference, under: oldRoot), under: newRoot, cluster: file.clusterID)
+                key.reference, try file.open(key.reference, under: oldRoot), under: newRoot, clusterID: file.clusterID)
         }
         let fingerprintKey = try file.open(
-            Self.fingerprintReference, under: generations[generations.count - 1].domain.wrapping)
-        return kept + Self.make(term: term, fingerprintKey: fingerprintKey, under: newRoot, cluster: file.clusterID)
+            Self.fingerprintReference, under: generations[generations.count - 1].domainKey.wrappingKey)
+        return existingKeys
+            + Self.generateKeys(term: term, fingerprintKey: fingerprintKey, under: newRoot, clusterID: file.clusterID)
     }
 }
 
 extension WrappingKey {
-    init(root: SecretBytes, id: String, cluster: String) {
-        self.init(reference: "root/" + id, key: root, cluster: cluster)
+    init(root: SecretBytes, id: String, clusterID: String) {
+        self.init(reference: "root/" + id, key: root, clusterID: clusterID)
     }
 }
 
-extension Purpose {
+extension KeyPurpose {
     fileprivate init(ofKey reference: String) {
         self = KeyFamily.domain.term(of: reference) == nil ? .keyEncryptionKey : .domainKey
     }
 }
 
 extension KeyringFile.Key {
-    fileprivate init(_ reference: String, _ key: SecretBytes, under parent: WrappingKey, cluster: String) {
-        let wrapped = MessageWrap.seal(key.bytes, under: parent, cluster: cluster, purpose: Purpose(ofKey: reference)) {
+    fileprivate init(_ reference: String, _ key: SecretBytes, under parent: WrappingKey, clusterID: String) {
+        let wrapped = MessageWrap.seal(
+            key.bytes, under: parent, clusterID: clusterID, purpose: KeyPurpose(ofKey: reference)
+        ) {
             $0.append(reference)
         }
         self.init(reference: reference, wrapped: wrapped)
@@ -139,8 +146,8 @@ extension KeyringFile {
             throw .unknownKey(reference: reference)
         }
         return try MessageWrap.open(
-            key.wrapped.span.bytes, cluster: clusterID, purpose: Purpose(ofKey: reference),
-            find: { $0 == parent.reference ? parent : nil },
+            key.wrapped.span.bytes, clusterID: clusterID, purpose: KeyPurpose(ofKey: reference),
+            findKey: { $0 == parent.reference ? parent : nil },
             fields: { $0.append(reference) })
     }
 }

@@ -13,7 +13,7 @@ extension Keyring {
     /// What ``importFromJoin(_:seal:path:)`` takes. Zeroed with the last reference: keep it for the length of one answer.
     package func exportForJoin() -> SecretBytes {
         let keys = keys
-        let (file, root) = (keys.file, keys.root)
+        let (file, root) = (keys.file, keys.rootKey)
         var rest: [UInt8] = []
         rest.write(clusterID, length: .uint32)
         rest.write(file.rootKeyID, length: .uint32)
@@ -43,9 +43,9 @@ extension Keyring {
                 )
             }
         } catch { throw .notAuthentic }
-        file.seal(root, underFirst: seal)
+        file.seal(root, underInitial: seal)
         // Opens every key, so that no file is written that does not.
-        let keyring = try Keyring(file, root: root)
+        let keyring = try Keyring(file, rootKey: root)
         try PrivateFile.write(file.encode().span.bytes, to: path)
         return keyring
     }

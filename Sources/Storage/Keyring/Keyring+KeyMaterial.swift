@@ -4,8 +4,8 @@ package import Crypto
 extension Keyring {
     /// - Parameter reference: Identifies one generation of one key. Unwrapping requires the same reference.
     package func wrapKeyMaterial(_ material: SecretBytes, reference: String) throws(KeyringError) -> [UInt8] {
-        let domain = current.domain.wrapping
-        return MessageWrap.seal(material.bytes, under: domain, cluster: clusterID, purpose: .keyEncryptionKey) {
+        let domain = currentGeneration.domainKey.wrappingKey
+        return MessageWrap.seal(material.bytes, under: domain, clusterID: clusterID, purpose: .keyEncryptionKey) {
             $0.append(reference)
         }
     }
@@ -13,7 +13,7 @@ extension Keyring {
     /// - Throws: ``KeyringError/notAuthentic``; ``KeyringError/unknownKey(reference:)``.
     package func unwrapKeyMaterial(_ wrapped: RawSpan, reference: String) throws(KeyringError) -> SecretBytes {
         try MessageWrap.open(
-            wrapped, cluster: clusterID, purpose: .keyEncryptionKey, find: domainKey(named:),
+            wrapped, clusterID: clusterID, purpose: .keyEncryptionKey, findKey: domainKey(named:),
             fields: { $0.append(reference) })
     }
 }

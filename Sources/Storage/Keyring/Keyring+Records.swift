@@ -56,12 +56,12 @@ extension Keyring {
         var aad = recordAssociatedData(domain, table: table, key: key, revision: revision)
         let aadByteCount = aad.count
         aad.write(count: plaintext.byteCount, .uint32)
-        let synthetic = domain.recordSaltKey.authenticate(aad.span.bytes, plaintext)
+        let saltAndNonce = domain.recordSaltKey.authenticate(aad.span.bytes, plaintext)
 
         output.storeBytes(of: Self.recordFormat, as: UInt8.self)
         output.storeBytes(of: term.bigEndian, toByteOffset: Self.termOffset, as: UInt32.self)
         output.storeBytes(of: revision.bigEndian, toByteOffset: Self.revisionOffset, as: UInt64.self)
-        synthetic.withUnsafeBytes {
+        saltAndNonce.withUnsafeBytes {
             UnsafeMutableRawBufferPointer(rebasing: output[Self.saltOffset..<Self.ciphertextOffset])
                 .copyMemory(
                     from: UnsafeRawBufferPointer(rebasing: $0[..<(MessageWrap.saltByteCount + AESGCM.nonceByteCount)]))
@@ -69,7 +69,7 @@ extension Keyring {
         let salt = RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: output[Self.saltOffset..<Self.nonceOffset]))
         let nonce = RawSpan(
             _unsafeBytes: UnsafeRawBufferPointer(rebasing: output[Self.nonceOffset..<Self.ciphertextOffset]))
-        domain.wrapping.withMessageKey(.record, salt: salt) {
+        domain.wrappingKey.withMessageKey(.record, salt: salt) {
             AESGCM.seal(
                 plaintext, key: $0, nonce: nonce, aad: aad.span.bytes.extracting(first: aadByteCount),
                 into: UnsafeMutableRawBufferPointer(
@@ -92,17 +92,18 @@ extension Keyring {
     {
         plaintext.removeAll(keepingCapacity: true)
         plaintext.append(contentsOf: repeatElement(0, count: Self.plaintextByteCount(ofRecord: sealed)))
-        try plaintext.withUnsafeMutableBufferPointer { space throws(KeyringError) in
-            try openRecord(sealed, table: table, key: key, to: UnsafeMutableRawBufferPointer(space))
+        try plaintext.withUnsafeMutableBufferPointer { buffer throws(KeyringError) in
+            try openRecord(sealed, table: table, key: key, to: UnsafeMutableRawBufferPointer(buffer))
         }
     }
 
     /// Opens a row for the duration of `body`. Rows of up to 1 KiB use stack memory.
     package func withOpenRecord(_ sealed: RawSpan, table: String, key: RawSpan, _ body: (RawSpan) throws -> Void) throws
     {
-        try withUnsafeTemporaryAllocation(byteCount: Self.plaintextByteCount(ofRecord: sealed), alignment: 1) { space in
-            try openRecord(sealed, table: table, key: key, to: space)
-            try body(UnsafeRawBufferPointer(space).bytes)
+        try withUnsafeTemporaryAllocation(byteCount: Self.plaintextByteCount(ofRecord: sealed), alignment: 1) {
+            buffer in
+            try openRecord(sealed, table: table, key: key, to: buffer)
+            try body(UnsafeRawBufferPointer(buffer).bytes)
         }
     }
 
@@ -119,7 +120,8 @@ extension Keyring {
         let ciphertext = sealed.extracting(Self.ciphertextOffset..<sealed.byteCount)
         let nonce = sealed.extracting(Self.nonceOffset..<Self.ciphertextOffset)
         do throws(CryptoError) {
-            try domain.wrapping.withMessageKey(.record, salt: sealed.extracting(Self.saltOffset..<Self.nonceOffset)) {
+            try domain.wrappingKey.withMessageKey(.record, salt: sealed.extracting(Self.saltOffset..<Self.nonceOffset))
+            {
                 key throws(CryptoError) in
                 try AESGCM.open(ciphertext, key: key, nonce: nonce, aad: aad.span.bytes, to: plaintext)
             }
@@ -159,7 +161,9 @@ extension Keyring {
     /// Seals an entry of the replicated log. The output is randomized, so only the proposing node calls this, once per
     /// entry.
     package func sealLogEntry(_ plaintext: RawSpan) -> [UInt8] {
-        MessageWrap.seal(plaintext, under: current.domain.wrapping, cluster: clusterID, purpose: .logEntry) { _ in }
+        MessageWrap.seal(
+            plaintext, under: currentGeneration.domainKey.wrappingKey, clusterID: clusterID, purpose: .logEntry
+        ) { _ in }
     }
 
     /// Opens an entry sealed by ``sealLogEntry(_:)``, replacing the contents of `plaintext`.
@@ -173,7 +177,7 @@ extension Keyring {
         try MessageWrap.openLogEntry(sealed, into: &plaintext) { reference in
             guard let generation = keys.generation(withDomainKey: reference) else { return nil }
             term = generation.term
-            return generation.domain.wrapping
+            return generation.domainKey.wrappingKey
         }
         return term
     }

@@ -16,9 +16,9 @@ extension Keyring {
     package func rewrap(_ value: EncryptedValue, for context: ValueContext, term: UInt32) throws(KeyringError)
         -> EncryptedValue
     {
-        let key = try generation(term).secretsManager
+        let key = try generation(term).secretsManagerKey
         let wrapped = try MessageWrap.rewrap(
-            value.wrappedDataKey.span.bytes, under: key, cluster: clusterID, purpose: .dataKey, find: wrappingKey
+            value.wrappedDataKey.span.bytes, under: key, clusterID: clusterID, purpose: .dataKey, findKey: wrappingKey
         ) {
             Self.bind(&$0, to: context)
         }
@@ -29,8 +29,8 @@ extension Keyring {
         throws(KeyringError) -> [UInt8]
     {
         try MessageWrap.rewrap(
-            wrapped.span.bytes, under: try generation(term).credentials, cluster: clusterID, purpose: .credential,
-            find: wrappingKey
+            wrapped.span.bytes, under: try generation(term).credentialsKey, clusterID: clusterID, purpose: .credential,
+            findKey: wrappingKey
         ) {
             $0.append(account)
             $0.append(accessKeyID)
@@ -40,8 +40,8 @@ extension Keyring {
     package func rewrapKeyMaterial(_ wrapped: [UInt8], reference: String, term: UInt32) throws(KeyringError) -> [UInt8]
     {
         try MessageWrap.rewrap(
-            wrapped.span.bytes, under: try domainKey(term: term).wrapping, cluster: clusterID,
-            purpose: .keyEncryptionKey, find: domainKey(named:),
+            wrapped.span.bytes, under: try domainKey(term: term).wrappingKey, clusterID: clusterID,
+            purpose: .keyEncryptionKey, findKey: domainKey(named:),
             fields: { $0.append(reference) })
     }
 

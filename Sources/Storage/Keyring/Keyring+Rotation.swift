@@ -6,12 +6,12 @@ internal import Files
 /// effect.
 extension Keyring {
     /// Generates a new root key and the keys for `term`. Does nothing unless `term` is newer than all existing terms.
-    package func makeKeys(term: UInt32, at path: String) throws(KeyringError) {
-        try change(at: path) { file, root throws(KeyringError) in
+    package func generateKeys(term: UInt32, at path: String) throws(KeyringError) {
+        try updateFile(at: path) { file, root throws(KeyringError) in
             guard term > terms.upperBound else { return }
             let id = Self.randomIdentifier()
             root = .random(count: AESGCM.keyByteCount)
-            let wrapped = try keys.adding(term: term, under: WrappingKey(root: root, id: id, cluster: clusterID))
+            let wrapped = try keys.adding(term: term, under: WrappingKey(root: root, id: id, clusterID: clusterID))
             file = file.replacing(root: root, rootKeyID: id, keys: wrapped)
         }
     }
@@ -24,10 +24,12 @@ extension Keyring {
     /// useless once the old keys are destroyed.
     package func exportForMember() -> [UInt8] {
         let keys = keys
-        let root = keys.root
+        let root = keys.rootKey
         var bytes: [UInt8] = []
         bytes.write(
-            field: MessageWrap.seal(root.bytes, under: current.domain.wrapping, cluster: clusterID, purpose: .newKeys) {
+            field: MessageWrap.seal(
+                root.bytes, under: currentGeneration.domainKey.wrappingKey, clusterID: clusterID, purpose: .newKeys
+            ) {
                 _ in
             })
         bytes.write(keys.file.rootKeyID)
@@ -44,16 +46,16 @@ extension Keyring {
             (root: try reader.field(), id: try reader.text(), keys: try reader.keys())
         }
         guard let (wrappedRoot, id, wrapped) = parts else { throw .notAuthentic }
-        try change(at: path) { file, root throws(KeyringError) in
+        try updateFile(at: path) { file, root throws(KeyringError) in
             guard term > terms.upperBound else { return }
             root = try MessageWrap.open(
-                wrappedRoot.span.bytes, cluster: clusterID, purpose: .newKeys, find: domainKey(named:)
+                wrappedRoot.span.bytes, clusterID: clusterID, purpose: .newKeys, findKey: domainKey(named:)
             ) { _ in }
-            let inUse = file.keys.filter {
+            let keysInUse = file.keys.filter {
                 KeyFamily.term(of: $0.reference) == currentTerm && KeyFamily.domain.term(of: $0.reference) == nil
             }
             file = file.replacing(root: root, rootKeyID: id, keys: wrapped)
-            guard inUse.allSatisfy(wrapped.contains), try KeySet(file, root: root).terms.upperBound == term else {
+            guard keysInUse.allSatisfy(wrapped.contains), try KeySet(file, root: root).terms.upperBound == term else {
                 throw .notAuthentic
             }
         }
@@ -61,7 +63,7 @@ extension Keyring {
 
     /// Destroys the keys of all earlier terms, including copies in temporary files.
     package func destroyKeys(before term: UInt32, at path: String) throws(KeyringError) {
-        try change(at: path) { file, _ throws(KeyringError) in
+        try updateFile(at: path) { file, _ throws(KeyringError) in
             do throws(FileFailure) { try DurableFile.removeTemporaryFiles(of: path) } catch { throw .file("\(error)") }
             file.keys.removeAll { KeyFamily.term(of: $0.reference) ?? term < term }
         }

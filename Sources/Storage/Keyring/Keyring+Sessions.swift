@@ -9,7 +9,7 @@ extension Keyring {
     ///
     /// - Throws: ``KeyringError/unknownKey(reference:)`` for a term that this keyring does not hold.
     package func sessionSeed(term: UInt32) throws(KeyringError) -> [UInt8] {
-        try domainKey(term: term).wrapping.messageKey(.sessionSeed, salt: RawSpan()).withUnsafeBytes { [UInt8]($0) }
+        try domainKey(term: term).wrappingKey.messageKey(.sessionSeed, salt: RawSpan()).withUnsafeBytes { [UInt8]($0) }
     }
 
     /// Derives the key as a fingerprint with an empty account, so that it cannot equal the fingerprint of any secret

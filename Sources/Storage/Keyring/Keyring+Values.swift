@@ -93,12 +93,12 @@ extension Keyring {
 
     private func unwrap(_ dataKey: RawSpan, for context: ValueContext, under material: KeyMaterial?) throws(KeyringError) -> SecretBytes {
         try MessageWrap.open(
-            dataKey, cluster: clusterID, purpose: .dataKey, find: { material?.wrapping ?? wrappingKey($0) }, fields: { Self.bind(&$0, to: context) })
+            dataKey, clusterID: clusterID, purpose: .dataKey, findKey: { material?.wrappingKey ?? wrappingKey($0) }, fields: { Self.bind(&$0, to: context) })
     }
 
     private func wrap(_ dataKey: SecretBytes, of ciphertext: ArraySlice<UInt8>, for context: ValueContext, under material: KeyMaterial?) -> EncryptedValue {
-        let key = material?.wrapping ?? current.secretsManager
-        let wrapped = MessageWrap.seal(dataKey.bytes, under: key, cluster: clusterID, purpose: .dataKey) { Self.bind(&$0, to: context) }
+        let key = material?.wrappingKey ?? currentGeneration.secretsManagerKey
+        let wrapped = MessageWrap.seal(dataKey.bytes, under: key, clusterID: clusterID, purpose: .dataKey) { Self.bind(&$0, to: context) }
         return EncryptedValue(keyReference: key.reference, wrappedDataKey: wrapped[...], ciphertext: ciphertext)
     }
 
@@ -139,8 +139,8 @@ extension Keyring {
                 AESGCM.wipeCachedKey()
             }
             try MessageWrap.open(
-                value.wrappedDataKey.bytes, expecting: value.keyReference, cluster: clusterID, purpose: .dataKey,
-                find: { material?.wrapping ?? wrappingKey($0) }, fields: { Self.bind(&$0, to: context) }, to: dataKey)
+                value.wrappedDataKey.bytes, expecting: value.keyReference, clusterID: clusterID, purpose: .dataKey,
+                findKey: { material?.wrappingKey ?? wrappingKey($0) }, fields: { Self.bind(&$0, to: context) }, to: dataKey)
             do throws(CryptoError) {
                 try aad.withBytes { aad throws(CryptoError) in
                     try AESGCM.open(
@@ -160,7 +160,7 @@ extension Keyring {
     ///
     /// The name stands in for the ARN: a repeated `CreateSecret` compares equal although its ARN suffix was chosen anew.
     package func fingerprint(_ value: SecretBytes, account: String, name: String, versionID: String, kind: ValueKind) -> Digest {
-        var prefix = AssociatedData(cluster: clusterID, purpose: .fingerprint, keyReference: KeySet.fingerprintReference)
+        var prefix = AssociatedData(clusterID: clusterID, purpose: .fingerprint, keyReference: KeySet.fingerprintReference)
         prefix.append(account)
         prefix.append(name)
         prefix.append(versionID)
@@ -177,7 +177,7 @@ extension Keyring {
     }
 
     private func valueAssociatedData(_ context: ValueContext) -> AssociatedData {
-        var aad = AssociatedData(cluster: clusterID, purpose: .value, keyReference: "")
+        var aad = AssociatedData(clusterID: clusterID, purpose: .value, keyReference: "")
         aad.append(context.arn)
         aad.append(context.versionID)
         aad.append(UInt64(context.kind.rawValue))
@@ -189,7 +189,7 @@ extension Keyring {
 
     /// Encrypts the secret half of an access key. It must be recoverable: SigV4 is an HMAC scheme.
     package func wrapCredential(_ secret: SecretBytes, accessKeyID: String, account: String) -> [UInt8] {
-        MessageWrap.seal(secret.bytes, under: current.credentials, cluster: clusterID, purpose: .credential) {
+        MessageWrap.seal(secret.bytes, under: currentGeneration.credentialsKey, clusterID: clusterID, purpose: .credential) {
             $0.append(account)
             $0.append(accessKeyID)
         }
@@ -199,7 +199,7 @@ extension Keyring {
     ///
     /// - Throws: ``KeyringError/notAuthentic`` when it belongs to another key id or account; ``KeyringError/unknownKey(reference:)``.
     package func unwrapCredential(_ wrapped: RawSpan, accessKeyID: String, account: String) throws(KeyringError) -> SecretBytes {
-        return try MessageWrap.open(wrapped, cluster: clusterID, purpose: .credential, find: wrappingKey) {
+        return try MessageWrap.open(wrapped, clusterID: clusterID, purpose: .credential, findKey: wrappingKey) {
             $0.append(account)
             $0.append(accessKeyID)
         }

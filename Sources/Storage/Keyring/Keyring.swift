@@ -16,17 +16,17 @@ package final class Keyring: Sendable {
     /// created.
     package let clusterID: String
 
-    private let live: PerThread<KeySet>
+    private let keySetPerThread: PerThread<KeySet>
     /// Updated only after every thread has the keys, so that a node never reports a term that one of its threads is
     /// missing.
-    private let liveTerms: Mutex<ClosedRange<UInt32>>
+    private let availableTerms: Mutex<ClosedRange<UInt32>>
     /// Held while the file is written. Using keys does not take this lock.
     private let changeLock = Mutex(())
     private let termInUse = Atomic<UInt32>(0)
 
     /// A domain key with values precomputed from it.
     struct DomainKey: Sendable {
-        let wrapping: WrappingKey
+        let wrappingKey: WrappingKey
         /// Derives the salts of records; see ``Keyring/sealRecord(_:table:key:revision:term:)``.
         let recordSaltKey: HMACKey
         /// The prefix of every record's associated data. The fields that identify the record follow it.
@@ -40,11 +40,11 @@ package final class Keyring: Sendable {
         let root = SecretBytes.random(count: AESGCM.keyByteCount)
         let rootKeyID = Self.randomIdentifier()
         var file = KeyringFile(clusterID: clusterID, sealKind: "", rootKeyID: rootKeyID, sealedRootKey: [], keys: [])
-        file.seal(root, underFirst: seal)
+        file.seal(root, underInitial: seal)
         file.keys = newKeys(
-            clusterID: clusterID, root: WrappingKey(reference: "root/" + rootKeyID, key: root, cluster: clusterID))
+            clusterID: clusterID, root: WrappingKey(reference: "root/" + rootKeyID, key: root, clusterID: clusterID))
         try PrivateFile.write(file.encode().span.bytes, to: path)
-        return try Keyring(file, root: root)
+        return try Keyring(file, rootKey: root)
     }
 
     /// Opens the keyring file of a node with its seal.
@@ -63,9 +63,9 @@ package final class Keyring: Sendable {
     package static func forTesting(clusterID: String = "0123456789abcdef0123456789abcdef") -> Keyring {
         let root = SecretBytes.random(count: AESGCM.keyByteCount)
         let keys = newKeys(
-            clusterID: clusterID, root: WrappingKey(reference: "root/test", key: root, cluster: clusterID))
+            clusterID: clusterID, root: WrappingKey(reference: "root/test", key: root, clusterID: clusterID))
         let file = KeyringFile(clusterID: clusterID, sealKind: "none", rootKeyID: "test", sealedRootKey: [], keys: keys)
-        guard let keyring = try? Keyring(file, root: root) else {
+        guard let keyring = try? Keyring(file, rootKey: root) else {
             preconditionFailure("keys wrapped a line above open with the same root")
         }
         return keyring
@@ -88,26 +88,27 @@ package final class Keyring: Sendable {
     // MARK: Building
 
     /// The key reference of values encrypted under the default key, until the first key rotation.
-    package static let secretsManagerKey = KeyFamily.secretsManager.reference(1)
+    package static let firstDefaultKeyReference = KeyFamily.secretsManager.reference(1)
 
     static func newKeys(clusterID: String, root: WrappingKey) -> [KeyringFile.Key] {
-        KeySet.make(term: 1, fingerprintKey: .random(count: AESGCM.keyByteCount), under: root, cluster: clusterID)
+        KeySet.generateKeys(
+            term: 1, fingerprintKey: .random(count: AESGCM.keyByteCount), under: root, clusterID: clusterID)
     }
 
-    convenience init(_ file: KeyringFile, root: SecretBytes) throws(KeyringError) {
-        self.init(try KeySet(file, root: root))
+    convenience init(_ file: KeyringFile, rootKey: SecretBytes) throws(KeyringError) {
+        self.init(try KeySet(file, root: rootKey))
     }
 
     private init(_ keys: KeySet) {
         clusterID = keys.file.clusterID
-        live = PerThread(keys)
-        liveTerms = Mutex(keys.terms)
+        keySetPerThread = PerThread(keys)
+        availableTerms = Mutex(keys.terms)
     }
 
     /// Returns a snapshot of the current keys that later changes to this keyring do not affect.
     package func copy() -> Keyring {
         let copy = Keyring(keys)
-        copy.use(term: currentTerm)
+        copy.activate(term: currentTerm)
         return copy
     }
 
@@ -115,37 +116,38 @@ package final class Keyring: Sendable {
 
     /// Changes keys or seals, one change at a time. The new keys take effect only after they unwrap successfully and
     /// are on disk.
-    func change(
+    func updateFile(
         at path: String, _ body: (_ file: inout KeyringFile, _ root: inout SecretBytes) throws(KeyringError) -> Void
     ) throws(KeyringError) {
         try changeLock.withLock { _ throws(KeyringError) in
             var file = self.file
-            var root = self.root
+            var root = self.rootKey
             try body(&file, &root)
-            let changed = try KeySet(file, root: root)
+            let newKeySet = try KeySet(file, root: root)
             try PrivateFile.write(file.encode().span.bytes, to: path)
-            live.forEach { $0 = changed }
-            liveTerms.withLock { $0 = changed.terms }
+            keySetPerThread.forEach { $0 = newKeySet }
+            availableTerms.withLock { $0 = newKeySet.terms }
         }
     }
 
     /// Encrypts with the keys of `term` from now on. The replicated state decides when, since every node must have the
     /// keys first. The term never decreases.
-    package func use(term: UInt32) { termInUse.max(term, ordering: .sequentiallyConsistent) }
+    package func activate(term: UInt32) { termInUse.max(term, ordering: .sequentiallyConsistent) }
 
     // MARK: Lookup
 
     /// The term whose keys encrypt new data.
-    package var currentTerm: UInt32 { current.term }
+    package var currentTerm: UInt32 { currentGeneration.term }
     /// The range of terms whose keys this keyring holds.
-    package var terms: ClosedRange<UInt32> { liveTerms.withLock { $0 } }
+    package var terms: ClosedRange<UInt32> { availableTerms.withLock { $0 } }
 
-    var keys: KeySet { live.withLocal { $0 } }
-    /// The wrapped keys and their references. If the file must match ``root``, read both from a single ``keys`` value.
+    var keys: KeySet { keySetPerThread.withLocal { $0 } }
+    /// The wrapped keys and their references. If the file must match the root key, read both from a single ``keys``
+    /// value.
     var file: KeyringFile { keys.file }
-    var root: SecretBytes { keys.root }
+    var rootKey: SecretBytes { keys.rootKey }
 
-    var current: KeySet.Generation {
+    var currentGeneration: KeySet.Generation {
         let term = termInUse.load(ordering: .sequentiallyConsistent)
         let keys = keys
         return keys.generations.last { $0.term <= term } ?? keys.generations[0]
@@ -158,10 +160,10 @@ package final class Keyring: Sendable {
         return found
     }
 
-    func domainKey(term: UInt32) throws(KeyringError) -> DomainKey { try generation(term).domain }
+    func domainKey(term: UInt32) throws(KeyringError) -> DomainKey { try generation(term).domainKey }
 
     func domainKey(named reference: String) -> WrappingKey? {
-        keys.generation(withDomainKey: reference)?.domain.wrapping
+        keys.generation(withDomainKey: reference)?.domainKey.wrappingKey
     }
 
     func wrappingKey(_ reference: String) -> WrappingKey? { keys.keyEncryptionKeys[reference] }

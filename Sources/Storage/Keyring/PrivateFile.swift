@@ -64,17 +64,17 @@ package enum PrivateFile {
     }
 
     private static func readAll(_ descriptor: CInt, _ bytes: UnsafeMutableRawBufferPointer) -> Bool {
-        var done = 0
-        while done < bytes.count {
-            let count = Glibc.read(descriptor, bytes.baseAddress?.advanced(by: done), bytes.count - done)
+        var offset = 0
+        while offset < bytes.count {
+            let count = Glibc.read(descriptor, bytes.baseAddress?.advanced(by: offset), bytes.count - offset)
             if count < 0 && errno == EINTR { continue }
             guard count > 0 else { return false }
-            done += count
+            offset += count
         }
         return true
     }
 
-    private static func failure(_ what: String, _ path: String) -> KeyringError {
-        .file("\(what) '\(path)': \(String(cString: strerror(errno)))")
+    private static func failure(_ action: String, _ path: String) -> KeyringError {
+        .file("\(action) '\(path)': \(String(cString: strerror(errno)))")
     }
 }

@@ -14,16 +14,16 @@ extension Keyring {
     ///
     /// - Parameter header: Makes the image's clear header, which every frame authenticates, from the term and the fresh salt.
     package func sealSnapshot(header: (_ term: UInt32, _ salt: [UInt8]) -> [UInt8]) -> SnapshotSealer {
-        let keys = current
+        let keys = currentGeneration
         let salt = SecureRandom.bytes(Self.snapshotSaltByteCount)
-        return SnapshotSealer(SnapshotFrames(keys.domain.wrapping, cluster: clusterID, salt: salt, header: header(keys.term, salt)))
+        return SnapshotSealer(SnapshotFrames(keys.domainKey.wrappingKey, cluster: clusterID, salt: salt, header: header(keys.term, salt)))
     }
 
     /// Begins to read an image whose header names that term and salt.
     ///
     /// - Throws: ``KeyringError/unknownKey(reference:)`` for a term that this keyring does not hold.
     package func openSnapshot(header: [UInt8], term: UInt32, salt: [UInt8]) throws(KeyringError) -> SnapshotOpener {
-        SnapshotOpener(SnapshotFrames(try domainKey(term: term).wrapping, cluster: clusterID, salt: salt, header: header))
+        SnapshotOpener(SnapshotFrames(try domainKey(term: term).wrappingKey, cluster: clusterID, salt: salt, header: header))
     }
 }
 
@@ -93,7 +93,7 @@ private struct SnapshotFrames: ~Copyable {
     init(_ domain: WrappingKey, cluster: String, salt: [UInt8], header: [UInt8]) {
         key = domain.messageKey(.snapshot, salt: salt.span.bytes)
         self.header = header
-        var aad = AssociatedData(cluster: cluster, purpose: .snapshot, keyReference: domain.reference)
+        var aad = AssociatedData(clusterID: cluster, purpose: .snapshot, keyReference: domain.reference)
         aad.append(salt.span.bytes)
         aad.append(header.span.bytes)
         imageAssociatedData = aad

@@ -44,7 +44,7 @@ struct DurableFileTests {
                 observe("rename")
                 return rename($0, $1)
             })
-        let file = try DurableFile(path: path, mode: 0o600, calls: calls)
+        let file = try DurableFile(path: path, mode: 0o600, systemCalls: calls)
         draftPath = file.temporaryPath
         for part in ["us-east", "-1\n"] { try file.write(part.utf8.span.bytes) }
         #expect(states.isEmpty)
@@ -70,7 +70,7 @@ struct DurableFileTests {
             return -1
         }
         #expect(throws: FileFailure(operation: .synchronize, path: path, errno: EIO)) {
-            try DurableFile(path: path, mode: 0o600, calls: calls).publish()
+            try DurableFile(path: path, mode: 0o600, systemCalls: calls).publish()
         }
         #expect(content(path) == "old")
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == ["region"])
@@ -89,7 +89,7 @@ struct DurableFileTests {
             return -1
         }
         #expect(throws: FileFailure(operation: .synchronize, path: directory, errno: EIO)) {
-            _ = try DurableFile(path: path, mode: 0o600, calls: calls).publishIfNew()
+            _ = try DurableFile(path: path, mode: 0o600, systemCalls: calls).publishIfNew()
         }
         #expect(
             names.count == 2 && names[0].count == 1 && names[0][0].hasPrefix("region.partial-")

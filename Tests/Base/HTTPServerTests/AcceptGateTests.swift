@@ -11,7 +11,7 @@ import Testing
         let loop = EmbeddedEventLoop()
         let server = EmbeddedChannel(loop: loop)
         let transport = FakeTransport()
-        try server.pipeline.syncOperations.addHandlers(transport, AcceptGate(connectionsMax: 2))
+        try server.pipeline.syncOperations.addHandlers(transport, AcceptThrottle(connectionsMax: 2))
         var accepted: [EmbeddedChannel] = []
         while accepted.count < 100 {
             let readCount = transport.readCount
@@ -20,7 +20,7 @@ import Testing
             accepted.append(EmbeddedChannel(loop: loop))
             try server.writeInbound(accepted[accepted.count - 1])
         }
-        #expect(accepted.count == 2 + AcceptGate.refusedMax)
+        #expect(accepted.count == 2 + AcceptThrottle.refusedSocketsMax)
         let readCount = transport.readCount
         try accepted[0].close().wait()
         loop.run()
@@ -30,9 +30,9 @@ import Testing
     @Test func `accepting resumes only when open connections drop below the limit`() throws {
         let loop = EmbeddedEventLoop()
         let transport = FakeTransport()
-        let server = EmbeddedChannel(handlers: [transport, AcceptGate(connectionsMax: 1)], loop: loop)
+        let server = EmbeddedChannel(handlers: [transport, AcceptThrottle(connectionsMax: 1)], loop: loop)
         // The last read accepted three connections over the limit.
-        let accepted = (0..<1 + AcceptGate.refusedMax + 3).map { _ in EmbeddedChannel(loop: loop) }
+        let accepted = (0..<1 + AcceptThrottle.refusedSocketsMax + 3).map { _ in EmbeddedChannel(loop: loop) }
         for channel in accepted { try server.writeInbound(channel) }
         server.read()
 

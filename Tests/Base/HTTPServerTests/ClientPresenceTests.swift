@@ -17,7 +17,7 @@ struct ClientPresenceTests {
     private let notifications = Counter()
 
     /// Opens a connection with an unanswered request for `/a`.
-    private func waitingRequest() throws -> (TestConnection, ClientPresence) {
+    private func waitingRequest() throws -> (TestConnection, DisconnectNotifier) {
         let responder = answers.responder
         let connection = try TestConnection(responder)
         try connection.receive(get("/a"))
@@ -61,7 +61,7 @@ struct ClientPresenceTests {
     }
 
     @Test func `a watcher added after the client left is notified immediately`() {
-        let client = ClientPresence()
+        let client = DisconnectNotifier()
         client.markDisconnected()
         _ = client.onDisconnect(notifications.add)
         #expect(notifications.value == 1)
@@ -70,7 +70,7 @@ struct ClientPresenceTests {
     }
 }
 
-extension ClientPresence {
+extension DisconnectNotifier {
     /// Whether a new watcher is notified immediately.
     fileprivate var isGone: Bool {
         let isNotified = Atomic(false)

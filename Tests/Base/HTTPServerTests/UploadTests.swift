@@ -9,7 +9,7 @@ struct UploadTests {
 
     private func upload(_ budget: InputBudget, isSigned: Bool = false) -> Upload {
         let ignore: @Sendable () -> Void = {}
-        let upload = Upload(byteCount: Self.body.count, budget: budget, whenEvicted: isSigned ? nil : ignore)
+        let upload = Upload(byteCount: Self.body.count, budget: budget, onEviction: isSigned ? nil : ignore)
         Self.body.withUnsafeBytes { bytes in
             for start in stride(from: 0, to: bytes.count, by: 100_000) {
                 _ = upload.append(UnsafeRawBufferPointer(rebasing: bytes[start..<start + 100_000]))

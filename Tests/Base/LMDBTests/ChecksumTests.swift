@@ -8,10 +8,10 @@ import Testing
 @Suite("Tables with checksums", .timeLimit(.minutes(3)))
 struct ChecksumTests {
     private static let requests = [
-        Environment.TableRequest(name: "mirrored", isMirrored: true), .init(name: "plain", isMirrored: false),
+        Environment.TableSpec(name: "mirrored", hasRowChecksums: true), .init(name: "plain", hasRowChecksums: false),
     ]
 
-    private func verdict(_ environment: Environment) throws -> FileReader.Verdict {
+    private func verdict(_ environment: Environment) throws -> FileReader.Integrity {
         try environment.readFile { reader, _ in try reader.verify() }
     }
 

@@ -10,8 +10,9 @@ struct AuditSwitchTests {
     func formats() {
         var command = [UInt8]()
         var row = [UInt8]()
-        SwitchAudit(isOn: true, by: nil).write(to: &command)
-        AuditSwitch(isOn: false, since: Timestamp(millisecondsSince1970: 2), index: 3, author: nil).write(to: &row)
+        SetAuditSwitch(isOn: true, by: nil).write(to: &command)
+        AuditSwitch(isOn: false, changedAt: Timestamp(millisecondsSince1970: 2), changedAtIndex: 3, changedBy: nil)
+            .write(to: &row)
         #expect(command == [30, 1, 0])
         #expect(row == [1, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 0])
     }
@@ -21,11 +22,11 @@ struct AuditSwitchTests {
         let state = try StoreFixture()
         #expect(try state.store.auditSwitch() == nil)
         let rows = try [(false, "ann"), (false, "bob"), (true, "eve")].map { isOn, author in
-            #expect(try state.apply(.switchAudit(SwitchAudit(isOn: isOn, by: author))) == .done)
+            #expect(try state.apply(.setAuditSwitch(SetAuditSwitch(isOn: isOn, by: author))) == .done)
             return try #require(try state.store.auditSwitch())
         }
-        #expect(rows.map(\.author) == ["ann", "ann", "eve"] && rows.map(\.isOn) == [false, false, true])
-        #expect(rows[0] == rows[1] && rows[2].index > rows[1].index)
+        #expect(rows.map(\.changedBy) == ["ann", "ann", "eve"] && rows.map(\.isOn) == [false, false, true])
+        #expect(rows[0] == rows[1] && rows[2].changedAtIndex > rows[1].changedAtIndex)
     }
 
     @Test("calls are audited until a majority confirms that auditing is off")

@@ -21,7 +21,7 @@ import Testing
 @Suite("The audit trail and its replicated state")
 struct AuditTests {
     private let key = [UInt8]([7]).withUnsafeBytes { HMACKey($0.bytes) }
-    private let record = AuditRecord(AuditFields().with(.ok), at: 1, request: AuditID(high: 2, low: 3))
+    private let record = AuditRecord(AuditFields().with(.ok), at: 1, requestID: AuditID(high: 2, low: 3))
     private let node = NodeID(4)
 
     private func head(_ count: UInt64) -> ChainHead { ChainHead(count: count, link: AuditID(high: 5, low: 6)) }
@@ -39,8 +39,9 @@ struct AuditTests {
         waiting.withEach { _ = RecordFrame.write($0[0], after: .empty, key, to: &frame) }
         expect(frame, encoded + "cbf913bd23a5d94e31f18538631f1fec 0a")
 
-        let command = AnchorTrail(
-            of: node, from: head(1), to: head(2), loss: 7...8, cleared: [PendingAuditRecords.Key(node: node, index: 9)])
+        let command = AnchorTrailCommand(
+            of: node, from: head(1), to: head(2), missingRange: 7...8,
+            clearedKeys: [PendingAuditRecords.Key(node: node, index: 9)])
         func numbers(_ digits: String) -> String { digits.map { "000000000000000\($0)" }.joined() }
         var written: [UInt8] = []
         command.write(to: &written)
@@ -49,7 +50,7 @@ struct AuditTests {
         var plain = Mutation(
             account: .nobody, at: Timestamp(millisecondsSince1970: 1), keyTerm: 1, command: .anchorTrail(command))
         var mutation = plain
-        mutation.origin = Origin(node: node, recordCount: 5, call: record)
+        mutation.origin = MutationOrigin(node: node, trailLength: 5, callRecord: record)
         expect(mutation.encode().dropLast(plain.encode().count), "06 \(numbers("45")) 01" + encoded)
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         plain.level = .v0_4
@@ -65,7 +66,7 @@ struct AuditTests {
         var purge = Mutation(
             account: StoreFixture.account, at: Timestamp(millisecondsSince1970: .max), keyTerm: 1,
             command: .purgeDeletedSecret(.of("old")))
-        purge.origin = Origin(node: node, recordCount: 0, call: nil)
+        purge.origin = MutationOrigin(node: node, trailLength: 0, callRecord: nil)
         for _ in 0..<2 { _ = try state.apply(purge) }
         let pending = try state.store.pendingAuditRecords(of: node, limit: 9)
         #expect(pending.flatMap(\.systemEvents).map { $0.fields[.action] } == ["EndSecretVersionDelete"])
@@ -73,7 +74,8 @@ struct AuditTests {
         func acceptsAnchor(_ former: ChainHead, _ count: UInt64, loss: ClosedRange<UInt64>? = nil) throws -> Bool {
             try state.apply(
                 .anchorTrail(
-                    AnchorTrail(of: node, from: former, to: head(count), loss: loss, cleared: pending.map(\.key))))
+                    AnchorTrailCommand(
+                        of: node, from: former, to: head(count), missingRange: loss, clearedKeys: pending.map(\.key))))
                 == .done
         }
         let done = try [
@@ -97,14 +99,14 @@ struct AuditTests {
         for call in calls { #expect(try trail.append(call, on: loop).wait()) }
         trail.close()
 
-        let requests = Set(calls.map(\.request) + [.random()])
+        let requests = Set(calls.map(\.requestID) + [.random()])
         #expect(
-            try trail.find(requests, after: 0) == [
-                calls[0].request: true, calls[1].request: false, calls[2].request: true,
+            try trail.findRequests(requests, after: 0) == [
+                calls[0].requestID: true, calls[1].requestID: false, calls[2].requestID: true,
             ])
-        #expect(try trail.find(requests, after: 2) == [calls[2].request: true])
+        #expect(try trail.findRequests(requests, after: 2) == [calls[2].requestID: true])
         try FileManager.default.removeItem(atPath: path)
-        #expect(try trail.find(requests, after: 0).isEmpty)
+        #expect(try trail.findRequests(requests, after: 0).isEmpty)
     }
 
     @Test("a field of any length round-trips", arguments: [0, 1, 127, 128, 20_000])
@@ -116,25 +118,28 @@ struct AuditTests {
         #expect(fields[.detail] == text && fields[.action] == "next")
     }
 
-    @Test("unpacking returns everything up to the first damage or the size limit", arguments: [Packing.zlib, .zstd])
-    func streams(packing: Packing) throws {
+    @Test(
+        "unpacking returns everything up to the first damage or the size limit",
+        arguments: [TrailCompression.zlib, .zstd])
+    func streams(packing: TrailCompression) throws {
         let plain = Array((0..<100_000).map { "record \($0 * 7_919 % 100_003)" }.joined().utf8)
-        let stream = try #require(plain.withUnsafeBytes { packing.pack($0) })
-        #expect(packing.unpack(stream, byteCountMax: plain.count).elementsEqual(plain) == true)
-        #expect(packing.unpack(stream, byteCountMax: 1_000) == Array(plain.prefix(1_000)))
+        let stream = try #require(plain.withUnsafeBytes { packing.compress($0) })
+        #expect(packing.decompress(stream, byteCountMax: plain.count).elementsEqual(plain) == true)
+        #expect(packing.decompress(stream, byteCountMax: 1_000) == Array(plain.prefix(1_000)))
         #expect(
-            packing.unpack([], byteCountMax: 1_000).isEmpty
-                && packing.unpack([1, 2, 3, 4, 5, 6], byteCountMax: 1_000).isEmpty)
+            packing.decompress([], byteCountMax: 1_000).isEmpty
+                && packing.decompress([1, 2, 3, 4, 5, 6], byteCountMax: 1_000).isEmpty)
         let half = Array(stream.prefix(stream.count / 2))
         for damaged in [half, half + [UInt8](repeating: 0xFF, count: half.count)] {
-            let good = zip(packing.unpack(damaged, byteCountMax: 4 << 20), plain).prefix { $0 == $1 }.count
+            let good = zip(packing.decompress(damaged, byteCountMax: 4 << 20), plain).prefix { $0 == $1 }.count
             #expect((plain.count / 3..<plain.count).contains(good))
         }
     }
 
     @Test(
-        "a full file is compressed, and deleted once it is old and no longer needed", arguments: [Packing.zlib, .zstd])
-    func files(packing: Packing) throws {
+        "a full file is compressed, and deleted once it is old and no longer needed",
+        arguments: [TrailCompression.zlib, .zstd])
+    func files(packing: TrailCompression) throws {
         let now = Atomic<Int64>(0)
         let path = NSTemporaryDirectory() + "/audit-\(AuditID.random())"
         let loop = MultiThreadedEventLoopGroup.singleton.next()
@@ -148,16 +153,16 @@ struct AuditTests {
         var long = record
         long.fields.add(.detail, String(repeating: "x", count: 400_000))
         for written in (0..<12).map({ _ in trail.append(long, on: loop) }) { #expect(try written.wait()) }
-        try trail.pack(with: packing, isConfirmed: { _ in false })
+        try trail.compressClosedFiles(with: packing, isTimeTrusted: { _ in false })
         #expect(!FileManager.default.fileExists(atPath: path + "/0000000000000001.packed"))
-        try trail.pack(with: packing)
+        try trail.compressClosedFiles(with: packing)
         let magic = packing == .zlib ? "conclave-packed1" : "conclave-packed2"
         #expect(
             FileManager.default.contents(atPath: path + "/0000000000000001.packed")?.starts(with: magic.utf8) == true)
 
         func oldest(day: Int64, needed: UInt64, isConfirmed: Bool = true) throws -> UInt64 {
             now.store(day * 86_400_000, ordering: .relaxed)
-            _ = try trail.prune(to: Retention(), keepingFrom: needed, on: loop, isConfirmed: { _ in isConfirmed })
+            _ = try trail.prune(to: Retention(), keepingFrom: needed, on: loop, isTimeTrusted: { _ in isConfirmed })
             var check = Verification(against: trail.head)
             while !check.isDone { check = try trail.verify(check) }
             #expect(check.findings.isEmpty)

@@ -13,27 +13,32 @@ struct CallProgressTests {
         var fields = AuditFields(.write, "X")
         fields.add(.callerType, caller)
         return CallProgress(
-            of: AuditRecord(fields, at: time), after: count, opening: (10, 1_000_000), hasMissed: hasMissed,
+            of: AuditRecord(fields, at: time), after: count, trailAtStartup: (10, 1_000_000),
+            hasMissedRecords: hasMissed,
             now: time + age)
     }
 
     @Test("a client's call first awaits its receipt, is then searched for, and finally times out")
     func ages() {
         #expect(
-            [499, 500, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [.recent, .slow, .slow, .finished])
+            [499, 500, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [
+                .awaitingReceipt, .awaitingRecord, .awaitingRecord, .finished,
+            ])
     }
 
     @Test("an operator's call is searched for at once, and has ten minutes unless a record was missed")
     func operators() {
         #expect(
-            [0, 599_999, 600_000].map { progress(at: 1_000_001, age: $0, by: "Operator") } == [.slow, .slow, .finished])
+            [0, 599_999, 600_000].map { progress(at: 1_000_001, age: $0, by: "Operator") } == [
+                .awaitingRecord, .awaitingRecord, .finished,
+            ])
         #expect(progress(at: 1_000_001, age: 20_000, by: "Operator", hasMissed: true) == .finished)
     }
 
     @Test("only a call from an earlier process is over, even if the clock went back or no record was written")
     func processes() {
         #expect(progress(at: 999_999, age: 2, after: 10) == .finished)
-        #expect(progress(at: 900_000, age: 2, after: 11) == .recent)
-        #expect(progress(at: 1_000_000, age: 2, after: 10) == .recent)
+        #expect(progress(at: 900_000, age: 2, after: 11) == .awaitingReceipt)
+        #expect(progress(at: 1_000_000, age: 2, after: 10) == .awaitingReceipt)
     }
 }

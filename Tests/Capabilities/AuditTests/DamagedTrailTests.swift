@@ -18,7 +18,7 @@ struct DamagedTrailTests {
         for number in 1...count {
             var record: [UInt8] = []
             let fields = AuditFields(.read, "X", ["text": String(repeating: "x", count: detailByteCount)])
-            AuditRecord(fields, at: Int64(number), request: AuditID(high: 1, low: UInt64(number))).write(to: &record)
+            AuditRecord(fields, at: Int64(number), requestID: AuditID(high: 1, low: UInt64(number))).write(to: &record)
             starts.append(bytes.count)
             head = record.withUnsafeBytes { RecordFrame.write($0.part(from: 4), after: head, key, to: &bytes) }
         }
@@ -26,13 +26,15 @@ struct DamagedTrailTests {
     }
 
     private func goodRecords(in bytes: [UInt8], last: UInt64) -> [UInt64] {
-        FileContent(file: TrailFile(first: 1, last: last), bytes: bytes).withReadableFrames(key) { frames, _ in
+        FileContent(file: TrailFile(firstRecord: 1, lastRecord: last), bytes: bytes).withReadableFrames(key) {
+            frames, _ in
             frames.filter { $0.isAuthentic(key) }.map(\.head.count)
         }
     }
 
     private func end(of bytes: [UInt8], anchored: UInt64) -> (head: ChainHead, damaged: UInt64?) {
-        FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).recoverHead(anchored: anchored, key)
+        FileContent(file: TrailFile(firstRecord: 1, lastRecord: .max), bytes: bytes).recoverHead(
+            anchoredCount: anchored, key)
     }
 
     @Test("one corrupt byte loses only one record, before and after a restart", arguments: [1, 3])

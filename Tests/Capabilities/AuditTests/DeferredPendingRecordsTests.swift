@@ -29,9 +29,9 @@ struct DeferredPendingRecordsTests {
     private func mutation(_ command: Command, of call: Int? = nil, level: FeatureLevel = .newest) -> Mutation {
         var mutation = Mutation(
             account: StoreFixture.account, at: StoreFixture.start, keyTerm: 1, level: level, command: command)
-        mutation.origin = Origin(
-            node: node, recordCount: 7,
-            call: call.map { AuditRecord(AuditFields(.write, "X"), at: 1, request: request($0)) })
+        mutation.origin = MutationOrigin(
+            node: node, trailLength: 7,
+            callRecord: call.map { AuditRecord(AuditFields(.write, "X"), at: 1, requestID: request($0)) })
         return mutation
     }
 
@@ -40,9 +40,11 @@ struct DeferredPendingRecordsTests {
     }
 
     private func clearingAnchor(of calls: [Int], after count: UInt64) -> Mutation {
-        let keys = calls.map { PendingAuditRecords.Key(node: node, request: request($0)) }
+        let keys = calls.map { PendingAuditRecords.Key(node: node, requestID: request($0)) }
         return mutation(
-            .anchorTrail(AnchorTrail(of: node, from: head(count), to: head(count + 1), loss: nil, cleared: keys)))
+            .anchorTrail(
+                AnchorTrailCommand(
+                    of: node, from: head(count), to: head(count + 1), missingRange: nil, clearedKeys: keys)))
     }
 
     /// Applies `log` in transactions of `count` entries each.
@@ -73,7 +75,7 @@ struct DeferredPendingRecordsTests {
     }
 
     private func pendingSecretNames(_ state: StoreFixture) throws -> [String?] {
-        try state.store.pendingAuditRecords(of: node, limit: 99).map { $0.call?.fields[.secret] }
+        try state.store.pendingAuditRecords(of: node, limit: 99).map { $0.callRecord?.fields[.secret] }
     }
 
     @Test("rows and state hash do not depend on commit boundaries")
@@ -102,8 +104,8 @@ struct DeferredPendingRecordsTests {
         let deferred = DeferredPendingRecords()
         try state.store.environment.write { txn in
             _ = try state.store.apply(creation("a", of: 1), at: 1, term: 0, in: &txn, deferring: deferred)
-            #expect(deferred.pending.count == 1)
-            _ = try state.store.apply(mutation(.rekey(.request)), at: 2, term: 0, in: &txn, deferring: deferred)
+            #expect(deferred.inputsByKey.count == 1)
+            _ = try state.store.apply(mutation(.rekey(.requestRotation)), at: 2, term: 0, in: &txn, deferring: deferred)
         }
         #expect(try pendingSecretNames(state) == ["a"])
     }
@@ -148,7 +150,7 @@ struct DeferredPendingRecordsTests {
         let reference = try state(after: log, commitEvery: log.count).store
         let left = try store.pendingAuditRecords(of: node, limit: .max)
         let expected = try reference.pendingAuditRecords(of: node, limit: .max)
-        #expect(left.count == 600 && left.map(\.call) == expected.map(\.call))
+        #expect(left.count == 600 && left.map(\.callRecord) == expected.map(\.callRecord))
         #expect(try store.committedPosition().stateHash == reference.committedPosition().stateHash)
         withExtendedLifetime(directory) {}
     }
@@ -189,7 +191,7 @@ struct DeferredPendingRecordsTests {
     @Test("keys, and anchors that clear calls, have a stable encoding")
     func formats() throws {
         func number(_ value: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, value] }
-        let call = PendingAuditRecords.Key(node: node, request: request(2))
+        let call = PendingAuditRecords.Key(node: node, requestID: request(2))
         let entry = PendingAuditRecords.Key(node: node, index: 9)
         let callBytes = [4, 0, 2].flatMap(number)
         let entryBytes = [4, 9].flatMap(number)
@@ -197,7 +199,7 @@ struct DeferredPendingRecordsTests {
         #expect(entry.bytes.array == [1] + entryBytes)
 
         let command = Command.anchorTrail(
-            AnchorTrail(of: node, from: .empty, to: .empty, loss: nil, cleared: [call, entry]))
+            AnchorTrailCommand(of: node, from: .empty, to: .empty, missingRange: nil, clearedKeys: [call, entry]))
         let expected: [[UInt8]] = [[29], [4, 0, 0, 0, 0, 0, 0].flatMap(number), [0], [1], entryBytes, [1], callBytes]
         let clearing = mutation(command)
         let encoded = clearing.encode()

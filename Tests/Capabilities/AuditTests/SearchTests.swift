@@ -9,7 +9,7 @@ import Testing
 @Suite("Parsing audit searches")
 struct SearchTests {
     private func query(secret: String? = nil, action: String? = nil) throws -> AuditQuery {
-        try SearchAuditRecords(principal: nil, secret: secret, action: action, outcome: nil, requestId: nil).query(
+        try SearchAuditRecords(principal: nil, secret: secret, action: action, outcome: nil, requestId: nil).makeQuery(
             knownActions: ["GetSecretValue"])
     }
 
@@ -42,8 +42,8 @@ struct SearchTests {
     @Test("days begin at midnight UTC")
     func days() throws {
         let day: Int64 = 86_400_000
-        #expect(try SearchAuditRecords.time("today", now: 3 * day + 5) == 3 * day)
-        #expect(try SearchAuditRecords.time("Yesterday", now: 3 * day) == 2 * day)
+        #expect(try SearchAuditRecords.parseTime("today", now: 3 * day + 5) == 3 * day)
+        #expect(try SearchAuditRecords.parseTime("Yesterday", now: 3 * day) == 2 * day)
     }
 
     @Test("short principal and action names are parsed")

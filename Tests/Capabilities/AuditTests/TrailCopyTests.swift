@@ -30,7 +30,7 @@ final class TrailCopyTests {
                 to: &record)
             try record.withUnsafeBytes { try writer.write([$0.part(from: 4)]) }
         }
-        return ChainReader(directory: original, first: 1, head: writer.head)
+        return ChainReader(directory: original, firstRecord: 1, head: writer.head)
     }
 
     /// Brings `copy` up to date with `source`.
@@ -59,31 +59,32 @@ final class TrailCopyTests {
     @Test("a copy has the original's bytes, fetched in batches of bounded size")
     func sameBytes() throws {
         let source = try write(8, after: .empty, byteCount: 200_000)
-        let copy = try openCopies().open(chain, anchored: 0)
+        let copy = try openCopies().open(chain, anchoredCount: 0)
         let batches = try fetch(copy, from: source)
         #expect(batches.count == 3 && batches.allSatisfy { $0.bytes.count <= CopyBatch.byteCountMax })
-        let file = TrailFile(first: 1, last: 8)
+        let file = TrailFile(firstRecord: 1, lastRecord: 8)
         #expect(try original.content(of: file).bytes.starts(with: try copy.directory.content(of: file).bytes))
         #expect(copy.reader.head == source.head)
-        #expect(try openCopies().open(chain, anchored: 0).reader.head == source.head)
+        #expect(try openCopies().open(chain, anchoredCount: 0).reader.head == source.head)
     }
 
     @Test("a compressed file is copied as is, and replaces a partial copy")
     func packedFile() throws {
         let first = try write(5, after: .empty)
-        let copy = try openCopies().open(chain, anchored: 0)
-        try fetch(copy, from: ChainReader(directory: original, first: 1, head: try #require(try first.head(at: 3))))
+        let copy = try openCopies().open(chain, anchoredCount: 0)
+        try fetch(
+            copy, from: ChainReader(directory: original, firstRecord: 1, head: try #require(try first.head(at: 3))))
         let source = try write(2, after: first.head)
-        try original.pack(TrailFile(first: 1, last: 5), with: .zstd, at: 77)
-        #expect(try fetch(copy, from: source).map(\.isPacked) == [true, false])
-        #expect(try copy.directory.summary(of: TrailFile(first: 1, last: 5))?.packedAt == 77)
+        try original.compressFile(TrailFile(firstRecord: 1, lastRecord: 5), with: .zstd, at: 77)
+        #expect(try fetch(copy, from: source).map(\.isCompressed) == [true, false])
+        #expect(try copy.directory.summary(of: TrailFile(firstRecord: 1, lastRecord: 5))?.compressedAt == 77)
         #expect(try numbers(in: copy) == Array(1...7) && findings(in: copy, anchor: first.head) == [])
     }
 
     @Test("an altered or repeated batch is refused")
     func refusal() throws {
         let source = try write(3, after: .empty)
-        let copy = try openCopies().open(chain, anchored: 0)
+        let copy = try openCopies().open(chain, anchoredCount: 0)
         let batch = try source.batch(after: copy.position)
         var changed = batch
         changed.bytes[changed.bytes.count - 20] ^= 1
@@ -96,36 +97,38 @@ final class TrailCopyTests {
     func branch() throws {
         let old = try write(6, after: .empty)
         let copies = openCopies()
-        let copy = try copies.open(chain, anchored: 0)
+        let copy = try copies.open(chain, anchoredCount: 0)
         let common = try #require(try old.head(at: 4))
         try fetch(copy, from: old)
         let source = try write(3, after: common)
         #expect(try source.batch(after: copy.position).diverges)
-        try copy.compare(with: try #require(try source.head(at: 5)))
-        #expect(copy.holding(on: 2).contradictsAnchor)
+        try copy.checkAnchor(with: try #require(try source.head(at: 5)))
+        #expect(copy.storedChain(onNode: 2).contradictsAnchor)
 
         let branch = try #require(try copies.branch(copy, after: common))
         try fetch(copy, from: source)
         #expect(try numbers(in: branch) == [5, 6] && branch.reader.head == old.head && findings(in: branch) == [])
         #expect(try numbers(in: copy) == Array(1...7) && findings(in: copy, anchor: source.head) == [])
-        #expect(Set(try openCopies().storedChains()) == [chain, branch.chain])
+        #expect(Set(try openCopies().chainIDsOnDisk()) == [chain, branch.chain])
     }
 
     @Test("a pruned copy is not fetched again, and a missing file is detected")
     func retention() throws {
         let source = try write(2, after: try write(2, after: try write(2, after: .empty).head).head)
         let copies = openCopies()
-        let copy = try copies.open(chain, anchored: 0)
+        let copy = try copies.open(chain, anchoredCount: 0)
         try fetch(copy, from: source)
-        _ = try copies.pack(at: 100) { _ in true }
+        _ = try copies.compressClosedFiles(at: 100) { _ in true }
         var deleted: [ClosedRange<UInt64>] = []
         let sizes = try copy.reader.files().map { try #require(try copy.directory.summary(of: $0)).fileByteCount }
-        _ = try copies.prune(toByteCount: sizes[1] + sizes[2], oldest: 100) { _, records, _ in deleted.append(records) }
+        _ = try copies.prune(toByteCount: sizes[1] + sizes[2], expiryTime: 100) { _, records, _ in
+            deleted.append(records)
+        }
         #expect(try deleted == [1...2] && findings(in: copy) == [])
         try FileManager.default.moveItem(atPath: copy.directory.path(3, "packed"), toPath: folder + "/away")
         #expect(try findings(in: copy) == [3])
-        _ = try copies.prune(toByteCount: .max, oldest: 101) { _, _, _ in }
-        let reopened = try openCopies().open(chain, anchored: 0)
-        #expect(try reopened.holding(on: 2).isEmpty && fetch(reopened, from: source).isEmpty)
+        _ = try copies.prune(toByteCount: .max, expiryTime: 101) { _, _, _ in }
+        let reopened = try openCopies().open(chain, anchoredCount: 0)
+        #expect(try reopened.storedChain(onNode: 2).isEmpty && fetch(reopened, from: source).isEmpty)
     }
 }

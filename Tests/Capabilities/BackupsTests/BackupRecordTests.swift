@@ -11,7 +11,7 @@ import struct Raft.NodeID
 @Suite("The replicated backup record")
 struct BackupRecordTests {
     private func seal(_ node: UInt64, _ key: UInt8) -> BackupCommand {
-        .seal(NodeID(node), RootSeal(kind: "file", wrappedKey: [key]))
+        .registerSeal(NodeID(node), RootSeal(kind: "file", wrappedKey: [key]))
     }
 
     @Test("a failure is kept until that work succeeds or the schedule is set again")
@@ -19,13 +19,15 @@ struct BackupRecordTests {
         var record = BackupRecord()
         let monday = StoreFixture.start
         let tuesday = StoreFixture.start.adding(milliseconds: StoreFixture.dayMilliseconds)
-        record.change(by: .schedule(BackupSchedule(intervalSeconds: 60, keptCount: 2)), at: monday)
-        record.change(by: .done(.save), at: monday)
-        record.change(by: .failed(.save, "full"), at: tuesday)
-        record.change(by: .done(.proof), at: tuesday)
-        #expect(record.saves.doneAt == monday && record.saves.failure?.reason == "full")
-        record.change(by: .schedule(BackupSchedule(intervalSeconds: 60, keptCount: 1)), at: tuesday)
-        #expect(record.saves.failure == nil && record.saves.doneAt == monday && record.scheduledAt == monday)
+        record.apply(by: .setSchedule(BackupSchedule(intervalSeconds: 60, keptCount: 2)), at: monday)
+        record.apply(by: .succeeded(.save), at: monday)
+        record.apply(by: .failed(.save, "full"), at: tuesday)
+        record.apply(by: .succeeded(.drill), at: tuesday)
+        #expect(record.saveProgress.lastSuccessAt == monday && record.saveProgress.failure?.reason == "full")
+        record.apply(by: .setSchedule(BackupSchedule(intervalSeconds: 60, keptCount: 1)), at: tuesday)
+        #expect(
+            record.saveProgress.failure == nil && record.saveProgress.lastSuccessAt == monday
+                && record.scheduledAt == monday)
     }
 
     @Test("re-enabling the schedule resets the last save")
@@ -33,22 +35,22 @@ struct BackupRecordTests {
         var record = BackupRecord()
         let schedule = BackupSchedule(intervalSeconds: 60, keptCount: 2)
         let later = StoreFixture.start.adding(milliseconds: 60_000)
-        for command: BackupCommand in [.schedule(schedule), .done(.save), .schedule(nil)] {
-            record.change(by: command, at: StoreFixture.start)
+        for command: BackupCommand in [.setSchedule(schedule), .succeeded(.save), .setSchedule(nil)] {
+            record.apply(by: command, at: StoreFixture.start)
         }
-        record.change(by: .schedule(nil), at: later)
+        record.apply(by: .setSchedule(nil), at: later)
         #expect(
-            record.saves.doneAt == StoreFixture.start && record.scheduledAt == StoreFixture.start,
+            record.saveProgress.lastSuccessAt == StoreFixture.start && record.scheduledAt == StoreFixture.start,
             "its newest snapshot can still be proved")
-        record.change(by: .schedule(schedule), at: later)
-        #expect(record.saves.doneAt == nil && record.scheduledAt == later)
+        record.apply(by: .setSchedule(schedule), at: later)
+        #expect(record.saveProgress.lastSuccessAt == nil && record.scheduledAt == later)
     }
 
     @Test("a restored cluster does not inherit the schedule")
     func restored() throws {
         let fixture = try StoreFixture()
         _ = try fixture.createCluster()
-        try fixture.apply(.backups(.schedule(BackupSchedule(intervalSeconds: 60, keptCount: 2))))
+        try fixture.apply(.backups(.setSchedule(BackupSchedule(intervalSeconds: 60, keptCount: 2))))
         _ = try fixture.cluster(.refound(by: .newcomer(.of("new"))))
         #expect(try fixture.store.backups() == BackupRecord())
     }

@@ -12,29 +12,31 @@ struct SnapshotNameTests {
 
     @Test func nameEncodesClusterScheduleAndTime() {
         #expect(
-            names.text(at: Timestamp(millisecondsSince1970: 1_769_903_999_123))
+            names.fileName(at: Timestamp(millisecondsSince1970: 1_769_903_999_123))
                 == "conclave-0123abcd-697e0a00-20260131T235959Z.snapshot")
     }
 
     @Test func theNewestAreKept() {
         #expect(
-            names.obsolete(of: [name(3), name(1), name(2), name(4)], keeping: 2, upTo: name(4)) == [name(1), name(2)])
-        #expect(names.obsolete(of: [name(1)], keeping: 2, upTo: name(1)).isEmpty)
+            names.obsoleteFiles(of: [name(3), name(1), name(2), name(4)], keeping: 2, upTo: name(4)) == [
+                name(1), name(2),
+            ])
+        #expect(names.obsoleteFiles(of: [name(1)], keeping: 2, upTo: name(1)).isEmpty)
     }
 
     @Test func onlyOlderDraftsAreObsolete() {
         let drafts = [1, 3].map { name($0) + ".partial-0123456789abcdef" }
-        #expect(names.obsolete(of: [name(2)] + drafts, keeping: 1, upTo: name(2)) == [drafts[0]])
+        #expect(names.obsoleteFiles(of: [name(2)] + drafts, keeping: 1, upTo: name(2)) == [drafts[0]])
     }
 
     @Test func futureSnapshotDoesNotDisplaceOthers() {
-        #expect(names.obsolete(of: [name(1), name(2), name(9)], keeping: 2, upTo: name(2)).isEmpty)
+        #expect(names.obsoleteFiles(of: [name(1), name(2), name(9)], keeping: 2, upTo: name(2)).isEmpty)
     }
 
     @Test func cloneThatOverlappedItsOriginalIsNotASuccessor() {
         func snapshot(scheduledOn first: Int64, savedOn day: Int64, cluster: String = "0123abcd") -> String {
             func time(_ day: Int64) -> Timestamp { Timestamp(millisecondsSince1970: (20_000 + day) * 86_400_000) }
-            return SnapshotName(cluster: cluster, scheduledAt: time(first)).text(at: time(day))
+            return SnapshotName(cluster: cluster, scheduledAt: time(first)).fileName(at: time(day))
         }
         let restored = snapshot(scheduledOn: 5, savedOn: 7)
         #expect(SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4)]))
@@ -56,6 +58,6 @@ struct SnapshotNameTests {
         "conclave-0123abcd-697e0a00-20260101T000000Z.snapshot.partial-monday", "",
     ])
     func unrelatedFilesAreKept(name: String) {
-        #expect(names.obsolete(of: [name, self.name(5)], keeping: 1, upTo: self.name(5)).isEmpty)
+        #expect(names.obsoleteFiles(of: [name, self.name(5)], keeping: 1, upTo: self.name(5)).isEmpty)
     }
 }

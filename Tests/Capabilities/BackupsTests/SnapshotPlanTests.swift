@@ -9,36 +9,36 @@ struct SnapshotPlanTests {
 
     /// Returns the work due at `hour` for an hourly schedule, after applying `events`, which are keyed by hour.
     private func next(_ events: KeyValuePairs<Double, BackupCommand>, at hour: Double, leadingSince: Double = 0)
-        -> BackupWork?
+        -> BackupJob?
     {
         func time(_ hour: Double) -> Timestamp {
             Timestamp(millisecondsSince1970: Self.start.millisecondsSince1970 + Int64(hour * 3_600_000))
         }
         var record = BackupRecord()
-        record.change(by: .schedule(BackupSchedule(intervalSeconds: 3_600, keptCount: 2)), at: Self.start)
-        for (hour, command) in events { record.change(by: command, at: time(hour)) }
-        return SnapshotPlan.next(record, at: time(hour), leadingSince: time(leadingSince))
+        record.apply(by: .setSchedule(BackupSchedule(intervalSeconds: 3_600, keptCount: 2)), at: Self.start)
+        for (hour, command) in events { record.apply(by: command, at: time(hour)) }
+        return SnapshotPlan.nextJob(record, at: time(hour), leadingSince: time(leadingSince))
     }
 
     @Test func aScheduleBeginsWithASnapshotAndItsProof() {
         #expect(next([:], at: 0) == .save)
-        #expect(next([0: .done(.save)], at: 0) == .proof)
-        #expect(next([0: .done(.save), 0: .done(.proof)], at: 0.9) == nil)
+        #expect(next([0: .succeeded(.save)], at: 0) == .drill)
+        #expect(next([0: .succeeded(.save), 0: .succeeded(.drill)], at: 0.9) == nil)
     }
 
     @Test func aSnapshotIsSavedEachTimeAndProvedOnceADay() {
-        #expect(next([0: .done(.save), 0: .done(.proof)], at: 1) == .save)
-        #expect(next([23: .done(.save), 0: .done(.proof)], at: 23.9) == nil)
-        #expect(next([24: .done(.save), 0: .done(.proof)], at: 24) == .proof)
-        #expect(next([23: .done(.save), 0: .done(.proof)], at: 24) == .proof, "though the next one is due")
+        #expect(next([0: .succeeded(.save), 0: .succeeded(.drill)], at: 1) == .save)
+        #expect(next([23: .succeeded(.save), 0: .succeeded(.drill)], at: 23.9) == nil)
+        #expect(next([24: .succeeded(.save), 0: .succeeded(.drill)], at: 24) == .drill)
+        #expect(next([23: .succeeded(.save), 0: .succeeded(.drill)], at: 24) == .drill, "though the next one is due")
     }
 
     @Test func failedSaveIsRetriedAfterADelay() {
         #expect(next([0: .failed(.save, "full")], at: 0.05) == nil)
         #expect(next([0: .failed(.save, "full")], at: 0.1) == .save)
         // A failed proof is not retried, since a damaged snapshot stays damaged.
-        #expect(next([0: .done(.save), 0.1: .failed(.proof, "altered")], at: 0.9) == nil)
-        #expect(next([0: .done(.save), 0: .failed(.save, "full")], at: 0) == .proof)
+        #expect(next([0: .succeeded(.save), 0.1: .failed(.drill, "altered")], at: 0.9) == nil)
+        #expect(next([0: .succeeded(.save), 0: .failed(.save, "full")], at: 0) == .drill)
     }
 
     @Test func newLeaderRetriesEarlierFailureImmediately() {
@@ -47,10 +47,10 @@ struct SnapshotPlanTests {
     }
 
     @Test func futureTimestampDoesNotDelaySaves() {
-        #expect(next([500: .done(.save), 0: .done(.proof)], at: 0) == .save)
+        #expect(next([500: .succeeded(.save), 0: .succeeded(.drill)], at: 0) == .save)
     }
 
     @Test func nothingIsDoneWithoutASchedule() {
-        #expect(next([0: .schedule(nil)], at: 500) == nil)
+        #expect(next([0: .setSchedule(nil)], at: 500) == nil)
     }
 }

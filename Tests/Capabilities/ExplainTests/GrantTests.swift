@@ -33,7 +33,7 @@ struct GrantTests {
         let found = names.map { name in
             ReadAccessStatement.all(
                 in: #"{"Statement":{"Effect":"Allow","Action":"*","Principal":{"AWS":"\#(name)"}}}"#
-            ).first?.names(names[1])
+            ).first?.namesPrincipal(names[1])
         }
         #expect(found == [true, true, true, false, false])
     }

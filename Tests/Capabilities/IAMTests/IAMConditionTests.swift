@@ -17,17 +17,17 @@ struct IAMConditionTests {
             (CreatePolicy.self, "PolicyName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:TagKeys", ["Team"]),
             (CreateGroup.self, "GroupName=a", "aws:TagKeys", nil),
             (
-                TagEntity<RoleSubject>.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x",
+                TagEntity<RoleTarget>.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x",
                 "aws:RequestTag/other", nil
             ),
             (
-                UntagEntity<RoleSubject>.self, "RoleName=a&TagKeys.member.1=Team&TagKeys.member.2=Stage", "aws:TagKeys",
+                UntagEntity<RoleTarget>.self, "RoleName=a&TagKeys.member.1=Team&TagKeys.member.2=Stage", "aws:TagKeys",
                 ["Team", "Stage"]
             ),
-            (AttachPolicy<UserSubject>.self, "UserName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
-            (DetachPolicy<GroupSubject>.self, "GroupName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
+            (AttachPolicy<UserTarget>.self, "UserName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
+            (DetachPolicy<GroupTarget>.self, "GroupName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
             (
-                PutPermissionsBoundary<RoleSubject>.self, "RoleName=a&PermissionsBoundary=\(arn)",
+                PutPermissionsBoundary<RoleTarget>.self, "RoleName=a&PermissionsBoundary=\(arn)",
                 "iam:PermissionsBoundary", [arn]
             ),
         ] as [(any Operation.Type, String, String, [String]?)])
@@ -40,7 +40,7 @@ struct IAMConditionTests {
     private func value<Request: Operation>(of key: ConditionKey, _ operation: Request.Type, _ form: String) throws
         -> [String]?
     {
-        let body = QueryForm.members(of: form.utf8.span.bytes)
+        let body = QueryForm.parse(of: form.utf8.span.bytes)
         var members = Members(try #require(body))
         return switch Request.condition(key, of: Request.Input(reading: &members)) {
         case .text(let text): [text]

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests forms that contain lists and structures (iam-api.md 3.1).
 struct QueryParameterTests {
-    private func members(_ form: String) -> JSONValue? { QueryForm.members(of: form.utf8.span.bytes) }
+    private func members(_ form: String) -> JSONValue? { QueryForm.parse(of: form.utf8.span.bytes) }
 
     @Test func `parameters become lists and structures`() throws {
         let form = try #require(

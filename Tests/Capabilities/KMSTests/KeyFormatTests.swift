@@ -14,7 +14,7 @@ import Testing
 
 @Suite("Encodings of KMS keys")
 struct KeyFormatTests {
-    private let id = KeyID(account: .nobody, number: 0xAB)
+    private let id = KeyID(account: .nobody, uuidValue: 0xAB)
     private let time = Timestamp(millisecondsSince1970: 9)
     private let accountHex = "0000000000000000"
     private let idHex = "0000000000000000 000000000000000000000000000000ab"
@@ -37,7 +37,7 @@ struct KeyFormatTests {
         key.state = .pendingDeletion(time)
         key.description = "d"
         key.tags = context.pairs
-        key.schedule = KeyRecord.Schedule(days: 365, since: time)
+        key.schedule = KeyRecord.Schedule(days: 365, periodStart: time)
         key.rotations = [KeyRecord.Rotation(at: time, isOnDemand: true)]
         let scope = KeyGrant.Scope(operations: ["o"], constraint: KeyGrant.Constraint(context, isExact: true))
         var grant = KeyGrant(key: id, issuer: .nobody, createdAt: time, grantee: "g", scope: scope)
@@ -45,12 +45,12 @@ struct KeyFormatTests {
         grant.name = "n"
         grant.retiringPrincipal = "r"
         let changes: [KeyChange] = [
-            .key(key), .material(key.newest, wrapped: [0xEE]),
+            .key(key), .material(key.newestGeneration, wrapped: [0xEE]),
             .alias(KeyAlias(name: "a", key: id, createdAt: time, changedAt: time)),
             .removeAlias("a"), .grant(grant), .removeGrant(id, id: "i"), .destroy(id),
         ]
         try check(
-            .changeKeys(ChangeKeys(basis: AccessBasis(account: .nobody, revision: 5), changes: changes)),
+            .changeKeys(ChangeKeys(basis: AuthorizationRevision(account: .nobody, revision: 5), changes: changes)),
             """
             18 \(accountHex) 0000000000000005 07
             01 01 \(idHex) \(timeHex) 0170 03 \(timeHex) 0164 01 016b 0176 01 016d \(timeHex) 01 \(timeHex) 01
@@ -69,7 +69,7 @@ struct KeyFormatTests {
         let move = ChangeSecretKey.RewrappedKey(version: VersionID("v"), keyReference: "r", wrappedDataKey: [0xEE])
         try check(
             .changeSecretKey(
-                ChangeSecretKey(.init(secret: secret, kmsKeyID: "k"), rewrappedKeys: [move], changedAt: time)),
+                ChangeSecretKey(.init(secret: secret, kmsKeyID: "k"), rewrappedKeys: [move], expectedChangedAt: time)),
             "19 0173 06414141414141 00 01 016b 00 00 01 0176 0172 01ee 01 \(timeHex)")
         let record = SecretRecord(
             number: 1, account: .nobody, name: secret.name, suffix: secret.suffix, createdAt: time, changedAt: time,

@@ -39,7 +39,7 @@ struct KeyLifecycleTests {
     /// - Returns: The key's number of generations, or nil if the key was deleted.
     private func sweep(afterDays days: Int) async throws -> Int? {
         service.advance(days: days)
-        try await KeySweeper(logger: Logger(label: "test")).sweep(with: service.services.handle)
+        try await KeySweeper(logger: Logger(label: "test")).sweep(with: service.services.stateHandle)
         return try service.store.key(.key(key.id))?.record.generations.count
     }
 
@@ -91,7 +91,7 @@ struct KeyLifecycleTests {
 
     @Test func `key material is not stored in plaintext`() throws {
         let store = service.store
-        let reference = key.newest.reference
+        let reference = key.newestGeneration.reference
         let row = try store.environment.read { txn in
             try store.open(store.tables.keyMaterial, key: reference.utf8.span.bytes, in: txn)
         }

@@ -66,7 +66,7 @@ struct ReleaseRecordTests {
     @Test func theCAIsWrittenOnlyWhenItDiffers() throws {
         let record = try decode(ReleaseRecord.self, #"{"metadata":{"resourceVersion":"7"},"data":{"ca.pem":"PEM"}}"#)
         #expect(record.publishing("PEM") == nil)
-        #expect(record.publishing("NEW")?.authority == "NEW")
+        #expect(record.publishing("NEW")?.caCertificate == "NEW")
     }
 }
 

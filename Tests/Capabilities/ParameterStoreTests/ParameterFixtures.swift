@@ -40,7 +40,7 @@ extension StoreFixture {
     {
         let id = try ParameterID.of(name)
         let time = now
-        let former = try parameter(name)?.current.settings
+        let former = try parameter(name)?.currentVersion.settings
         let value = ParameterValue(
             encrypting: SecretBytes(utf8: text), for: id.arn(in: store.scope), at: time, under: nil,
             keyring ?? store.keyring)
@@ -56,10 +56,10 @@ extension StoreFixture {
     func history(_ name: String) throws -> [String] {
         guard let record = try parameter(name) else { return [] }
         return try store.environment.read { txn in
-            try record.versions.compactMap { number in
+            try record.retainedVersions.compactMap { number in
                 try store.version(number, of: record, in: txn)?.plaintext(
                     of: record.id.arn(in: store.scope), under: nil, store.keyring
-                ).revealed
+                ).unwipedString
             }
         }
     }

@@ -39,7 +39,8 @@ struct ParameterFormatTests {
                 1, 0x77, 3, 2, 1, 1, 0x69, 0, 16, 1, 1, 0x64, 1, 2, 0, 0, 0, 9, 2, 1, 1, 1, 0x6B, 1, 7, 1, 8,
             ]
         let record = ParameterRecord(
-            id: id, number: 1, changeIndex: 2, changedAt: Timestamp(millisecondsSince1970: 3), current: version,
+            id: id, parameterNumber: 1, changeIndex: 2, changedAt: Timestamp(millisecondsSince1970: 3),
+            currentVersion: version,
             labels: [ParameterLabel(name: "l", version: 4)], tags: [tag])
         var row: [UInt8] = []
         var olderRow: [UInt8] = []

@@ -46,7 +46,7 @@ struct ParameterRuleTests {
         let id = try ParameterID.of("a")
         let tags = [Tag(key: TagKey("team"), value: "blue")]
         func delete(knowing tags: [State.Tag]) throws -> Outcome {
-            let permit = Permit(accounts: [], resourceFingerprint: Digest(tagsOfParameters: [tags]))
+            let permit = Permit(accountRevisions: [], resourceFingerprint: Digest(tagsOfParameters: [tags]))
             return try fixture.apply(
                 Mutation(
                     account: id.account, at: fixture.now, keyTerm: 1, permit: permit,
@@ -85,7 +85,7 @@ struct ParameterRuleTests {
         let rules: [ParameterPolicy.Rule] = [
             .expiration(start.adding(days: 9)), .expirationNotification(before: day), .noChangeNotification(after: day),
         ]
-        func finished() throws -> [Bool]? { try fixture.parameter("a")?.current.policies.map(\.isFinished) }
+        func finished() throws -> [Bool]? { try fixture.parameter("a")?.currentVersion.policies.map(\.isFinished) }
         func due(at time: Timestamp) throws -> Int {
             try PolicyEnforcer.commands(in: fixture.store, at: time, prunesRemovals: false).count
         }
@@ -118,11 +118,12 @@ struct ParameterRuleTests {
         let oldKeys = fixture.store.keyring.copy()
         try fixture.createClusterWithSealedKey()
         for value in ["1", "2"] { try fixture.write("a", value) }
-        try fixture.rekey(keyFile: path) { $0.phase == .rewrapping && $0.sweep == nil }
+        try fixture.rekey(keyFile: path) { $0.phase == .rewrapping && $0.sweepCursor == nil }
         try fixture.write("a", "3", by: oldKeys)
         try fixture.write("a", "4")
         try fixture.rekey(keyFile: path) { $0.phase == .idle }
         #expect(try fixture.store.keyring.terms == 2...2 && fixture.history("a") == ["1", "2", "3", "4"])
-        #expect(try fixture.store.verifyAllParameters() == TableCheck(rowCount: 1, valueCount: 4, lostValueCount: 0))
+        #expect(
+            try fixture.store.verifyAllParameters() == TableCheck(rowCount: 1, valueCount: 4, destroyedValueCount: 0))
     }
 }

@@ -41,7 +41,8 @@ struct ValueCheckTests {
         func admits(_ value: String, _ pattern: String, over former: String? = nil) -> Bool {
             let settings = ParameterSettings(
                 type: .stringList, tier: .standard, keyID: nil, allowedPattern: pattern, dataType: .text)
-            return (try? settings.check(SecretBytes(utf8: value), previousList: former.map { SecretBytes(utf8: $0) }))
+            return
+                (try? settings.validate(SecretBytes(utf8: value), previousList: former.map { SecretBytes(utf8: $0) }))
                 != nil
         }
         #expect(
@@ -78,7 +79,7 @@ struct ValueCheckTests {
 
     @Test func `only a reference to a parameter counts as nesting`() {
         let nests = ["a{{ssm:x}}", "{{{ ssm-secure:x}}", "{{ .Values.x }}", "{{ssm:", "{"].map {
-            Array($0.utf8).withUnsafeBytes(PutRequest.nestsParameter)
+            Array($0.utf8).withUnsafeBytes(PutRequest.containsParameterReference)
         }
         #expect(nests == [true, true, false, false, false])
     }

@@ -30,7 +30,7 @@ struct LimitsTests {
 
     @Test("callers share fetches, and each gets one that started after it arrived")
     func sharing() async throws {
-        let pacer = FetchPacer(issuerInterval: .milliseconds(100), globalInterval: .zero)
+        let pacer = FetchRateLimiter(issuerInterval: .milliseconds(100), globalInterval: .zero)
         let fetches = StartTimes()
         let start = ContinuousClock.now
         try await withThrowingDiscardingTaskGroup { group in
@@ -47,7 +47,7 @@ struct LimitsTests {
 
     @Test("fetches for different issuers are spaced out too")
     func spacing() async throws {
-        let pacer = FetchPacer(issuerInterval: .zero, globalInterval: .milliseconds(20))
+        let pacer = FetchRateLimiter(issuerInterval: .zero, globalInterval: .milliseconds(20))
         let start = ContinuousClock.now
         try await withThrowingDiscardingTaskGroup { group in
             for issuer in 0..<6 { group.addTask { try await pacer.runOrJoin(for: "\(issuer)") {} } }
@@ -59,10 +59,10 @@ struct LimitsTests {
     func failures() async {
         let failure = ProviderFailure(.unreachable, "down")
         await #expect(throws: failure) {
-            try await FetchPacer().runOrJoin(for: "a") { () throws(ProviderFailure) in throw failure }
+            try await FetchRateLimiter().runOrJoin(for: "a") { () throws(ProviderFailure) in throw failure }
         }
         let full = await #expect(throws: ProviderFailure.self) {
-            try await FetchPacer(waitingCountMax: 0).runOrJoin(for: "a") {}
+            try await FetchRateLimiter(waitingCountMax: 0).runOrJoin(for: "a") {}
         }
         #expect(full?.kind == .busy)
     }

@@ -37,7 +37,7 @@ struct ProviderRuleTests {
 
     @Test("equivalent issuer URLs share a name and a discovery URL")
     func spellings() {
-        #expect(ProviderRule.name(of: "https://Login.example.org:443/a/") == "login.example.org/a")
+        #expect(ProviderRule.canonicalName(of: "https://Login.example.org:443/a/") == "login.example.org/a")
         #expect(
             ProviderRule(issuer: "https://i.example/a/").discoveryURL
                 == "https://i.example/a/.well-known/openid-configuration")
@@ -54,7 +54,7 @@ struct ProviderRuleTests {
         ProviderRule(issuer: "https://i.example", refreshSeconds: 59),
     ])
     func invalidRules(flawed: ProviderRule) {
-        #expect(flawed.validationError(takesShortSchedules: false) != nil)
-        #expect(rule.validationError(takesShortSchedules: false) == nil)
+        #expect(flawed.validationError(allowsShortIntervals: false) != nil)
+        #expect(rule.validationError(allowsShortIntervals: false) == nil)
     }
 }

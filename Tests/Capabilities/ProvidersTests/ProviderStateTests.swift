@@ -23,25 +23,25 @@ struct ProviderStateTests {
     @Test("a slow fetch restores neither a withdrawn key nor a removed issuer")
     func slowFetch() throws {
         let basis = try record.revision
-        #expect(try apply(.store("i", basis: basis, new)) == .done)
-        #expect(try apply(.store("i", basis: basis, old)) == .failed(.expired))
+        #expect(try apply(.storeDocuments("i", basis: basis, new)) == .done)
+        #expect(try apply(.storeDocuments("i", basis: basis, old)) == .failed(.expired))
         #expect(try record.published == new)
         let next = try record.revision
         #expect(try apply(.remove("i")) == .done)
-        #expect(try apply(.store("i", basis: next, old)) == .failed(.expired))
+        #expect(try apply(.storeDocuments("i", basis: next, old)) == .failed(.expired))
         #expect(try apply(.allow("i", rule, nil)) == .done)
-        #expect(try apply(.store("i", basis: next, old)) == .failed(.expired))
+        #expect(try apply(.storeDocuments("i", basis: next, old)) == .failed(.expired))
         #expect(try record.published == nil)
     }
 
     @Test("a failed fetch keeps the keys, which go stale after three intervals")
     func failure() throws {
         let fetchedAt = try #require(try record.fetchedAt)
-        #expect(try !record.isDue(at: fetchedAt.adding(milliseconds: 299_999)))
-        #expect(try record.isDue(at: fetchedAt.adding(milliseconds: 300_000)))
-        #expect(try apply(.attempted("i", basis: try record.revision, failure: "down")) == .done)
+        #expect(try !record.isRefreshDue(at: fetchedAt.adding(milliseconds: 299_999)))
+        #expect(try record.isRefreshDue(at: fetchedAt.adding(milliseconds: 300_000)))
+        #expect(try apply(.recordAttempt("i", basis: try record.revision, failure: "down")) == .done)
         let failed = try record
-        #expect(failed.published == old && failed.isDue(at: fetchedAt))
+        #expect(failed.published == old && failed.isRefreshDue(at: fetchedAt))
         #expect(
             !failed.isStale(at: fetchedAt.adding(milliseconds: 899_999))
                 && failed.isStale(at: fetchedAt.adding(milliseconds: 900_000)))
@@ -73,8 +73,8 @@ struct ProviderStateTests {
         let cases: [(ProviderCommand, [[UInt8]])] = [
             (.allow("i", rule, nil), [[35, 1, 1, 0x69]] + ruleBytes + [[0]]),
             (.remove("i"), [[35, 2, 1, 0x69]]),
-            (.store("i", basis: 7, published), [[35, 3, 1, 0x69], basis, [1, 1, 0x64, 1, 0x73]]),
-            (.attempted("i", basis: 7, failure: "f"), [[35, 4, 1, 0x69], basis, [1, 1, 0x66]]),
+            (.storeDocuments("i", basis: 7, published), [[35, 3, 1, 0x69], basis, [1, 1, 0x64, 1, 0x73]]),
+            (.recordAttempt("i", basis: 7, failure: "f"), [[35, 4, 1, 0x69], basis, [1, 1, 0x66]]),
         ]
         for (command, parts) in cases {
             var bytes: [UInt8] = []

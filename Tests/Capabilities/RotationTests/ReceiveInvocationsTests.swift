@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Runners polling for work", .timeLimit(.minutes(5)))
 struct ReceiveInvocationsTests {
-    private func receive(_ service: TestService, from client: ClientPresence) async throws -> TestAnswer {
+    private func receive(_ service: TestService, from client: DisconnectNotifier) async throws -> TestAnswer {
         try await service.begin(
             target: "Conclave.ReceiveInvocations", of: "conclave", ["ReceiptId": newToken()], from: client
         ).get()
@@ -37,7 +37,7 @@ struct ReceiveInvocationsTests {
             "/2015-03-31/functions/f/invocations", [:], headers: [("x-amz-invocation-type", "Event")])
         try #require(invoked.status == 202, "\(invoked.body)")
 
-        let gone = ClientPresence()
+        let gone = DisconnectNotifier()
         gone.markDisconnected()
         #expect(try await receive(service, from: gone).list("Invocations").count == 1)
         #expect(try await claimCount(service) == 1)

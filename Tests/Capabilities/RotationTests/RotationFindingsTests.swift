@@ -36,15 +36,16 @@ struct RotationFindingsTests {
     private func claim(_ name: String) throws -> InvocationKey {
         let record = try #require(try fixture.record(name))
         let key = try #require(try fixture.store.rotationReport(of: record).rotation.invocation)
-        let claim = InvocationClaim(nonce: 7, receipt: "", runner: "r")
-        try fixture.apply(.function(.claim(key, claim, until: fixture.now.adding(milliseconds: 60_000))))
+        let claim = InvocationClaim(nonce: 7, receiptID: "", runnerName: "r")
+        try fixture.apply(.function(.claimInvocation(key, claim, until: fixture.now.adding(milliseconds: 60_000))))
         return key
     }
 
     private func fail(_ name: String) throws {
         try fixture.apply(
             .function(
-                .complete(try claim(name), nonce: 7, secret: nil, InvocationResult(isError: true, text: "quoted"))))
+                .completeInvocation(
+                    try claim(name), nonce: 7, secret: nil, InvocationResult(isError: true, text: "quoted"))))
     }
 
     @Test(arguments: [30, 300]) func `a poll reads only changed rows, however many rotations there are`(count: Int)
@@ -57,7 +58,7 @@ struct RotationFindingsTests {
         let overdue = try poll()
         #expect(overdue.count == Finding.listedMax + 1 && overdue.map(\.count).reduce(0, +) == count)
         #expect(overdue.allSatisfy { $0.code == "rotation-overdue" })
-        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdue == count && readCount() == count)
+        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdueCount == count && readCount() == count)
 
         try fixture.apply(.rotation(.of("s3"), .cancel))
         #expect(try poll().map(\.count).reduce(0, +) == count - 1 && readCount() == count + 1)

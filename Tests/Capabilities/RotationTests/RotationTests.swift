@@ -41,15 +41,15 @@ struct RotationTests {
         guard let key = try report().rotation.invocation else { return }
         try fixture.apply(
             .function(
-                .claim(
-                    key, InvocationClaim(nonce: nonce, receipt: "", runner: "r"),
+                .claimInvocation(
+                    key, InvocationClaim(nonce: nonce, receiptID: "", runnerName: "r"),
                     until: fixture.now.adding(milliseconds: 60_000))))
     }
 
     private func complete(isError: Bool = false) throws {
         guard let key = try report().rotation.invocation else { return }
         try fixture.apply(
-            .function(.complete(key, nonce: 7, secret: nil, InvocationResult(isError: isError, text: ""))))
+            .function(.completeInvocation(key, nonce: 7, secret: nil, InvocationResult(isError: isError, text: ""))))
     }
 
     /// Performs the next step as a correct rotation function would.
@@ -65,7 +65,7 @@ struct RotationTests {
     @Test func `missed windows cause one rotation, however many leaders start it`() throws {
         #expect(try due().isEmpty)
         fixture.now = fixture.now.adding(days: 10)
-        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdue == 1)
+        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).overdueCount == 1)
         let claims = try due() + due() + due()
         for command in claims.prefix(2) { try fixture.apply(command) }
         for _ in 0..<4 { try step() }
@@ -108,7 +108,7 @@ struct RotationTests {
         }
         #expect(delays == [2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600])
         #expect(try Set(report().rotation.events.map(\.token)).count == 1)
-        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).failing == 1)
+        #expect(try fixture.store.rotationProblemCounts(at: fixture.now).failingCount == 1)
     }
 
     @Test func `a lost runner fails the attempt, and its late result is ignored`() throws {
@@ -129,7 +129,9 @@ struct RotationTests {
         try apply(.rotate(function: Self.function, nil, .now(token: VersionID("new"))))
         #expect(try report().rotation.run?.phase == .ready)
         try complete()
-        #expect(try report().invocation?.purpose == .step(.createSecret, of: .of("s"), VersionID("new"), isTest: false))
+        #expect(
+            try report().invocation?.purpose
+                == .rotationStep(.createSecret, of: .of("s"), VersionID("new"), isTest: false))
     }
 
     @Test func `a secret at its version limit keeps its value, and rotates once there is room`() throws {
@@ -152,7 +154,7 @@ struct RotationTests {
 
     @Test func `a rotation that stalls or is abandoned after setSecret counts as failing`() throws {
         func failing(inDays days: Int) throws -> Int {
-            try fixture.store.rotationProblemCounts(at: fixture.now.adding(days: days)).failing
+            try fixture.store.rotationProblemCounts(at: fixture.now.adding(days: days)).failingCount
         }
         try applyDue(at: fixture.now.adding(days: 2))
         for _ in 0..<2 { try step() }
@@ -165,14 +167,15 @@ struct RotationTests {
         let kept = CodeID(partCount: 1, at: fixture.now)
         let left = CodeID(partCount: 2, at: fixture.now)
         func put(_ id: CodeID) -> Command {
-            .function(.put(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: [])))
+            .function(
+                .putFunction(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: [])))
         }
         for id in [kept, left] { try fixture.apply(.function(.putCode(id, part: 0, [1]))) }
         #expect(try fixture.apply(put(left)).failure == .rotation(.codeIncomplete))
         fixture.now = kept.deadline
         for command in try [put(kept)] + due() { try fixture.apply(command) }
         #expect(try fixture.rowCount("code") == 1 && fixture.store.code(kept, part: 0) == [1])
-        try fixture.apply(.function(.put(name: "f", known: VersionID("1"), nil)))
+        try fixture.apply(.function(.putFunction(name: "f", known: VersionID("1"), nil)))
         #expect(try fixture.rowCount("code") == 0)
     }
 
@@ -210,17 +213,17 @@ struct RotationTests {
         try fixture.store.separateFromOriginal()
         #expect(try due().isEmpty)
         #expect(try report().isClusterPaused)
-        try fixture.apply(.function(.resumeAll))
+        try fixture.apply(.function(.resumeAllRotations))
         try applyDue(at: fixture.now)
         #expect(try kinds() == [.started])
 
         var bytes: [UInt8] = []
-        bytes.write(FunctionCommand.resumeAll)
-        #expect(bytes == [9] && Command.function(.resumeAll).level == .v0_9)
+        bytes.write(FunctionCommand.resumeAllRotations)
+        #expect(bytes == [9] && Command.function(.resumeAllRotations).level == .v0_9)
     }
 
     @Test func `a check is encoded after its rotation`() throws {
-        let check = RotationCommand.check(function: "f", version: VersionID("first"))
+        let check = RotationCommand.beginCheck(function: "f", version: VersionID("first"))
         var command: [UInt8] = []
         var expected: [UInt8] = [7]
         command.write(check)
@@ -230,7 +233,7 @@ struct RotationTests {
 
         try apply(.rotate(function: Self.function, nil, .now(token: VersionID("t"))))
         try apply(.cancel)
-        try apply(.check(function: Self.function, version: VersionID("first")))
+        try apply(.beginCheck(function: Self.function, version: VersionID("first")))
         var rotation = try report().rotation
         let key = try #require(rotation.check?.invocation)
         var with: [UInt8] = []
@@ -254,14 +257,17 @@ struct RotationTests {
         let rotations: [RotationCommand] = [
             .rotate(function: "f", RotationRules(days: 1, expression: "e", duration: "d"), .now(token: token)),
             .rotate(function: "f", nil, .later(copy: copy)), .test(function: "f", copy: copy), .cancel, .retry,
-            .abandon, .wake(token: token),
+            .abandon, .startIfDue(token: token),
         ]
         let functions: [FunctionCommand] = [
             .putCode(code, part: 1, [9]), .dropUpload(code),
-            .put(name: "f", known: token, StoredFunction(revision: token, code: code, content: [8])),
-            .invoke(function: "f", number: 3, payload: "{}", isAwaited: true), .expire(key), .forget(key),
-            .claim(key, InvocationClaim(nonce: 4, receipt: "a", runner: "b"), until: StoreFixture.start),
-            .complete(key, nonce: 4, secret: SecretName("s"), InvocationResult(isError: true, text: "t", log: "l")),
+            .putFunction(name: "f", known: token, StoredFunction(revision: token, code: code, content: [8])),
+            .invoke(function: "f", number: 3, payload: "{}", isAwaited: true), .expireInvocation(key),
+            .removeInvocation(key),
+            .claimInvocation(
+                key, InvocationClaim(nonce: 4, receiptID: "a", runnerName: "b"), until: StoreFixture.start),
+            .completeInvocation(
+                key, nonce: 4, secret: SecretName("s"), InvocationResult(isError: true, text: "t", log: "l")),
         ]
         var all: [UInt8] = []
         for command in rotations.map({ Command.rotation(.of("s"), $0) }) + functions.map(Command.function) {

@@ -14,7 +14,7 @@ import struct Raft.NodeID
 
 @Suite("The replicated seal record")
 struct SealRecordTests {
-    let seal = Seal(.first, recipient: SealRecipient(bytes: [7]))
+    let seal = Seal(.initial, recipient: SealRecipient(bytes: [7]))
     let one = NodeID(1)
 
     @Test("commands and the record have a stable encoding")
@@ -22,7 +22,7 @@ struct SealRecordTests {
         let sealBytes = Array("\u{4}file\u{4}file\u{0}\u{1}\u{7}".utf8)
         let number: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 1]
         let cases: [(SealCommand, [[UInt8]])] = [
-            (.addShared(seal), [[2], sealBytes]), (.setOwn(one, [seal]), [[1], number, [1], sealBytes]),
+            (.addShared(seal), [[2], sealBytes]), (.setOwnSeals(one, [seal]), [[1], number, [1], sealBytes]),
             (.removeShared(name: "x"), [[3, 1, 0x78]]),
             (.close(number: 1), [[4], number]),
         ]
@@ -45,8 +45,8 @@ struct SealRecordTests {
     @Test("a node's last seal cannot be removed, in either order of removals")
     func lastSeal() throws {
         let record = try SealRecord().applying(by: .addShared(seal), nodes: [one]).applying(
-            by: .setOwn(one, [seal]), nodes: [one])
-        let removals: [SealCommand] = [.setOwn(one, []), .removeShared(name: "file")]
+            by: .setOwnSeals(one, [seal]), nodes: [one])
+        let removals: [SealCommand] = [.setOwnSeals(one, []), .removeShared(name: "file")]
         for (first, second) in zip(removals, removals.reversed()) {
             let between = try record.applying(by: first, nodes: [one])
             #expect(throws: SealFailure.lastSeal(one)) { try between.applying(by: second, nodes: [one]) }
@@ -59,11 +59,11 @@ struct SealRecordTests {
         _ = try fixture.createCluster()
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")
-        try fixture.apply(.backups(.seal(one, RootSeal(kind: "file", wrappedKey: [1]))))
-        try fixture.apply(.seals(.setOwn(one, [seal])))
+        try fixture.apply(.backups(.registerSeal(one, RootSeal(kind: "file", wrappedKey: [1]))))
+        try fixture.apply(.seals(.setOwnSeals(one, [seal])))
         #expect(try fixture.store.backups().seals.isEmpty)
-        #expect(try fixture.store.seals().all == [seal])
+        #expect(try fixture.store.seals().allSeals == [seal])
         _ = try fixture.cluster(.removeNode(one))
-        #expect(try fixture.store.seals().all.isEmpty)
+        #expect(try fixture.store.seals().allSeals.isEmpty)
     }
 }

@@ -21,20 +21,22 @@ struct SignInStateTests {
         _ subject: String, email: String = "alice@example.org", in account: AccountID = StoreFixture.account
     ) throws -> SignInSession {
         let token: [String: Claims.Value] = [
-            "sub": .one(subject), "email": .one(email), "email_verified": .one("true"),
+            "sub": .single(subject), "email": .single(email), "email_verified": .single("true"),
         ]
         return SignInSession(
             person: try Person(token: token, settings: settings, at: fixture.now),
             role: SignInRole(account: account, id: "AROA", name: "r", arn: "arn:aws:iam::123456789012:role/r"),
             client: "console",
             address: nil, keyNumber: 1, binding: nil, startedAt: fixture.now,
-            endsAt: fixture.now.adding(milliseconds: SignInService.codeMilliseconds))
+            endsAt: fixture.now.adding(milliseconds: SignInService.codeLifetimeMilliseconds))
     }
 
     @discardableResult
     private func begin(_ subject: String, email: String = "alice@example.org") throws -> SignInSession {
         let session = try offer(subject, email: email)
-        #expect(try apply(.offer(session)) == .done && apply(.begin(session.id, role: "AROA", binding: "key")) == .done)
+        #expect(
+            try apply(.createPendingSession(session)) == .done
+                && apply(.redeemCode(session.id, role: "AROA", binding: "key")) == .done)
         return session
     }
 
@@ -46,14 +48,16 @@ struct SignInStateTests {
     func codes() throws {
         let session = try offer("a")
         let late = try offer("b")
-        #expect(try apply(.offer(session)) == .done && apply(.offer(session)) == .done && apply(.offer(late)) == .done)
+        #expect(
+            try apply(.createPendingSession(session)) == .done && apply(.createPendingSession(session)) == .done
+                && apply(.createPendingSession(late)) == .done)
         #expect(try subjects() == [])
-        #expect(try apply(.begin(session.id, role: "other", binding: "key")) == .failed(.accessChanged))
-        #expect(try apply(.begin(session.id, role: "AROA", binding: "key")) == .done)
-        #expect(try apply(.begin(session.id, role: "AROA", binding: "key")) == .failed(.accessChanged))
-        #expect(try apply(.offer(session)) == .failed(.accessChanged))
+        #expect(try apply(.redeemCode(session.id, role: "other", binding: "key")) == .failed(.accessChanged))
+        #expect(try apply(.redeemCode(session.id, role: "AROA", binding: "key")) == .done)
+        #expect(try apply(.redeemCode(session.id, role: "AROA", binding: "key")) == .failed(.accessChanged))
+        #expect(try apply(.createPendingSession(session)) == .failed(.accessChanged))
         fixture.now = late.endsAt
-        #expect(try apply(.begin(late.id, role: "AROA", binding: "key")) == .failed(.accessChanged))
+        #expect(try apply(.redeemCode(late.id, role: "AROA", binding: "key")) == .failed(.accessChanged))
         #expect(try subjects() == ["a"])
     }
 
@@ -64,7 +68,7 @@ struct SignInStateTests {
         try begin("b", email: "bob@example.org")
         let choosing = try offer("a")
         #expect(try apply(.endPerson("Alice@example.org")) == .done)
-        #expect(try apply(.offer(choosing)) == .failed(.accessChanged))
+        #expect(try apply(.createPendingSession(choosing)) == .failed(.accessChanged))
         #expect(try subjects() == ["b"])
         try begin("a")
         #expect(try subjects() == ["a", "b"])
@@ -76,11 +80,15 @@ struct SignInStateTests {
         let own = try begin("a")
         let foreign = try offer("a", in: other)
         try begin("b")
-        #expect(try apply(.offer(foreign)) == .done && apply(.begin(foreign.id, role: "AROA", binding: "key")) == .done)
+        #expect(
+            try apply(.createPendingSession(foreign)) == .done
+                && apply(.redeemCode(foreign.id, role: "AROA", binding: "key")) == .done)
         let foreignChoice = try offer("a", in: other)
         #expect(try apply(.endInAccount(own.person.sessionPrefix)) == .done)
         #expect(try subjects() == ["a", "b"] && fixture.store.signIn(own.id) == nil)
-        #expect(try apply(.offer(own)) == .failed(.accessChanged) && apply(.offer(foreignChoice)) == .done)
+        #expect(
+            try apply(.createPendingSession(own)) == .failed(.accessChanged)
+                && apply(.createPendingSession(foreignChoice)) == .done)
         try begin("a")
         #expect(try subjects() == ["a", "a", "b"])
     }
@@ -101,17 +109,18 @@ struct SignInStateTests {
         let choosing = try offer("b")
         stored.settings.clientId = "other"
         #expect(try apply(.configure(stored)) == .done && subjects() == [])
-        #expect(try apply(.offer(choosing)) == .failed(.accessChanged))
+        #expect(try apply(.createPendingSession(choosing)) == .failed(.accessChanged))
     }
 
     @Test("a sweep removes only what has expired")
     func sweeping() throws {
         let keys = [SignInKey.settings, SignInKey.sessions + (try begin("a").id), SignInKey.lastEnded(of: "bob")]
         #expect(
-            try apply(.endPerson("bob")) == .done && apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 3)
+            try apply(.endPerson("bob")) == .done && apply(.removeExpiredRows(keys)) == .done
+                && fixture.rowCount("signIn") == 3)
         fixture.now = fixture.now.adding(days: 1)
         #expect(
-            try apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 1
+            try apply(.removeExpiredRows(keys)) == .done && fixture.rowCount("signIn") == 1
                 && fixture.store.signInSettings() == settings)
     }
 
@@ -119,7 +128,7 @@ struct SignInStateTests {
     func revoking() throws {
         func caller(_ id: String, openedWith key: String) -> Principal {
             var session = Session(.root, name: Session.consoleSessionName, issuedAt: 0, expiresAt: 1)
-            session.key = Session.LongTermKey(id: key, account: StoreFixture.account.description)
+            session.longTermKey = Session.LongTermKey(id: key, account: StoreFixture.account.description)
             return Principal(.session(session), in: StoreFixture.account.description, accessKeyID: id, partition: "aws")
         }
         let own = caller("1", openedWith: "a")
@@ -130,10 +139,10 @@ struct SignInStateTests {
         #expect(try apply(.revokeConsoleSession(key, until: fixture.now.adding(days: 1))) == .done)
         #expect(try [sibling, other].map { try store.revokedConsoleSessionCount(forAccessKeyOf: $0) } == [1, 0])
         fixture.now = fixture.now.adding(days: 1)
-        #expect(try apply(.sweep([key])) == .done)
+        #expect(try apply(.removeExpiredRows([key])) == .done)
         #expect(try [own, sibling, other].map { try store.isRevoked(consoleSession: $0) } == [true, false, false])
         fixture.now = fixture.now.adding(days: 1)
-        #expect(try apply(.sweep([key])) == .done && !store.isRevoked(consoleSession: own))
+        #expect(try apply(.removeExpiredRows([key])) == .done && !store.isRevoked(consoleSession: own))
     }
 
     @Test("a restored state keeps the settings, but no sessions or sealed messages")
@@ -159,15 +168,15 @@ struct SignInStateTests {
         }
         #expect(
             bytes(.configure(nil)) == [34, 1, 0]
-                && bytes(.begin([7], role: "r", binding: "b")) == [34, 3, 1, 7, 1, 114, 1, 98])
+                && bytes(.redeemCode([7], role: "r", binding: "b")) == [34, 3, 1, 7, 1, 114, 1, 98])
         #expect(
-            bytes(.end([7])) == [34, 4, 1, 7] && bytes(.endPerson("a")) == [34, 5, 1, 97]
-                && bytes(.sweep([[7]])) == [34, 6, 1, 1, 7])
+            bytes(.endSession([7])) == [34, 4, 1, 7] && bytes(.endPerson("a")) == [34, 5, 1, 97]
+                && bytes(.removeExpiredRows([[7]])) == [34, 6, 1, 1, 7])
         let revocation = SignInCommand.revokeConsoleSession([7], until: fixture.now)
         #expect(bytes(revocation).starts(with: [34, 7, 1, 7]) && bytes(.endInAccount([7])) == [34, 8, 1, 7])
         for command in [
             SignInCommand.configure(StoredSignInSettings(settings: settings, wrappedSecret: [9])),
-            .offer(try offer("a")), revocation,
+            .createPendingSession(try offer("a")), revocation,
         ] {
             let mutation = Mutation.fixed(Command(command))
             let encoded = mutation.encode()

@@ -9,8 +9,8 @@ struct DeduplicationWindowTests {
 
     private func verdict(_ first: String?, basis: UInt64, at index: UInt64) -> String {
         switch window.verdict(on: first, basis: basis, at: index) {
-        case .fresh: "fresh"
-        case .repeated(let outcome): outcome
+        case .execute: "fresh"
+        case .duplicate(let outcome): outcome
         case .expired: "expired"
         }
     }
@@ -33,8 +33,8 @@ struct DeduplicationWindowTests {
     }
 
     @Test func forgetting() {
-        #expect(window.forgottenThrough(at: 100) == 0)
-        #expect(window.forgottenThrough(at: 101) == 1)
+        #expect(window.pruneUpToIndex(at: 100) == 0)
+        #expect(window.pruneUpToIndex(at: 101) == 1)
     }
 
     /// Simulates a log in which proposals are repeated at random distances.
@@ -54,14 +54,14 @@ struct DeduplicationWindowTests {
             let reach = random.next() % 4 == 0 ? 60 : 12
             let id = isNew ? bases.count - 1 : bases.count - 1 - Int(random.next() % UInt64(min(reach, bases.count)))
             switch window.verdict(on: remembered.first { $0.id == id }, basis: bases[id], at: index) {
-            case .repeated:
+            case .duplicate:
                 repeated += 1
                 continue
             case .expired: expired += 1
-            case .fresh: if !executed.insert(id).inserted { return (UInt64(id), repeated, expired) }
+            case .execute: if !executed.insert(id).inserted { return (UInt64(id), repeated, expired) }
             }
             remembered.append((index, id))
-            let forgotten = window.forgottenThrough(at: index)
+            let forgotten = window.pruneUpToIndex(at: index)
             remembered.removeAll { $0.index <= forgotten }
         }
         return (nil, repeated, expired)
@@ -82,7 +82,7 @@ struct DeduplicationWindowTests {
             "the exactly-once test detects planted faults",
             arguments: [PlantedRequestFault.repeatExecutedAgain, .forgottenTooEarly, .ageNotChecked])
         func plantedFaults(fault: PlantedRequestFault) {
-            let window = DeduplicationWindow(span: 40, flaw: RequestFlaw(fault))
+            let window = DeduplicationWindow(span: 40, faultInjector: RequestFaultInjector(fault))
             #expect((1...20 as ClosedRange<UInt64>).contains { simulate(window, seed: $0).twice != nil })
         }
     #endif

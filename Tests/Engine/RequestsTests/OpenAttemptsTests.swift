@@ -18,7 +18,7 @@ struct OpenAttemptsTests {
     private mutating func next() -> [UInt64] {
         var last: UInt64 = 0
         let answered = answered
-        return attempts.next(ticket: { Ticket(last) }) { id in
+        return attempts.nextBatch(ticket: { Ticket(last) }) { id in
             last = id.low
             return answered.contains(id) ? nil : Command([UInt8](repeating: UInt8(id.low), count: 4))
         }.map { UInt64($0.command.payload[0]) }
@@ -27,7 +27,7 @@ struct OpenAttemptsTests {
     private mutating func conclude(_ number: UInt64, _ outcome: ProposalResult.Outcome, applied: UInt64 = 0)
         -> OpenAttempts.ProposalUpdate?
     {
-        attempts.conclude(ProposalResult(ticket: Ticket(number), outcome: outcome), applied: LogIndex(applied))
+        attempts.handleResult(ProposalResult(ticket: Ticket(number), outcome: outcome), applied: LogIndex(applied))
     }
 
     private func committed(at index: UInt64) -> ProposalResult.Outcome {
@@ -41,11 +41,11 @@ struct OpenAttemptsTests {
         let update = conclude(1, .refused(.notLeader(hint: nil)))
         #expect(update == nil)
         #expect(next() == [])
-        attempts.retryParked()
+        attempts.requeueRetries()
         #expect(next() == [1])
         let last = conclude(1, .refused(.overloaded))
         #expect(last == .refused(id(1), .overloaded))
-        attempts.retryParked()
+        attempts.requeueRetries()
         #expect(next() == [])
     }
 
@@ -57,9 +57,9 @@ struct OpenAttemptsTests {
             let update = conclude(number, .refused(.notLeader(hint: nil)))
             #expect(update == nil)
         }
-        let overdue = attempts.takeOverdue(at: Instant(nanoseconds: 1_000))
+        let overdue = attempts.takeExpired(at: Instant(nanoseconds: 1_000))
         #expect(overdue.map(\.id) == [id(1)])
-        attempts.retryParked()
+        attempts.requeueRetries()
         #expect(next() == [2])
     }
 
@@ -69,7 +69,7 @@ struct OpenAttemptsTests {
         #expect(next() == [1])
         let update = conclude(1, .unknown)
         #expect(update == .mayBeInLog(id(1)))
-        attempts.retryParked()
+        attempts.requeueRetries()
         #expect(next() == [1])
     }
 
@@ -81,18 +81,18 @@ struct OpenAttemptsTests {
             let update = conclude(number, committed(at: 10 + number), applied: 5)
             #expect(update == .mayBeInLog(id(number)))
         }
-        attempts.applied(LogIndex(10))
-        attempts.retryParked()
+        attempts.recordApplied(LogIndex(10))
+        attempts.requeueRetries()
         #expect(next() == [])
         // The apply thread applied and answered the first proposal. The second arrived in a snapshot.
         answered = [id(1)]
-        attempts.applied(LogIndex(12))
-        attempts.retryParked()
+        attempts.recordApplied(LogIndex(12))
+        attempts.requeueRetries()
         #expect(next() == [2])
         // The core's result arrives after this node has already applied that index.
         let update = conclude(2, committed(at: 12), applied: 12)
         #expect(update == .mayBeInLog(id(2)))
-        attempts.retryParked()
+        attempts.requeueRetries()
         #expect(next() == [2])
     }
 
@@ -103,7 +103,7 @@ struct OpenAttemptsTests {
         #expect(next() == [4, 5])
         attempts.add(ids(6...6))
         #expect(next() == [], "two batches are on their way")
-        attempts.release()
+        attempts.unblockNextBatch()
         #expect(next() == [6])
     }
 
@@ -113,19 +113,19 @@ struct OpenAttemptsTests {
         #expect(next() == [1, 2, 3])
         _ = conclude(2, .refused(.transferring))
         #expect(attempts.inFlight == [id(1), id(3)])
-        #expect(attempts.takeOverdue(at: Instant(nanoseconds: 999)).isEmpty)
-        let first = attempts.takeOverdue(at: Instant(nanoseconds: 2_000))
+        #expect(attempts.takeExpired(at: Instant(nanoseconds: 999)).isEmpty)
+        let first = attempts.takeExpired(at: Instant(nanoseconds: 2_000))
         #expect(first.map(\.id) == [id(1), id(2)])
         #expect(first.map(\.isInFlight) == [true, false])
-        #expect(attempts.takeOverdue(at: Instant(nanoseconds: 9_000)).map(\.id) == [id(3)])
-        #expect(attempts.takeOverdue(at: Instant(nanoseconds: 9_000)).isEmpty)
+        #expect(attempts.takeExpired(at: Instant(nanoseconds: 9_000)).map(\.id) == [id(3)])
+        #expect(attempts.takeExpired(at: Instant(nanoseconds: 9_000)).isEmpty)
     }
 
     @Test("many expired deadlines do not accumulate")
     mutating func manyDeadlines() {
         for round in 0..<20 as Range<UInt64> {
             attempts.add(ids(round * 200 + 1...round * 200 + 200))
-            #expect(attempts.takeOverdue(at: Instant(nanoseconds: 1_000 * (round * 200 + 200))).count == 200)
+            #expect(attempts.takeExpired(at: Instant(nanoseconds: 1_000 * (round * 200 + 200))).count == 200)
         }
     }
 }

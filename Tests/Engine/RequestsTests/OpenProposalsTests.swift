@@ -20,10 +20,10 @@ struct OpenProposalsTests {
         let isLargeTaken = proposals.open(id(1), command(50), for: "large")
         #expect(isLargeTaken)
         #expect(!open(2))
-        #expect(proposals.applied(id(1)) == "large")
+        #expect(proposals.removeApplied(id(1)) == "large")
         for number in 2...4 as ClosedRange<UInt64> { #expect(open(number)) }
         #expect(!open(5))
-        #expect(proposals.applied(id(3)) == "client 3")
+        #expect(proposals.removeApplied(id(3)) == "client 3")
         let isTooLargeTaken = proposals.open(id(5), command(9), for: "too large")
         #expect(!isTooLargeTaken)
         #expect(open(6))
@@ -34,11 +34,11 @@ struct OpenProposalsTests {
     mutating func once() {
         #expect(open(1))
         #expect(proposals.command(of: id(1)) == command(1))
-        #expect(proposals.applied(id(1)) == "client 1")
-        #expect(proposals.applied(id(1)) == nil)
+        #expect(proposals.removeApplied(id(1)) == "client 1")
+        #expect(proposals.removeApplied(id(1)) == nil)
         #expect(proposals.command(of: id(1)) == nil)
         #expect(proposals.giveUp(id(1), .unavailable, isInFlight: true) == nil)
-        #expect(proposals.applied(id(2)) == nil, "of another node")
+        #expect(proposals.removeApplied(id(2)) == nil, "of another node")
     }
 
     @Test("a proposal that may be in the log fails with an unknown outcome")

@@ -16,34 +16,34 @@ struct PendingReadsTests {
     mutating func ready() {
         reads.add([read(1), read(2)], under: Ticket(1), at: at(70))
         reads.add([read(3)], under: Ticket(2), at: at(80))
-        reads.conclude(.ready([Ticket(1)], at: LogIndex(5)))
-        reads.conclude(.ready([Ticket(2)], at: LogIndex(7)))
-        #expect(reads.take(through: LogIndex(4)).isEmpty)
+        reads.handleResult(.ready([Ticket(1)], at: LogIndex(5)))
+        reads.handleResult(.ready([Ticket(2)], at: LogIndex(7)))
+        #expect(reads.takeServable(through: LogIndex(4)).isEmpty)
         #expect(reads.currentAsOf == nil)
-        #expect(reads.take(through: LogIndex(6)).map(\.client) == [1, 2])
+        #expect(reads.takeServable(through: LogIndex(6)).map(\.client) == [1, 2])
         #expect(reads.currentAsOf == at(70))
         #expect(reads.count == 1)
-        #expect(reads.take(through: LogIndex(7)).map(\.client) == [3])
+        #expect(reads.takeServable(through: LogIndex(7)).map(\.client) == [3])
         #expect(reads.currentAsOf == at(80))
     }
 
     @Test("a read that the core could not confirm is retried")
     mutating func failed() {
         reads.add([read(1)], under: Ticket(1), at: at(70))
-        reads.conclude(.failed([Ticket(1)], .leaderChanged))
-        #expect(reads.take(through: LogIndex(.max)).isEmpty)
-        #expect(reads.takeParked().map(\.client) == [1])
-        #expect(reads.takeParked().isEmpty)
+        reads.handleResult(.failed([Ticket(1)], .leaderChanged))
+        #expect(reads.takeServable(through: LogIndex(.max)).isEmpty)
+        #expect(reads.takeRetries().map(\.client) == [1])
+        #expect(reads.takeRetries().isEmpty)
     }
 
     @Test("reads time out, whatever they are waiting for")
     mutating func overdue() {
         reads.add([read(1), read(5)], under: Ticket(1), at: at(70))
         reads.add([read(2)], under: Ticket(2), at: at(70))
-        reads.conclude(.failed([Ticket(1)], .timedOut))
-        reads.conclude(.ready([Ticket(2)], at: LogIndex(9)))
-        #expect(reads.takeOverdue(at: at(999)).isEmpty)
-        #expect(reads.takeOverdue(at: at(2_000)).map(\.client) == [1, 2])
+        reads.handleResult(.failed([Ticket(1)], .timedOut))
+        reads.handleResult(.ready([Ticket(2)], at: LogIndex(9)))
+        #expect(reads.takeExpired(at: at(999)).isEmpty)
+        #expect(reads.takeExpired(at: at(2_000)).map(\.client) == [1, 2])
         #expect(reads.takeAll().map(\.client) == [5])
         #expect(reads.count == 0)
     }
@@ -59,16 +59,16 @@ struct NewRequestsTests {
 
     @Test("the driver is woken once per batch")
     mutating func wakes() {
-        #expect(requests.add(ProposalID(high: 0, low: 1), deadline: .zero) == .first)
-        #expect(read(1) == .more)
+        #expect(requests.add(ProposalID(high: 0, low: 1), deadline: .zero) == .needsWakeUp)
+        #expect(read(1) == .wakeUpPending)
         let batch = requests.take()
         #expect(batch.proposals.count == 1 && batch.reads.map(\.client) == [1])
-        #expect(read(2) == .first)
+        #expect(read(2) == .needsWakeUp)
     }
 
     @Test("reads over the limit are refused, and so is everything after closing")
     mutating func refuses() {
-        #expect([read(1), read(2), read(3)] == [.first, .more, .refusedFull])
+        #expect([read(1), read(2), read(3)] == [.needsWakeUp, .wakeUpPending, .refusedFull])
         requests.close()
         #expect(read(4) == .refusedClosed)
         #expect(requests.add(ProposalID(high: 0, low: 1), deadline: .zero) == .refusedClosed)

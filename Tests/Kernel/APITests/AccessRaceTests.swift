@@ -84,7 +84,7 @@ struct AccessRaceTests {
         var waiting = held.makeAsyncIterator()
         let proceed = try #require(await waiting.next())
         let change = PutAccessKey(id: TestService.accessKeyID, wrappedSecret: key.wrappedSecret, isActive: isActive)
-        _ = try await service.services.handle.submit(mutation(.putAccessKey(change), in: service))
+        _ = try await service.services.stateHandle.submit(mutation(.putAccessKey(change), in: service))
         proceed()
         let body = try await answer.body
         #expect(body.contains(isActive ? ":secret:s-" : "UnrecognizedClientException"))
@@ -193,7 +193,7 @@ struct AccessRaceTests {
             try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }.0,
             try put("new", in: service),
         ]
-        let keys = AccessKeyDirectory(service.services, logger: service.services.state.logger)
+        let keys = AccessKeyCache(service.services, logger: service.services.state.logger)
         let principal = try #require(keys.find(user.accessKeyID)?.principal)
         let log = service.log
         let eventLoop = service.eventLoop
@@ -205,7 +205,8 @@ struct AccessRaceTests {
         let discarded = Atomic(0)
         let outcome = try await eventLoop.submit {
             var call = withRequest(
-                method: "POST", path: "/", headers: [("host", TestService.host)], body: "{}", client: ClientPresence()
+                method: "POST", path: "/", headers: [("host", TestService.host)], body: "{}",
+                client: DisconnectNotifier()
             ) {
                 Call($0, from: principal, to: endpoint, at: now, on: eventLoop, services)
             }

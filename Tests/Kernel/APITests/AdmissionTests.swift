@@ -11,7 +11,8 @@ struct AdmissionTests {
     private func queue(running: (Int, Int, Int) = (0, 0, 0), count: Int = 100, byteCount: Int = 1_000) -> FairQueue<
         String
     > {
-        FairQueue(QueueLimits(running: running, waitingCount: count, waitingByteCount: byteCount, timeout: .seconds(5)))
+        FairQueue(
+            QueueLimits(concurrency: running, waitingCountMax: count, waitingBytesMax: byteCount, timeout: .seconds(5)))
     }
 
     /// A caller's account is the first letter of its name.
@@ -69,7 +70,7 @@ struct AdmissionTests {
         func share(_ name: String, person: String? = nil) -> CallerShare {
             var session = Session(.role(id: "AROA1", name: "app"), name: name, issuedAt: 0, expiresAt: 1)
             session.signIn = person.map {
-                Session.SignIn(id: [], account: "123456789012", person: $0, hasSecondFactor: false, endsAt: 1)
+                Session.SignIn(id: [], account: "123456789012", personName: $0, hasSecondFactor: false, expiresAt: 1)
             }
             return CallerShare(of: Principal(.session(session), in: "123456789012", accessKeyID: name))
         }

@@ -26,11 +26,11 @@ struct ErrorFormTests {
     @Test(arguments: rows.indices)
     func `errors have a bare name and their text in both spellings, or none`(_ row: Int) {
         let (code, status, type) = Self.rows[row]
-        let response = ErrorBody.response(to: APIError(code, "Why \"so\"."), in: Service.secretsManager.format, id: .random())
+        let response = ErrorResponses.response(to: APIError(code, "Why \"so\"."), in: Service.secretsManager.format, id: .random())
         #expect(response.status == status)
         #expect(response.contentType == "application/x-amz-json-1.1")
         #expect(String(buffer: response.body) == #"{"__type":"\#(type)","Message":"Why \"so\".","message":"Why \"so\"."}"#)
-        #expect(String(buffer: ErrorBody.response(to: APIError(code, nil), in: Service.secretsManager.format, id: .random()).body) == #"{"__type":"\#(type)"}"#)
+        #expect(String(buffer: ErrorResponses.response(to: APIError(code, nil), in: Service.secretsManager.format, id: .random()).body) == #"{"__type":"\#(type)"}"#)
     }
 
     /// A cluster answers so for as long as one of its nodes is of the first release.

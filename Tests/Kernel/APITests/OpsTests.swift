@@ -56,12 +56,12 @@ struct MetricsPageTests {
         let reads = counters.counts(of: GetSecretValue.self, in: .secretsManager)
         await withTaskGroup(of: Void.self) { group in
             for _ in 0..<8 {
-                group.addTask { for _ in 0..<1_000 { reads.count(status: 200, error: nil, nanoseconds: 1_000) } }
+                group.addTask { for _ in 0..<1_000 { reads.record(status: 200, error: nil, nanoseconds: 1_000) } }
             }
         }
-        reads.count(status: 400, error: "ResourceNotFoundException", nanoseconds: 2_000_000)
-        reads.count(status: 400, error: "ThrottlingException", nanoseconds: 2_000_000)
-        counters.other.count(status: 503, error: nil, nanoseconds: 1_000)
+        reads.record(status: 400, error: "ResourceNotFoundException", nanoseconds: 2_000_000)
+        reads.record(status: 400, error: "ThrottlingException", nanoseconds: 2_000_000)
+        counters.unknownOperation.record(status: 503, error: nil, nanoseconds: 1_000)
         let all = counters.requests.filter { $0.value > 0 }.map {
             "\($0.labels.map { "\($0)=\($1)" }.joined(separator: ",")) \($0.value)"
         }

@@ -69,8 +69,8 @@ struct QueryServiceTests {
                 && value("a", "a=%FF") == "\u{FFFD}")
         let many = String(repeating: "a=1&", count: QueryForm.parametersMax)
         #expect(
-            QueryForm.members(of: many.utf8.span.bytes) != nil
-                && QueryForm.members(of: (many + "b").utf8.span.bytes) == nil)
+            QueryForm.parse(of: many.utf8.span.bytes) != nil
+                && QueryForm.parse(of: (many + "b").utf8.span.bytes) == nil)
     }
 
     @Test func `text is escaped in XML`() {

@@ -24,7 +24,7 @@ struct RefusalAuditQuotaTests {
             fields.add(.account, account)
             fields.add(.role, role)
             fields.add(.caller, "\(role)/\(1_000 + session)")
-            return quota.admits(fields.with(.denied))
+            return quota.tryCharge(fields.with(.denied))
         }
     }
 
@@ -40,7 +40,7 @@ struct RefusalAuditQuotaTests {
             Set(records.map { $0[.detail] }) == [
                 "count=\(6_000 - counts.prefix(3).reduce(0, +))", "count=\(2_000 - counts[3])",
             ])
-        #expect(later.isEmpty && quota.countedTotal == 8_000 - counts.reduce(0, +))
+        #expect(later.isEmpty && quota.summarizedCallCount == 8_000 - counts.reduce(0, +))
     }
 
     @Test("a role gets a quarter of the trail over the retention period")

@@ -15,10 +15,10 @@ struct RequestQuotaTests {
 
     @Test func `each caller has one per-second quota across all its keys`() {
         let quota = RequestQuota(perSecondMax: 2)
-        #expect(quota.admits(user("ann"), at: second) && quota.admits(user("ann", key: "AKIA3"), at: second))
-        #expect(!quota.admits(user("ann"), at: second.adding(milliseconds: 999)))
-        #expect(quota.admits(user("bob"), at: second))
-        #expect(quota.admits(user("ann"), at: second.adding(milliseconds: 1_000)))
+        #expect(quota.tryAcquire(user("ann"), at: second) && quota.tryAcquire(user("ann", key: "AKIA3"), at: second))
+        #expect(!quota.tryAcquire(user("ann"), at: second.adding(milliseconds: 999)))
+        #expect(quota.tryAcquire(user("bob"), at: second))
+        #expect(quota.tryAcquire(user("ann"), at: second.adding(milliseconds: 1_000)))
     }
 
     @Test func `all sessions of a role share one quota`() {
@@ -27,7 +27,7 @@ struct RequestQuotaTests {
             return Principal(.session(session), in: "123456789012", accessKeyID: "ASIA\(name)")
         }
         let quota = RequestQuota(perSecondMax: 1)
-        #expect(quota.admits(session("a"), at: second) && !quota.admits(session("b"), at: second))
+        #expect(quota.tryAcquire(session("a"), at: second) && !quota.tryAcquire(session("b"), at: second))
     }
 
     private func federated(_ name: String, of user: Principal.User?) -> Principal {
@@ -37,20 +37,22 @@ struct RequestQuotaTests {
 
     @Test func `each federated user of the root has its own quota`() {
         let quota = RequestQuota(perSecondMax: 1)
-        #expect(quota.admits(federated("a", of: nil), at: second) && quota.admits(federated("b", of: nil), at: second))
-        #expect(!quota.admits(federated("a", of: nil), at: second))
+        #expect(
+            quota.tryAcquire(federated("a", of: nil), at: second)
+                && quota.tryAcquire(federated("b", of: nil), at: second))
+        #expect(!quota.tryAcquire(federated("a", of: nil), at: second))
     }
 
     @Test func `a user shares its quota with its federated users`() {
         let quota = RequestQuota(perSecondMax: 2)
         let ann = Principal.User(id: "AIDAann", name: "ann")
-        #expect(quota.admits(federated("a", of: ann), at: second) && quota.admits(user("ann"), at: second))
-        #expect(!quota.admits(federated("b", of: ann), at: second))
+        #expect(quota.tryAcquire(federated("a", of: ann), at: second) && quota.tryAcquire(user("ann"), at: second))
+        #expect(!quota.tryAcquire(federated("b", of: ann), at: second))
     }
 
     @Test func `the root is exempt, and a limit of zero disables the quota`() {
         let quota = RequestQuota(perSecondMax: 1)
-        #expect((0..<3).allSatisfy { _ in quota.admits(root, at: second) })
-        #expect((0..<3).allSatisfy { _ in RequestQuota(perSecondMax: 0).admits(user("ann"), at: second) })
+        #expect((0..<3).allSatisfy { _ in quota.tryAcquire(root, at: second) })
+        #expect((0..<3).allSatisfy { _ in RequestQuota(perSecondMax: 0).tryAcquire(user("ann"), at: second) })
     }
 }

@@ -91,7 +91,7 @@ struct RoutingTests {
 
     @Test func `every operation of the model is there, once`() throws {
         let service = try TestService()
-        let router = Router(service.services, counters: RequestCounters(services: service.services.offered)) { name in
+        let router = Router(service.services, counters: RequestCounters(services: service.services.offeredServices)) { name in
             RequestVerifier(region: TestService.region, service: name) { _, _ in nil }
         }
         func operation(_ target: String) -> (any API.Operation.Type)? { router.endpoint(target: target.utf8.span.bytes)?.operation }
@@ -134,7 +134,7 @@ struct RoutingTests {
     @Test func `a signature that does not match is logged once a second, with the Host that came and the hosts that are known`() {
         let lines = LogLines()
         let mismatches = SignatureMismatchLogger(knownHosts: { ["secrets.test", "127.0.0.1"] }, logger: Logger(label: "test") { _ in lines.handler })
-        for _ in 0..<1_000 { withRequest(headers: [("Host", "upstream:8443")]) { mismatches.report($0) } }
+        for _ in 0..<1_000 { withRequest(headers: [("Host", "upstream:8443")]) { mismatches.logMismatch($0) } }
         // A slow machine may need more than a second.
         #expect((1...100).contains(lines.entries.count))
         #expect(lines.entries[0].metadata == ["host": "upstream:8443", "known_hosts": "secrets.test, 127.0.0.1", "from": ""])

@@ -14,13 +14,14 @@ struct WaitingTests {
     private static let longWait = 40_000
 
     private let checks = StateChecks()
-    private let client = ClientPresence()
+    private let client = DisconnectNotifier()
     private let service: TestService
 
     init() throws {
         let waiting = Service(
-            name: "test", format: .json(targetPrefix: "Test."), operations: [AwaitSecret.self], writes: .afterBarrier,
-            recorded: RecordedParameters(""), secretMembers: [], components: [StateChecks.self])
+            name: "test", format: .json(targetPrefix: "Test."), operations: [AwaitSecret.self],
+            writeMode: .afterBarrier,
+            recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [StateChecks.self])
         service = try TestService(extra: (waiting, checks))
     }
 
@@ -98,7 +99,9 @@ private enum AwaitSecret: API.Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let checks = call.services.state.component(StateChecks.self)
-        return try call.wait(until: .now() + .milliseconds(input.milliseconds), endsWithClient: !input.outlivesClient) {
+        return try call.wait(
+            until: .now() + .milliseconds(input.milliseconds), cancelsOnDisconnect: !input.outlivesClient
+        ) {
             store -> Bool? in
             defer { checks.continuation.yield() }
             return try store.secretCount() > 0 ? true : nil

@@ -68,7 +68,7 @@ struct JoinTests {
         // With what it got, the node can open the registry, and lets the next one in.
         let registered = try #require(try cluster.store.clusterRecord())
         _ = try ClusterAuthority(registered, keyring: keyring)
-        #expect(try Certificate(pem: registered.authorityPEM).sha256 == token.authority)
+        #expect(try Certificate(pem: registered.authorityPEM).sha256 == token.caDigest)
         try await member.stop()
     }
 
@@ -132,7 +132,7 @@ struct JoinTests {
     @Test("tokens that are unknown, used up or expired let nobody in, each with its sentence")
     func badTokens() async throws {
         let member = try await TestListener.member(cluster)
-        let unknown = JoinToken.make(authority: try Certificate(pem: cluster.first.authorityPEM))
+        let unknown = JoinToken.make(caCertificate: try Certificate(pem: cluster.first.authorityPEM))
         #expect(await refusal([member.address], unknown) == .refused(.tokenUnknown))
         #expect(await refusal([member.address], try cluster.makeToken(seconds: -1)) == .refused(.tokenExpired))
         let used = try cluster.makeToken()
@@ -304,7 +304,7 @@ struct JoinTests {
         for _ in 0..<JoinThrottle.freeAttempts { throttle.noteFailure("127.0.0.1", now: .now()) }
         let before = NIODeadline.now()
         #expect(throttle.admits("127.0.0.1", now: before))
-        let wrong = JoinToken.make(authority: try Certificate(pem: cluster.first.authorityPEM))
+        let wrong = JoinToken.make(caCertificate: try Certificate(pem: cluster.first.authorityPEM))
         #expect(await refusal([member.address], wrong) == .refused(.tokenUnknown))
         #expect(!throttle.admits("127.0.0.1", now: before), "a wrong token over the wire counts")
         for _ in 0..<10 { throttle.noteFailure("127.0.0.1", now: .now()) }

@@ -77,9 +77,10 @@ struct PodTests {
     @Test("a pod that trusts both CAs joins during a rotation, even through a member with an old certificate")
     func duringRotation() async throws {
         let next = try ClusterAuthority.make(keyring: cluster.keyring, now: TestCluster.nowSeconds, isSuccessor: true)
-        try cluster.apply(.cluster(.authority(.begin(nextPEM: next.authorityPEM, sealedNextKey: next.sealedKey))))
-        let since = try #require(try cluster.store.clusterRecord()?.rotation).since
-        try cluster.apply(.cluster(.authority(.advance(from: since, nextNode: NodeID(2)))))
+        try cluster.apply(
+            .cluster(.authority(.beginRotation(nextPEM: next.authorityPEM, sealedNextKey: next.sealedKey))))
+        let since = try #require(try cluster.store.clusterRecord()?.rotation).phaseStartIndex
+        try cluster.apply(.cluster(.authority(.advancePhase(from: since, nextNode: NodeID(2)))))
         let record = try #require(try cluster.store.clusterRecord())
         let renewed = try NodeIdentity(
             first: NodeID(1), key: try PrivateKey.generateP256(), of: record, keyring: cluster.keyring,

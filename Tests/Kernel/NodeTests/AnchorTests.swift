@@ -32,19 +32,20 @@ struct AnchorTests {
         trail.receipts.endAnchor(at: .empty)
 
         func call(_ number: UInt64) async throws {
-            let record = AuditRecord(AuditFields(.write, "X"), at: 1, request: AuditID(high: 0, low: number))
+            let record = AuditRecord(AuditFields(.write, "X"), at: 1, requestID: AuditID(high: 0, low: number))
             var mutation = cluster.mutation(number)
-            mutation.origin = Origin(AuditRecordBuilder(record))
+            mutation.origin = MutationOrigin(AuditRecordBuilder(record))
             let result = await withCheckedContinuation { continuation in
                 node.propose(together: [mutation]) { continuation.resume(returning: $1) }
             }
             #expect(result == .success(.done))
             #expect(try await trail.append(record, on: node.eventLoop).get())
-            trail.receipts.add(record.request)
+            trail.receipts.add(record.requestID)
         }
         func pending() async throws -> [UInt64] {
             await node.everythingVisible()
-            return try cluster.store(node).pendingAuditRecords(of: node.id, limit: 999).compactMap(\.call?.request.low)
+            return try cluster.store(node).pendingAuditRecords(of: node.id, limit: 999).compactMap(
+                \.callRecord?.requestID.low)
         }
 
         let batch = Array(1...UInt64(Receipts.batchCount))

@@ -4,8 +4,8 @@ import Testing
 
 @Suite("A disk that hangs is noticed")
 struct DiskWatchTests {
-    private func events(_ silences: [Double]) -> [DiskWatch.Event?] {
-        var watch = DiskWatch()
+    private func events(_ silences: [Double]) -> [DiskWatchdog.Event?] {
+        var watch = DiskWatchdog()
         return silences.map { watch.sample(stallSeconds: $0) }
     }
 

@@ -36,25 +36,25 @@ struct FormatTests {
         let path = FileManager.default.temporaryDirectory.appendingPathComponent("nodes-" + Keyring.randomIdentifier())
             .path
         defer { try? FileManager.default.removeItem(atPath: path) } // a leftover temporary file is harmless
-        #expect(try KnownNodes.read(path) == [])
+        #expect(try KnownNodesFile.read(path) == [])
         let address = try #require(NodeAddress("a:1"))
         let node = NodeRecord(
             id: NodeID(7), name: nil, peerAddress: address, apiAddress: address, publicKeys: [],
             addedAt: Timestamp(millisecondsSince1970: 3),
             state: .active, version: "1")
-        try KnownNodes.write([node, node], to: path)
+        try KnownNodesFile.write([node, node], to: path)
         let row = [0, 0, 0, UInt8(node.encode().count)] + node.encode()
         let file = Array("conclave-nodes-1\n".utf8) + row + row
         #expect(try [UInt8](Data(contentsOf: URL(fileURLWithPath: path))) == file)
-        #expect(try KnownNodes.read(path) == [node, node])
+        #expect(try KnownNodesFile.read(path) == [node, node])
         // A file truncated at a row boundary is a valid file with fewer nodes, so those lengths are skipped.
         for count in file.indices where (count - "conclave-nodes-1\n".utf8.count) % row.count != 0 {
             try Data(file[..<count]).write(to: URL(fileURLWithPath: path))
-            #expect(throws: NodeProblem.self) { try KnownNodes.read(path) }
+            #expect(throws: NodeProblem.self) { try KnownNodesFile.read(path) }
         }
         var altered = file
         altered["conclave-nodes-1\n".utf8.count + 4] = 0xFF // the format of the first row
         try Data(altered).write(to: URL(fileURLWithPath: path))
-        #expect(throws: NodeProblem.self) { try KnownNodes.read(path) }
+        #expect(throws: NodeProblem.self) { try KnownNodesFile.read(path) }
     }
 }

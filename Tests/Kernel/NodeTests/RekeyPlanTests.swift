@@ -9,20 +9,20 @@ struct RekeyPlanTests {
     private func state(_ phase: Rekeying.Phase) -> Rekeying {
         var state = Rekeying()
         state.phase = phase
-        state.since = 70
+        state.phaseStartIndex = 70
         state.newestTerm = 4
         return state
     }
 
     private func next(_ phase: Rekeying.Phase, ownTerm: UInt32 = 4, awaited: [NodeID] = []) -> RekeyCommand? {
-        RekeyPlan.next(state(phase), ownTerm: ownTerm, pendingNodes: awaited, nextNode: NodeID(9))
+        RekeyPlan.nextCommand(state(phase), localKeyTerm: ownTerm, pendingNodes: awaited, nextNodeID: NodeID(9))
     }
 
     @Test func keyTermIsNeverReused() {
         #expect(next(.idle) == nil)
-        #expect(next(.asked) == .reserve(term: 5))
-        #expect(next(.spreading, ownTerm: 3) == .reserve(term: 5))
-        #expect(next(.asked, ownTerm: 6) == .reserve(term: 7))
+        #expect(next(.asked) == .reserveKeyTerm(term: 5))
+        #expect(next(.spreading, ownTerm: 3) == .reserveKeyTerm(term: 5))
+        #expect(next(.asked, ownTerm: 6) == .reserveKeyTerm(term: 7))
     }
 
     @Test(arguments: [Rekeying.Phase.spreading, .rewrapping, .retiring, .cutting, .forgetting])
@@ -32,10 +32,11 @@ struct RekeyPlanTests {
         let silent = NodeID(3)
         #expect(
             RekeyPlan.pendingNodes(
-                in: state(phase), members: [silent, done, behind, silent], through: [done: 70, behind: 60]) == [
+                in: state(phase), members: [silent, done, behind, silent],
+                completedPhaseIndexes: [done: 70, behind: 60]) == [
                     behind, silent,
                 ])
         #expect(next(phase, awaited: [silent]) == nil)
-        #expect(next(phase) == .advance(from: 70, nextNode: NodeID(9)))
+        #expect(next(phase) == .advancePhase(from: 70, nextNode: NodeID(9)))
     }
 }

@@ -32,7 +32,7 @@ struct AgentSettingsTests {
         let file = "endpoint-url: https://f:1\nregion: f\nca-bundle: /f"
         let variables = ["AWS_ENDPOINT_URL": "https://v:1", "AWS_REGION": "v", "HOME": "/h"]
         let settings = try ClientSettings(try source(["region": "flag"], variables, file: file))
-        #expect(settings.region == "flag" && settings.endpoint.url == "https://v:1" && settings.authoritiesFile == "/f")
+        #expect(settings.region == "flag" && settings.endpoint.url == "https://v:1" && settings.caFile == "/f")
         #expect(
             try ClientSettings(try source(["endpoint-url": "https://c"], ["AWS_DEFAULT_REGION": "d", "HOME": "/h"]))
                 .region == "d")
@@ -46,14 +46,14 @@ struct AgentSettingsTests {
         {
             try ClientIdentity(try source(flags, all.filter { !names.contains($0.key) }, file: file))
         }
-        #expect(try identity([:]) == .variables)
+        #expect(try identity([:]) == .environmentVariables)
         #expect(try identity([:], without: ["AWS_ACCESS_KEY_ID"]) == .webIdentity(tokenFile: "/t"))
         #expect(
             try identity([:], without: ["AWS_ACCESS_KEY_ID", "AWS_WEB_IDENTITY_TOKEN_FILE"])
                 == .profile("p", file: "/h/.aws/credentials"))
         #expect(try identity(["profile": "q"]) == .profile("q", file: "/h/.aws/credentials"))
         #expect(try identity(["shared-credentials-file": "~/c"]) == .profile("p", file: "/h/c"))
-        #expect(try identity([:], file: "web-identity-token-file: /f") == .variables)
+        #expect(try identity([:], file: "web-identity-token-file: /f") == .environmentVariables)
         let elsewhere = ["AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "HOME": "/h"]
         #expect(
             try ClientIdentity(try source([:], elsewhere, file: "web-identity-token-file: /f"))
@@ -148,7 +148,7 @@ struct AgentSettingsTests {
     @Test(
         "common modes need no leading zero",
         arguments: ["400", "440", "444", "600", "640", "644", "660", "750", "0404"])
-    func octalModes(text: String) throws { #expect(Int(try SecretFileSpec.mode(text)) == Int(text, radix: 8)) }
+    func octalModes(text: String) throws { #expect(Int(try SecretFileSpec.parseMode(text)) == Int(text, radix: 8)) }
 
     @Test("a misspelled variable is reported")
     func misspelledVariables() {

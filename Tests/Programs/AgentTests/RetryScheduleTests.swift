@@ -19,24 +19,24 @@ struct RetryScheduleTests {
 
     @Test("backoff doubles up to a minute and resets after a success")
     func backOff() {
-        var schedule = RetrySchedule(due: start)
+        var schedule = RetrySchedule(nextRunAt: start)
         let pauses = (0..<8).map { _ in
             schedule.recordFailure(at: start, jitter: 0)
-            return start.duration(to: schedule.due)
+            return start.duration(to: schedule.nextRunAt)
         }
         #expect(pauses == [1, 2, 4, 8, 16, 32, 60, 60].map { .seconds($0) })
-        schedule.recordSuccess(at: start, pause: .seconds(100), jitter: 0)
-        #expect(start.duration(to: schedule.due) == .seconds(100))
+        schedule.recordSuccess(at: start, interval: .seconds(100), jitter: 0)
+        #expect(start.duration(to: schedule.nextRunAt) == .seconds(100))
         schedule.recordFailure(at: start, jitter: 0)
-        #expect(start.duration(to: schedule.due) == .seconds(1))
+        #expect(start.duration(to: schedule.nextRunAt) == .seconds(1))
     }
 
     @Test("jitter keeps agents from polling in lockstep")
     func jitter() {
-        var schedule = RetrySchedule(due: start)
-        schedule.recordSuccess(at: start, pause: .seconds(100), jitter: 1)
-        #expect(start.duration(to: schedule.due) == .seconds(90))
+        var schedule = RetrySchedule(nextRunAt: start)
+        schedule.recordSuccess(at: start, interval: .seconds(100), jitter: 1)
+        #expect(start.duration(to: schedule.nextRunAt) == .seconds(90))
         schedule.recordFailure(at: start, jitter: 1)
-        #expect(start.duration(to: schedule.due) == .milliseconds(500))
+        #expect(start.duration(to: schedule.nextRunAt) == .milliseconds(500))
     }
 }

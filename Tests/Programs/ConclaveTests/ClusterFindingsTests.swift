@@ -10,7 +10,7 @@ struct ClusterFindingsTests {
     private func findings(_ change: (inout ClusterStatus) -> Void = { _ in }) -> [String] {
         let level = FeatureLevel.newest.rawValue
         let nodes = (1...3 as ClosedRange<UInt64>).map { id in
-            ClusterStatus.Row(
+            ClusterStatus.NodeRow(
                 id: id, peerAddress: "node-\(id):8444", apiAddress: "node-\(id):8443",
                 role: id == 1 ? "leader" : "follower", leader: 1, voter: true,
                 applied: 100, certificateDays: 3, version: "0.9.0", levelMax: level, state: "active")
@@ -19,7 +19,7 @@ struct ClusterFindingsTests {
             clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy,
             toleratedLosses: 1, level: level)
         change(&status)
-        return ClusterFindings(status, expectedIndex: 100).all.map { "\($0.severity.rawValue) \($0.code)" }
+        return ClusterFindings(status, expectedIndex: 100).allFindings.map { "\($0.severity.rawValue) \($0.code)" }
     }
 
     @Test func `a healthy cluster has no findings`() { #expect(findings() == []) }

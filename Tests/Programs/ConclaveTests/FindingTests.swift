@@ -41,13 +41,13 @@ struct FindingTests {
             note(found, in: &tracker, at: 0) + note([], in: &tracker, at: 8) + note(found, in: &tracker, at: 12) == [])
         #expect(note(found, in: &tracker, at: 22) == [.begins])
         #expect(note(found, in: &tracker, at: 24) == [])
-        #expect(tracker.shown.map(\.since) == [time(12)])
+        #expect(tracker.activeFindings.map(\.since) == [time(12)])
         #expect(note([], in: &tracker, at: 26) == [.ends])
     }
 
     @Test("a limit shortens long grace periods and leaves short ones")
     func shortenedGrace() {
-        var tracker = FindingTracker(graceMax: .seconds(3))
+        var tracker = FindingTracker(gracePeriodMax: .seconds(3))
         let found = [finding("long", grace: 10), finding("short", grace: 1)]
         #expect((0...3).map { note(found, in: &tracker, at: $0) } == [[], [.begins], [], [.begins]])
     }
@@ -96,7 +96,7 @@ struct FindingTests {
     func text() {
         var report = StatusReport(findings: [finding("a\nb", since: 0)])
         report.fillIn(dataDirectory: "/my data")
-        let lines = report.text.plain.split(separator: "\n")
+        let lines = report.text.plainText.split(separator: "\n")
         #expect(lines.count == 4)
         #expect(lines[1].hasSuffix("b, since 2027-01-15T08:00:00Z"))
         #expect(lines[3] == "    Fix: conclave fix --data-dir '/my data'")
@@ -125,13 +125,13 @@ struct FindingTests {
             (false, ["kept"]), (true, ["Failing on node 1", "Hanging on node 1", "kept", "new"]), (false, ["kept"]),
         ] {
             isBroken.withLock { $0 = breaks }
-            while !registry.isComplete || registry.shown.map(\.subject).sorted() != subjects {
+            while !registry.isComplete || registry.activeFindings.map(\.subject).sorted() != subjects {
                 monitor.triggerRound()
                 try await Task.sleep(for: .milliseconds(10))
             }
         }
         await monitor.close()
-        #expect(registry.shown.map(\.code) == ["some-fault"])
+        #expect(registry.activeFindings.map(\.code) == ["some-fault"])
     }
 
     @Test("only entries committed at least ten seconds ago are due on every node")

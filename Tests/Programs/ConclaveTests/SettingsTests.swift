@@ -14,11 +14,12 @@ private func settings(
     _ flags: [String: String] = [:], variables: [String: String] = [:], file: String? = nil
 ) throws(CommandFailure) -> ServeSettings {
     let file = try file.map { text throws(CommandFailure) in
-        try SettingsFile(text, path: "/etc/c.yaml", names: ServeSettings.names, lists: ServeSettings.listSettings)
+        try SettingsFile(text, path: "/etc/c.yaml", names: ServeSettings.names, listNames: ServeSettings.listSettings)
     }
     return try ServeSettings(
         SettingsSource(
-            flags: flags.merging(["data-dir": "/d"]) { given, _ in given }, variable: { variables[$0] }, file: file))
+            flags: flags.merging(["data-dir": "/d"]) { given, _ in given }, environmentValue: { variables[$0] },
+            file: file))
 }
 
 private func refusal(_ flags: [String: String] = [:], variables: [String: String] = [:], file: String? = nil) -> String?
@@ -177,7 +178,7 @@ struct VariableTests {
             "CONCLAVE_" + $0
         }
         #expect(
-            EnvironmentVariables.unknown(among: names, settings: ServeSettings.names) == [
+            EnvironmentVariables.unknownNames(among: names, settings: ServeSettings.names) == [
                 "CONCLAVE_DATADIR", "CONCLAVE_LISTN",
             ])
     }
@@ -188,8 +189,10 @@ struct VariableTests {
             "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_API", "PORT", "PORT_8443_TCP", "PORT_8443_TCP_ADDR",
         ]
         let names = suffixes.map { "CONCLAVE_" + $0 } + suffixes.map { "CONCLAVE_PEERS_" + $0 }
-        #expect(EnvironmentVariables.unknown(among: names, settings: ServeSettings.names).isEmpty)
+        #expect(EnvironmentVariables.unknownNames(among: names, settings: ServeSettings.names).isEmpty)
         #expect(
-            EnvironmentVariables.unknown(among: ["CONCLAVE_PORT"], settings: ServeSettings.names) == ["CONCLAVE_PORT"])
+            EnvironmentVariables.unknownNames(among: ["CONCLAVE_PORT"], settings: ServeSettings.names) == [
+                "CONCLAVE_PORT"
+            ])
     }
 }

@@ -33,8 +33,9 @@ struct ShippedServicesTests {
     }
 
     @Test func `only the listed admin queries are exposed, and only four work without a quorum`() {
-        let adminQueries = Conclave.services.filter { $0.components.contains { $0 == AdminQueryContext.self } }.flatMap(
-            \.operations)
+        let adminQueries = Conclave.services.filter { $0.requiredComponents.contains { $0 == AdminQueryContext.self } }
+            .flatMap(
+                \.operations)
         #expect(
             adminQueries.map { $0.name }.sorted() == [
                 "DescribeBackups", "DescribeSignIn", "ExplainAccess", "GetAuditCost", "GetClusterStatus",

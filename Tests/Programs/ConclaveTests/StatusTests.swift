@@ -13,20 +13,21 @@ import Testing
 
 @Suite("Status output for operators")
 struct StatusTests {
-    private func row(_ id: UInt64, _ role: String, leader: UInt64?, state: String = "active") -> ClusterStatus.Row {
-        ClusterStatus.Row(
+    private func row(_ id: UInt64, _ role: String, leader: UInt64?, state: String = "active") -> ClusterStatus.NodeRow {
+        ClusterStatus.NodeRow(
             id: id, peerAddress: "n\(id):1", apiAddress: "n\(id):2", role: role, leader: leader,
             voter: role != "learner",
             term: role == "unreachable" ? nil : 1, version: "1", state: state)
     }
 
-    private func text(_ rows: [ClusterStatus.Row], _ health: ClusterStatus.Health, toleratedLosses: Int?) -> String {
+    private func text(_ rows: [ClusterStatus.NodeRow], _ health: ClusterStatus.Health, toleratedLosses: Int?) -> String
+    {
         ClusterTable.text(
             ClusterStatus(
                 clusterID: "c", region: "r", node: 1, leader: rows.first { $0.role == "leader" }?.id, term: 1,
                 nodes: rows, health: health,
                 toleratedLosses: toleratedLosses)
-        ).plain
+        ).plainText
     }
 
     @Test("the status says how many more nodes may fail")
@@ -58,7 +59,8 @@ struct StatusTests {
                 stateHashes: [])
         }
         let view = ClusterView(
-            own: status(NodeID(1), .leader, applied: 5_000), others: [status(NodeID(2), .follower, applied: applied)])
+            localStatus: status(NodeID(1), .leader, applied: 5_000),
+            peerStatuses: [status(NodeID(2), .follower, applied: applied)])
         let rows = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
         #expect(NodeContext.health(view, [NodeID(1), NodeID(2)], rows) == expected)
     }
@@ -86,10 +88,10 @@ struct StatusTests {
         var status = ClusterStatus(
             clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy, level: 0,
             upgradeHeld: isHeld)
-        #expect(ClusterTable.text(status).plain.contains(expected))
+        #expect(ClusterTable.text(status).plainText.contains(expected))
         status.level = 1
         status.migrating = true
-        #expect(ClusterTable.text(status).plain.contains("still being migrated"))
+        #expect(ClusterTable.text(status).plainText.contains("still being migrated"))
     }
 
     @Test("the status avoids Raft terminology")

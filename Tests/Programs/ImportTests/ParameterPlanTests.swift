@@ -28,40 +28,42 @@ struct ParameterPlanTests {
         "the import continues where the cluster's history ends",
         arguments: [("", "1a 2b 3a"), ("a", "2b 3a"), ("aba", "")])
     func continues(known: String, written: String) {
-        let plan = ParameterPlan(source: history("aba", labels: [3: ["live"]]), known: history(known))
+        let plan = ParameterPlan(source: history("aba", labels: [3: ["live"]]), existingVersions: history(known))
         #expect(plan.written == written && plan.labels == [3: ["live"]] && plan.conflicts.isEmpty)
     }
 
     @Test("copies of the oldest version fill the numbers that the source has dropped")
     func dropped() {
         let source = history("cd", from: 3, labels: [3: ["old"]])
-        let plan = ParameterPlan(source: source, known: [])
-        #expect(plan.written == "1c 2c 3c 4d" && plan.labels == [3: ["old"]] && plan.offset == 0)
-        #expect(ParameterPlan(source: source, known: history("c")).written == "2c 3c 4d")
-        #expect(ParameterPlan(source: source, known: history("abc")).written == "4d")
+        let plan = ParameterPlan(source: source, existingVersions: [])
+        #expect(plan.written == "1c 2c 3c 4d" && plan.labels == [3: ["old"]] && plan.versionOffset == 0)
+        #expect(ParameterPlan(source: source, existingVersions: history("c")).written == "2c 3c 4d")
+        #expect(ParameterPlan(source: source, existingVersions: history("abc")).written == "4d")
     }
 
     @Test("very high version numbers are renumbered instead of padded")
     func renumbered() {
-        let plan = ParameterPlan(source: history("ab", from: 5_000, labels: [5_001: ["live"]]), known: [])
-        #expect(plan.written == "1a 2b" && plan.labels == [2: ["live"]] && plan.offset == 4_999)
+        let plan = ParameterPlan(source: history("ab", from: 5_000, labels: [5_001: ["live"]]), existingVersions: [])
+        #expect(plan.written == "1a 2b" && plan.labels == [2: ["live"]] && plan.versionOffset == 4_999)
     }
 
     @Test("a diverged history gets only missing labelled values, then the newest value")
     func diverged() {
         let source = history("abc", labels: [1: ["first"], 2: ["second"]])
-        let plan = ParameterPlan(source: source, known: history("bx"))
+        let plan = ParameterPlan(source: source, existingVersions: history("bx"))
         #expect(
             plan.written == "3a 4c" && plan.labels == [3: ["first"], 1: ["second"]]
                 && plan.conflicts == ["newest version", "label first"])
-        #expect(ParameterPlan(source: source, known: history("bxac", labels: [3: ["first"], 1: ["second"]])).isEmpty)
-        #expect(ParameterPlan(source: source, known: history("bc")).written == "3a 4c")
+        #expect(
+            ParameterPlan(source: source, existingVersions: history("bxac", labels: [3: ["first"], 1: ["second"]]))
+                .isEmpty)
+        #expect(ParameterPlan(source: source, existingVersions: history("bc")).written == "3a 4c")
     }
 
     @Test("a label on another value is a conflict")
     func movedLabel() {
         let plan = ParameterPlan(
-            source: history("ab", labels: [2: ["live"]]), known: history("ab", labels: [1: ["live"]]))
+            source: history("ab", labels: [2: ["live"]]), existingVersions: history("ab", labels: [1: ["live"]]))
         #expect(plan.writes.isEmpty && plan.labels == [2: ["live"]] && plan.conflicts == ["label live"])
     }
 }

@@ -22,9 +22,9 @@ struct SecretSelectionTests {
                 variable: "C", reference: ValueReference(id: "db", member: "user", stage: "AWSPREVIOUS")),
             VariableAssignment(variable: "d", reference: ValueReference(id: "key")),
         ]
-        let named = try SecretSelection(files: [("app.env", lines.joined(separator: lineEnd))]).named
+        let named = try SecretSelection(files: [("app.env", lines.joined(separator: lineEnd))]).explicitAssignments
         #expect(named.map { VariableAssignment(variable: $0.variable, reference: $0.reference) } == expected)
-        #expect(named.map(\.line) == (3...6).map { "line \($0) of 'app.env'" })
+        #expect(named.map(\.location) == (3...6).map { "line \($0) of 'app.env'" })
     }
 
     @Test(arguments: [
@@ -47,7 +47,7 @@ struct SecretSelectionTests {
 
     @Test func aRepeatedSecretOrFolderCountsOnce() throws {
         let selection = try SecretSelection(secrets: ["db", "db"], prefixes: ["app/", "app/"])
-        #expect(selection.objects == [ValueReference(id: "db")] && selection.folders == ["app/"])
+        #expect(selection.jsonSecrets == [ValueReference(id: "db")] && selection.folders == ["app/"])
     }
 
     @Test func invalidSelectionsAreRefused() {

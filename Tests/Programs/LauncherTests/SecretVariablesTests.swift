@@ -21,8 +21,8 @@ struct SecretVariablesTests {
         "taken",
     ])
     func bulkExportSkipsProtectedAndInheritedVariables(name: String) throws {
-        var variables = SecretVariables(inherited: ["TAKEN"])
-        try variables.offer(value, as: name, from: "a member")
+        var variables = SecretVariables(inheritedNames: ["TAKEN"])
+        try variables.setDerived(value, as: name, from: "a member")
         #expect(variables.values.isEmpty && variables.warnings.count == 1)
     }
 
@@ -30,25 +30,25 @@ struct SecretVariablesTests {
     func similarNamesAreNotProtected(name: String) { #expect(!VariableName.isProtected(name)) }
 
     @Test func anExplicitVariableOverridesConflictingMembers() throws {
-        var variables = SecretVariables(inherited: ["PATH"])
+        var variables = SecretVariables(inheritedNames: ["PATH"])
         try variables.set("PATH", to: value, from: "a secret")
-        for name in ["path", "Path"] { try variables.offer(SecretBytes(utf8: "other"), as: name, from: name) }
+        for name in ["path", "Path"] { try variables.setDerived(SecretBytes(utf8: "other"), as: name, from: name) }
         #expect(variables.values["PATH"] === value && variables.warnings.isEmpty)
     }
 
     @Test func twoMembersMappingToOneVariableAreRefused() throws {
-        var variables = SecretVariables(inherited: [])
-        try variables.offer(value, as: "db-url", from: "the first")
+        var variables = SecretVariables(inheritedNames: [])
+        try variables.setDerived(value, as: "db-url", from: "the first")
         let failure = #expect(throws: ClientFailure.self) {
-            try variables.offer(value, as: "db_url", from: "the second")
+            try variables.setDerived(value, as: "db_url", from: "the second")
         }
         #expect(failure?.description.hasPrefix("the first and the second both map to DB_URL") == true)
-        #expect(throws: ClientFailure.self) { try variables.offer(value, as: "", from: "the third") }
+        #expect(throws: ClientFailure.self) { try variables.setDerived(value, as: "", from: "the third") }
     }
 
     @Test func changedAddedAndRemovedVariablesAreDetected() throws {
-        var old = SecretVariables(inherited: [])
-        var new = SecretVariables(inherited: [])
+        var old = SecretVariables(inheritedNames: [])
+        var new = SecretVariables(inheritedNames: [])
         for (name, text) in ["SAME": "1", "CHANGED": "1", "GONE": ""] {
             try old.set(name, to: SecretBytes(utf8: text), from: "")
         }

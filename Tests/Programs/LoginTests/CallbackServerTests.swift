@@ -11,7 +11,7 @@ struct CallbackServerTests {
         let address = try #require(server.channel.localAddress)
         let browser = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(to: address).get()
         try await browser.writeAndFlush(ByteBuffer(string: "GET /oauth/callback?state=s&code=c HTTP/1.1\r\n\r\n")).get()
-        _ = try await server.waitForAnswer()
+        _ = try await server.waitForRedirect()
         try await server.channel.closeFuture.get()
         #expect(server.url == announced)
     }

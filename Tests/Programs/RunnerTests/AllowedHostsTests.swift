@@ -14,7 +14,7 @@ struct AllowedHostsTests {
     ])
     func hostsAreMatchedAsAWhole(host: String, isAllowed: Bool) throws {
         let entries = try ["One.example", "two.example:8443", "*.three.example", "[::1]", "*.0.1"].map(
-            AllowedHosts.Entry.read)
+            AllowedHosts.Entry.parse)
         let address = try #require(HTTPSURL("https://" + host)).endpoint.address
         #expect(AllowedHosts(entries: entries).allows(address) == isAllowed)
         #expect(!AllowedHosts(entries: []).allows(address))

@@ -70,7 +70,7 @@ extension FuzzTarget {
         for field in [AuditField.secret, .sessionStart, .role, .issuedKey, .versionWritten, .label, .denied] {
             fields.add(field, "1")
         }
-        AuditRecord(fields.with(.ok), at: 1, request: AuditID(high: 1, low: 2)).write(to: &bytes)
+        AuditRecord(fields.with(.ok), at: 1, requestID: AuditID(high: 1, low: 2)).write(to: &bytes)
         return Array(bytes.dropFirst(4))
     }
 
@@ -85,10 +85,12 @@ extension FuzzTarget {
 
     /// Parses the file in the ways that a restart, compression and an export do.
     private static func isTrailFile(_ bytes: [UInt8]) -> Bool {
-        let end = FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).recoverHead(anchored: 1, chainKey)
-            .head
-        let content = FileContent(file: TrailFile(first: 1, last: end.count), bytes: bytes)
-        precondition(FileSummary(of: content, streamByteCount: 0, at: 0, chainKey).describes(content, chainKey))
+        let end = FileContent(file: TrailFile(firstRecord: 1, lastRecord: .max), bytes: bytes).recoverHead(
+            anchoredCount: 1, chainKey
+        )
+        .head
+        let content = FileContent(file: TrailFile(firstRecord: 1, lastRecord: end.count), bytes: bytes)
+        precondition(FileSummary(of: content, compressedByteCount: 0, at: 0, chainKey).describes(content, chainKey))
         return content.withReadableFrames(chainKey) { frames, _ in
             let good = frames.filter { $0.isAuthentic(chainKey) }
             precondition(
@@ -96,9 +98,9 @@ extension FuzzTarget {
             for frame in good {
                 let fields = AuditFields(bytes: Array(frame.record.dropFirst(AuditRecord.headerByteCount)))
                 let entry = AuditEntry(
-                    node: 1, head: frame.head, record: AuditRecord(fields, at: frame.time, request: frame.request))
+                    node: 1, head: frame.head, record: AuditRecord(fields, at: frame.time, requestID: frame.requestID))
                 let event = CloudTrailEvent(entry, region: "us-east-1")
-                _ = (event.json, event.bridgeEvents)
+                _ = (event.json, event.eventBridgeEvents)
             }
             return !good.isEmpty
         }
@@ -107,13 +109,14 @@ extension FuzzTarget {
     private static var trailFiles: [[UInt8]] {
         let plain = trailFile(of: [record, record, record])
         return [record, plain]
-            + [Packing.zlib, .zstd].compactMap { packing in plain.withUnsafeBytes { packing.pack($0) } }
+            + [TrailCompression.zlib, .zstd].compactMap { packing in plain.withUnsafeBytes { packing.compress($0) } }
     }
 
     static let auditFiles = FuzzTarget("audit-files", seeds: trailFiles) { input in
-        _ = FileSummary(decoding: input, for: TrailFile(first: 1, last: 1), chainKey)
+        _ = FileSummary(decoding: input, for: TrailFile(firstRecord: 1, lastRecord: 1), chainKey)
         let files =
-            [input, trailFile(of: [input])] + [Packing.zlib, .zstd].map { $0.unpack(input, byteCountMax: 8_192) }
+            [input, trailFile(of: [input])]
+            + [TrailCompression.zlib, .zstd].map { $0.decompress(input, byteCountMax: 8_192) }
         return files.map(isTrailFile).contains(true)
     }
 }

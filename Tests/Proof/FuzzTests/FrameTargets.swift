@@ -68,13 +68,13 @@ extension FuzzTarget {
             id: id, kind: .binary, createdAt: Timestamp(millisecondsSince1970: 1), labels: [label],
             value: .random(count: 4))
         let content = SecretCopy<SecretBytes>.Content(
-            request: 1, claim: .replace, description: "a", tags: [], policy: "{}", versions: [version])
+            requestIndex: 1, conflictPolicy: .replace, description: "a", tags: [], policy: "{}", versions: [version])
         let copies = [
             SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: .stored(content))
         ]
         let greeting = GreetingResponse(
-            dialsCaller: true, endpoints: [], members: RegionMembers(active: [NodeID(1)]), level: .newest)
-        return [copies.encode(), AccountsRequest.list(account, after: [1, 2]).encode()].map {
+            dialsCaller: true, endpoints: [], members: RegionMembership(activeNodeIDs: [NodeID(1)]), level: .newest)
+        return [copies.encode(), AccountsRequest.listRowDigests(account, after: [1, 2]).encode()].map {
             $0.withUnsafeBytes { Array($0) }
         }
             + [greeting.body, RegionFrame(kind: .greet, body: greeting.body).encode()].map {

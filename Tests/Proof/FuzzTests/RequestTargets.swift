@@ -68,7 +68,7 @@ extension FuzzTarget {
     ) { input in
         _ = QueryForm.value(of: "Action", in: input.span.bytes)
         _ = QueryForm.pairs(in: input.span.bytes)
-        return QueryForm.members(of: input.span.bytes) != nil
+        return QueryForm.parse(of: input.span.bytes) != nil
     }
 
     private static let signingTime: Int64 = 1_789_123_698_000

@@ -54,8 +54,8 @@ extension FuzzTarget {
     static let jwt = FuzzTarget(
         "jwt",
         texts: [
-            TokenMaker.object(TokenMaker().header) + "\n"
-                + TokenMaker.object(
+            TokenMaker.jsonObject(TokenMaker().header) + "\n"
+                + TokenMaker.jsonObject(
                     TokenMaker().claims.merging([
                         "amr": #"["mfa"]"#, "nbf": #""1""#, "groups": #"["a",1,true]"#,
                         "https://aws.amazon.com/tags": #"{"principal_tags":{"a":["b"]},"transitive_tag_keys":["a"]}"#,
@@ -77,10 +77,10 @@ extension FuzzTarget {
         return (try? WebIdentity(claims, issuer: token.issuer, audience: token.audience)) != nil
     }
 
-    private static let providerKeys = try? JSONWebKeySet(TokenMaker.keys)
+    private static let providerKeys = try? JSONWebKeySet(TokenMaker.defaultKeySet)
 
     static let keySets = FuzzTarget(
-        "key-sets", texts: [TokenMaker.keys, TokenMaker.keySet([("a", .p256)], adding: ["use": #""sig""#])]
+        "key-sets", texts: [TokenMaker.defaultKeySet, TokenMaker.keySet([("a", .p256)], adding: ["use": #""sig""#])]
     ) { input in
         (try? JSONWebKeySet(input.text)) != nil
     }

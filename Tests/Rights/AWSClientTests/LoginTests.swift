@@ -26,7 +26,7 @@ struct LoginTests {
         ])
     func refusesAWS(host: String) throws {
         let endpoint = try APIEndpoint.parse("https://\(host)")
-        #expect(throws: ClientFailure.self) { try SignInClient(endpoint, authoritiesFile: nil) }
+        #expect(throws: ClientFailure.self) { try SignInClient(endpoint, caFile: nil) }
     }
 
     @Test(
@@ -38,7 +38,7 @@ struct LoginTests {
 
     @Test("every SDK's expiry format is parsed", arguments: ["00:15:00Z", "00:15:00.123456789Z", "01:15:00+01:00"])
     func expiry(time: String) throws {
-        let text = try token(.generate()).cacheFileContent.revealed.replacing("00:15:00Z", with: time)
+        let text = try token(.generate()).cacheFileContent.unwipedString.replacing("00:15:00Z", with: time)
         #expect(LoginToken(cached: SecretBytes(utf8: text))?.credentials.expiry == 900)
     }
 
@@ -46,7 +46,7 @@ struct LoginTests {
     func lateRenewal() async throws {
         let directory = FileManager.default.temporaryDirectory.path + "/login-\(UUID())"
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        let cache = LoginCache(session: "s", directory: directory + "/cache")
+        let cache = LoginCache(sessionARN: "s", directory: directory + "/cache")
         let key = try ES256Key.generate()
         try await cache.write(token(key))
         try await cache.update(token(key, id: "RENEWED"))

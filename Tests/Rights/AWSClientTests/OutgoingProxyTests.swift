@@ -8,7 +8,8 @@ private func choice(_ target: String, dialing host: String? = nil, _ variables: 
     -> OutgoingProxy?
 {
     let address = try #require(NodeAddress(target))
-    return try OutgoingProxy.choose(for: address, dialing: host ?? address.host, variable: { variables[$0] })?.get()
+    return try OutgoingProxy.choose(for: address, dialing: host ?? address.host, environmentValue: { variables[$0] })?
+        .get()
 }
 
 struct OutgoingProxyTests {

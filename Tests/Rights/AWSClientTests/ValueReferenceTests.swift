@@ -89,7 +89,7 @@ struct ValueReferenceTests {
         let members = try fetchedVersion("\u{FEFF}" + #"{"a": "x\"y", "b": 1.50, "c": null, "d": {"e": ["f", true]}}"#)
             .members()
         #expect(
-            members.map { "\($0.name)=\($0.value.revealed)" } == [
+            members.map { "\($0.name)=\($0.value.unwipedString)" } == [
                 #"a=x"y"#, "b=1.50", "c=null", #"d={"e":["f",true]}"#,
             ])
     }
@@ -110,7 +110,7 @@ struct ValueReferenceTests {
         versions.add(answer(#"{"a": "two"}"#, version: "2"), for: ValueReference(id: arn, stage: "AWSCURRENT").source)
         versions.add(answer(#"{"a": "three"}"#, version: "3"), for: ValueReference(id: arn, stage: "AWSPENDING").source)
         let values = try ["prod/db#a", "\(arn)#a", "\(arn):a:AWSPENDING:"].map {
-            try versions.value(of: try ValueReference.parse($0)).revealed
+            try versions.value(of: try ValueReference.parse($0)).unwipedString
         }
         #expect(values == ["one", "one", "three"])
     }

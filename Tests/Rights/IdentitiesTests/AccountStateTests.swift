@@ -36,8 +36,8 @@ struct AccountStateTests {
             try fixture.iam.putInlinePolicy("inline-\(name)", Example.allowAll, on: holder)
         }
         let sources = fixture.iam.policySources(ofPrincipal: ann.id)
-        #expect(sources.map(\.name) == ["inline-a", "a", "inline-b", "b"])
-        #expect(sources.map(\.holder) == ["ann", "ann", "ops", "ops"])
+        #expect(sources.map(\.policyName) == ["inline-a", "a", "inline-b", "b"])
+        #expect(sources.map(\.holderName) == ["ann", "ann", "ops", "ops"])
         #expect(fixture.iam.policies(ofUser: ann.id)?.identity.policies.map(\.arn) == sources.map(\.arn))
     }
 }

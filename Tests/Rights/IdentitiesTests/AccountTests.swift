@@ -226,7 +226,7 @@ struct ReportTests {
         try fixture.user("ann")
         let key = try fixture.key(of: "ann")
         let full = fixture.iam
-        try fixture.iam.setAccessKey(key, of: .name("ann"), active: false)
+        try fixture.iam.updateAccessKey(key, of: .name("ann"), active: false)
         try fixture.iam.checkGrowth(since: full, quota: Quota("", 0))
     }
 

@@ -102,7 +102,7 @@ struct ManagedPolicyTests {
         #expect(names(fixture.iam.policies(.whole, scope: .aws)).contains("SecretsManagerReadWrite"))
         let all = fixture.iam.policies(.whole).elements.map(\.identity.arn)
         #expect(try paginate(by: 1) { fixture.iam.policies($0) }.all.map(\.identity.arn) == all)
-        #expect(Set(all).count == AWSPolicies.all.count + 3)
+        #expect(Set(all).count == AWSPolicies.table.count + 3)
     }
 
     @Test("AWS-managed policies can be attached and read, but not changed") func policiesOfAWS() throws {
@@ -124,10 +124,11 @@ struct ManagedPolicyTests {
         }
     }
 
-    @Test("every AWS-managed policy document is valid", arguments: AWSPolicies.all.all.map(\.name)) func documentsOfAWS(
+    @Test("every AWS-managed policy document is valid", arguments: AWSPolicies.table.all.map(\.name))
+    func documentsOfAWS(
         _ name: String
     ) throws {
-        let record = try #require(AWSPolicies.all[SortKey(ignoringCase: name)])
+        let record = try #require(AWSPolicies.table[SortKey(ignoringCase: name)])
         _ = try PolicyDocument(identityPolicy: record.versions[0].document.text)
     }
 }

@@ -61,7 +61,7 @@ struct NameTests {
         let tags = (0..<3).map { IAMTag(key: "\($0)" + String(repeating: "語", count: 127), value: "") }
         try fixture.iam.tag(.user("b"), tags)
         let page = try fixture.iam.tags(of: .user("b"), .page(of: 1))
-        #expect(try #require(page.marker).count <= 320)
+        #expect(try #require(page.nextMarker).count <= 320)
         #expect(try paginate(by: 1) { try fixture.iam.tags(of: .user("b"), $0) }.all == tags)
     }
 }

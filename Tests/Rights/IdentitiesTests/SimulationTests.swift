@@ -12,9 +12,9 @@ struct SimulationTests {
         resources: [String] = []
     ) -> Simulation {
         var simulation = Simulation()
-        simulation.principal = principal
-        simulation.documents = documents
-        simulation.boundaries = boundaries
+        simulation.principalARN = principal
+        simulation.extraPolicies = documents
+        simulation.boundaryPolicies = boundaries
         simulation.actions = actions
         simulation.resources = resources
         return simulation
@@ -35,7 +35,7 @@ struct SimulationTests {
         try fixture.iam.putInlinePolicy("read", Example.allowRead, on: .group("ops"))
         let result = try Self.firstResult(Self.makeSimulation(ann, resources: [Self.secret]), fixture)
         #expect(result.decision == .allowed)
-        #expect(result.resourceResults.map { $0.statements.map(\.policy) } == [["group_ops_read"]])
+        #expect(result.resourceResults.map { $0.decidingStatements.map(\.policyName) } == [["group_ops_read"]])
         #expect(result.resourceResults.map(\.isWithinBoundary) == [nil])
         #expect(try Self.firstResult(Self.makeSimulation(ops), fixture).decision == .allowed)
 
@@ -48,7 +48,9 @@ struct SimulationTests {
         )
         try fixture.iam.attachPolicy(try fixture.policy("no", Example.denyAll), to: .user("ann"))
         let denied = try Self.firstResult(Self.makeSimulation(ann), fixture)
-        #expect((denied.decision, denied.resourceResults[0].statements.map(\.policy)) == (.explicitDeny, ["no"]))
+        #expect(
+            (denied.decision, denied.resourceResults[0].decidingStatements.map(\.policyName)) == (.explicitDeny, ["no"])
+        )
     }
 
     @Test("conditions are evaluated against the supplied context") func conditions() throws {
@@ -61,7 +63,10 @@ struct SimulationTests {
         #expect((unmet.decision, unmet.resourceResults[0].missingKeys) == (.implicitDeny, []))
         simulation.context["aws:requesttag/team"] = .text("a")
         let met = try Self.firstResult(simulation)
-        #expect((met.decision, met.resourceResults[0].statements.map(\.policy)) == (.allowed, ["PolicyInputList.1"]))
+        #expect(
+            (met.decision, met.resourceResults[0].decidingStatements.map(\.policyName)) == (
+                .allowed, ["PolicyInputList.1"]
+            ))
     }
 
     @Test("with several resources, the most restrictive decision wins") func severalResources() throws {
@@ -98,7 +103,7 @@ struct SimulationTests {
             documents: [Example.allowAll], actions: Array(repeating: Self.read, count: 1_000),
             resources: Array(repeating: Self.secret, count: 1_000))
         let short = try Example.empty.simulate(wide, PageRequest(count: 1_000))
-        #expect((2..<20).contains(short.elements.count) && short.marker != nil)
+        #expect((2..<20).contains(short.elements.count) && short.nextMarker != nil)
         #expect(try Example.empty.simulate(wide, PageRequest(count: 2)).elements.count == 2)
     }
 }

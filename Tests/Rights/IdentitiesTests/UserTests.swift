@@ -83,7 +83,7 @@ struct UserTests {
         let first = fixture.iam.users(.page(of: 2))
         try fixture.iam.deleteUser("b")
         try fixture.user("aa")
-        #expect(fixture.iam.users(.page(of: 2, after: first.marker)).elements.map(\.identity.name) == ["c", "d"])
+        #expect(fixture.iam.users(.page(of: 2, after: first.nextMarker)).elements.map(\.identity.name) == ["c", "d"])
     }
 
     @Test func anAccountHasAtMost5000Users() throws {
@@ -106,7 +106,7 @@ struct AccessKeyTests {
         #expect(key.wrappedSecret == [1, 2, 3])
         #expect(key.user == ann.identity)
 
-        try fixture.iam.setAccessKey(id, of: .name("ann"), active: false)
+        try fixture.iam.updateAccessKey(id, of: .name("ann"), active: false)
         #expect(fixture.iam.signingKey(id)?.isActive == false)
         try fixture.iam.deleteAccessKey(id, of: .name("ann"))
         #expect(fixture.iam.signingKey(id) == nil)
@@ -118,7 +118,7 @@ struct AccessKeyTests {
         try fixture.user("ann")
         let id = try fixture.key(of: "ann")
         try fixture.key(of: "ann")
-        try fixture.iam.setAccessKey(id, of: .name("ann"), active: false)
+        try fixture.iam.updateAccessKey(id, of: .name("ann"), active: false)
         #expect(throws: IdentityFailure.limit("Cannot exceed quota for AccessKeysPerUser: 2")) {
             try fixture.key(of: "ann")
         }
@@ -130,7 +130,7 @@ struct AccessKeyTests {
         try fixture.user("bea")
         let id = try fixture.key(of: "ann")
         let missing = IdentityFailure.noSuch("The Access Key with id \(id) cannot be found.")
-        #expect(throws: missing) { try fixture.iam.setAccessKey(id, of: .name("bea"), active: false) }
+        #expect(throws: missing) { try fixture.iam.updateAccessKey(id, of: .name("bea"), active: false) }
         #expect(throws: missing) { try fixture.iam.deleteAccessKey(id, of: .name("bea")) }
         #expect(throws: IdentityFailure.noSuch("The user with name x cannot be found.")) { try fixture.key(of: "x") }
     }

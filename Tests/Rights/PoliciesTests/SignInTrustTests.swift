@@ -16,9 +16,9 @@ struct SignInTrustTests {
 
     @Test("only an Allow that requires conclave:SignIn enables sign-in")
     func optIn() throws {
-        #expect(try policy("i.example", key).forSignIn != nil)
-        #expect(try policy("i.example", #""BoolIfExists":{"conclave:SignIn":"true"}"#).forSignIn == nil)
-        #expect(try policy("i.example", #""StringEquals":{"i.example:sub":"a"}"#).forSignIn == nil)
+        #expect(try policy("i.example", key).signInPolicy != nil)
+        #expect(try policy("i.example", #""BoolIfExists":{"conclave:SignIn":"true"}"#).signInPolicy == nil)
+        #expect(try policy("i.example", #""StringEquals":{"i.example:sub":"a"}"#).signInPolicy == nil)
     }
 
     @Test("conclave:SignIn alone leaves a role open, and is refused for a public issuer")

@@ -29,14 +29,14 @@ struct FormatTests {
 
     @Test func `the keys for a joining node have a fixed encoding`() {
         let keyring = Keyring.forTesting(clusterID: "c")
-        let root = keyring.root.withUnsafeBytes { [UInt8]($0) }
+        let root = keyring.rootKey.withUnsafeBytes { [UInt8]($0) }
         let keys = keyring.file.keys.flatMap { field($0.reference) + field($0.wrapped) }
         let bytes = Array("conclave-join-keys-1\n".utf8) + root + field("c") + field("test") + [0, 0, 0, 4] + keys
         #expect(keyring.exportForJoin().withUnsafeBytes { [UInt8]($0) } == bytes)
     }
 
     @Test func `associated data has a fixed encoding`() {
-        var data = AssociatedData(cluster: "c", purpose: .value, keyReference: "r")
+        var data = AssociatedData(clusterID: "c", purpose: .value, keyReference: "r")
         data.append("text")
         data.append("bytes".utf8.span.bytes)
         data.append(258)
@@ -48,7 +48,7 @@ struct FormatTests {
 
     @Test func `associated data of any length is kept whole`() {
         for count in 500...700 {
-            var data = AssociatedData(cluster: "c", purpose: .value, keyReference: "r")
+            var data = AssociatedData(clusterID: "c", purpose: .value, keyReference: "r")
             let head = data.bytes
             let text = String(repeating: "x", count: count)
             data.append(text)

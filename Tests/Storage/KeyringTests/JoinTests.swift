@@ -44,7 +44,7 @@ struct JoinTests {
         let exported = exporter.exportForJoin()
         _ = try Keyring.importFromJoin(exported, seal: seal, path: path)
         let file = try Data(contentsOf: URL(fileURLWithPath: path))
-        let root = exporter.root.withUnsafeBytes { Data($0) }
+        let root = exporter.rootKey.withUnsafeBytes { Data($0) }
         #expect(file.range(of: root) == nil)
         #expect(exported.withUnsafeBytes { Data($0) }.range(of: root) != nil, "the search finds what is there")
         #expect("\(exported)" == "<redacted>")

@@ -67,10 +67,10 @@ struct KnownAnswerTests {
         let key = SealKey(key: secret(Array(0..<32)))
         let root = [UInt8](32..<64)
         let keys = Keyring.newKeys(
-            clusterID: "c", root: WrappingKey(reference: "root/r", key: secret(root), cluster: "c"))
+            clusterID: "c", root: WrappingKey(reference: "root/r", key: secret(root), clusterID: "c"))
         let file = KeyringFile(clusterID: "c", sealKind: "several", rootKeyID: "r", sealedRootKey: encoded, keys: keys)
         let keyring = try Keyring.open(file.encode(), from: "test", seal: key)
-        #expect(reveal(keyring.root) == root && keyring.seals == [Seal(.first, recipient: key.recipient)])
+        #expect(reveal(keyring.rootKey) == root && keyring.seals == [Seal(.initial, recipient: key.recipient)])
     }
 
     @Test("each kind of seal label has a fixed encoding")
@@ -137,7 +137,7 @@ struct ShareTests {
     func collecting() throws {
         let key = SealKey.random()
         let (set, shares) = try #require(ShareSet.split(key, into: 255, threshold: 2))
-        var collector = ShareCollector(for: [.first, SealLabel(name: "s", source: .shares(set))])
+        var collector = ShareCollector(for: [.initial, SealLabel(name: "s", source: .shares(set))])
         try collector.add(shares[254])
         #expect(throws: ShareError.repeated(number: 255)) { try collector.add(shares[254]) }
         #expect(throws: ShareError.wrongShareSet) { try collector.add(share) }
@@ -175,11 +175,11 @@ struct SealTests {
     @Test("a new root key is wrapped for an unavailable seal, and the old root key cannot open it")
     func rotating() throws {
         let root = SecretBytes.random(count: 32)
-        let keys = Keyring.newKeys(clusterID: "c", root: WrappingKey(reference: "root/new", key: root, cluster: "c"))
+        let keys = Keyring.newKeys(clusterID: "c", root: WrappingKey(reference: "root/new", key: root, clusterID: "c"))
         let file = try Keyring.open(path: path, seal: first).file.replacing(root: root, rootKeyID: "new", keys: keys)
         let sealed = try SealedKeyring(file.encode(), from: "test")
         #expect(try sealed.open(with: second).file == file)
-        #expect(throws: KeyringError.notAuthentic) { try sealed.open(root: keyring.root) }
+        #expect(throws: KeyringError.notAuthentic) { try sealed.open(root: keyring.rootKey) }
     }
 
     @Test("altering any byte is detected, and the file does not reveal a seal's public key")

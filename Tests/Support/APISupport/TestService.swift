@@ -105,7 +105,7 @@ final class TestService: Sendable {
             IdentityProviders(
                 handle: StateHandle(store: store, log: log, visibility: applier) { clock.now }, logger: quiet),
         ]
-        var offered = Conclave.services.filter { !$0.components.contains { $0 == AdminQueryContext.self } }
+        var offered = Conclave.services.filter { !$0.requiredComponents.contains { $0 == AdminQueryContext.self } }
         if let extra {
             components.append(extra.component)
             offered.append(extra.service)
@@ -113,7 +113,7 @@ final class TestService: Sendable {
         let state = ReplicatedState(
             store: store, log: wrap(log), applier: applier, components: components, logger: quiet)
         services = Services(state: state, offering: offered, clock: { clock.now })
-        let keys = AccessKeyDirectory(services, logger: quiet)
+        let keys = AccessKeyCache(services, logger: quiet)
         responder = APIResponder(services: services, logger: logger ?? quiet) { service in
             RequestVerifier(region: Self.region, service: service, acceptsPresigned: true) {
                 keys.find($0, sessionToken: $1)
@@ -180,7 +180,7 @@ final class TestService: Sendable {
     }
 
     /// Starts a signed call to any service that uses the AWS JSON protocol.
-    func begin(target: String, of service: String, _ members: [String: any Sendable], from client: ClientPresence)
+    func begin(target: String, of service: String, _ members: [String: any Sendable], from client: DisconnectNotifier)
         throws -> EventLoopFuture<
             TestAnswer
         >
@@ -243,7 +243,7 @@ final class TestService: Sendable {
     /// has started.
     func begin(
         method: String = "POST", path: String = "/", headers: [(String, String)], body: String,
-        client: ClientPresence = ClientPresence()
+        client: DisconnectNotifier = DisconnectNotifier()
     ) -> EventLoopFuture<TestAnswer> {
         let responder = responder
         let eventLoop = eventLoop

@@ -37,7 +37,7 @@ func isUploadPath(_ path: RawSpan) -> Bool { text(path).hasPrefix("/2015-03-31/f
 /// Lends a request made of parts, as the connection would.
 func withRequest<Result>(
     method: String = "POST", path: String = "/", headers: [(String, String)] = [("Host", "localhost")], body: String = "",
-    client: ClientPresence = ClientPresence(), _ use: (borrowing HTTPRequest) throws -> Result
+    client: DisconnectNotifier = DisconnectNotifier(), _ use: (borrowing HTTPRequest) throws -> Result
 ) rethrows -> Result {
     let head = headers.map { "\($0.0): \($0.1)\r\n" }.joined()
     var bytes = Array("\(method) \(path) HTTP/1.1\r\n\(head)Content-Length: \(body.utf8.count)\r\n\r\n\(body)".utf8)
@@ -98,22 +98,22 @@ struct ParseOutcome: Equatable {
 final class FakeResponder: Responder {
     let seen = Mutex<[RequestSnapshot]>([])
     /// The client of each request in ``seen``.
-    let clients = Mutex<[ClientPresence]>([])
-    private let answer: @Sendable (RequestSnapshot, any EventLoop) -> Answer
+    let clients = Mutex<[DisconnectNotifier]>([])
+    private let answer: @Sendable (RequestSnapshot, any EventLoop) -> PendingResponse
 
-    init(_ answer: @escaping @Sendable (RequestSnapshot, any EventLoop) -> Answer) { self.answer = answer }
+    init(_ answer: @escaping @Sendable (RequestSnapshot, any EventLoop) -> PendingResponse) { self.answer = answer }
 
     /// Answers with the path as the body.
     convenience init() { self.init { request, _ in .now(HTTPResponse(status: 200, body: ByteBuffer(string: request.path))) } }
 
-    func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer {
+    func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse {
         let snapshot = RequestSnapshot(request)
         seen.withLock { $0.append(snapshot) }
         clients.withLock { [client = request.client] in $0.append(client) }
         return answer(snapshot, eventLoop)
     }
 
-    func response(to failure: HTTPFailure) -> HTTPResponse { ErrorBody.response(to: failure) }
+    func response(to failure: HTTPFailure) -> HTTPResponse { ErrorResponses.response(to: failure) }
     func takesUpload(at path: RawSpan) -> Bool { isUploadPath(path) }
 
     var paths: [String] { seen.withLock { $0.map(\.path) } }

@@ -24,7 +24,7 @@ final class RegionFixture {
     /// The description of this cluster that other regions store when they pair with it.
     var regionInfo: Region {
         Region(
-            name: region, clusterID: "cluster of \(region)", authorityPEM: "CA of \(region)",
+            name: region, clusterID: "cluster of \(region)", caPEM: "CA of \(region)",
             endpoints: [.of("\(region).example:1")])
     }
 
@@ -107,7 +107,7 @@ struct TestDelivery {
                 .regionAnswer
         else { return }
         self.session = session
-        try sender.apply(.changeHistory(of: receiver.region, to: history))
+        try sender.apply(.setHistoryID(of: receiver.region, to: history))
     }
 
     /// - Returns: The next batch, or nil if nothing is pending.
@@ -115,7 +115,7 @@ struct TestDelivery {
         var pending = try sender.store.pendingDeliveries(to: receiver.region, after: position)
         if pending.isEmpty { pending = try sender.store.pendingDeliveries(to: receiver.region, after: 0) }
         guard let last = pending.last else { return nil }
-        position = last.number
+        position = last.secretNumber
         let copies = pending.map { delivery in
             delivery.copy.mapValues { version, value in
                 let text = String(decoding: value.ciphertext, as: UTF8.self)
@@ -130,7 +130,8 @@ struct TestDelivery {
 
     func settle(_ batch: Batch, _ outcome: Outcome) throws {
         guard case .deliveries(let results) = outcome.regionAnswer else { return }
-        try sender.apply(.settle(region: receiver.region, zip(batch.pending, results).map { Settlement($0, $1) }))
+        try sender.apply(
+            .settleDeliveries(region: receiver.region, zip(batch.pending, results).map { Settlement($0, $1) }))
     }
 
     /// Delivers until nothing is pending.

@@ -18,20 +18,20 @@ extension StoreFixture {
     }
 
     func advanceRekeying() throws -> Outcome {
-        try apply(.rekey(.advance(from: try store.rekeying().since, nextNode: NodeID(2))))
+        try apply(.rekey(.advancePhase(from: try store.rekeying().phaseStartIndex, nextNode: NodeID(2))))
     }
 
     /// Runs the rotation of the cluster's keys until `isReached` holds. Starts a rotation if none is in progress.
     func rekey(keyFile: String, until isReached: (Rekeying) -> Bool) throws {
-        if try store.rekeying().phase == .idle { try apply(.rekey(.request)) }
+        if try store.rekeying().phase == .idle { try apply(.rekey(.requestRotation)) }
         while case let state = try store.rekeying(), !isReached(state) {
             if state.phase == .asked {
-                try apply(.rekey(.reserve(term: state.newestTerm + 1)))
-                try store.keyring.makeKeys(term: state.newestTerm + 1, at: keyFile)
+                try apply(.rekey(.reserveKeyTerm(term: state.newestTerm + 1)))
+                try store.keyring.generateKeys(term: state.newestTerm + 1, at: keyFile)
                 continue
             }
             if state.phase == .forgetting { try store.keyring.destroyKeys(before: state.oldestTerm, at: keyFile) }
-            let outcome = try state.sweep.map { try apply(.rekey(.sweep($0.table))) } ?? advanceRekeying()
+            let outcome = try state.sweepCursor.map { try apply(.rekey(.sweep($0.table))) } ?? advanceRekeying()
             try #require(outcome == .done)
         }
     }

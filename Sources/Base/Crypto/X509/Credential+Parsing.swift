@@ -27,10 +27,10 @@ extension Credential {
         }
         let key: PrivateKey
         do throws(CertificateError) { key = try PrivateKey(pem: privateKeyPEM) } catch {
-            let isLocked = error.code == .passphraseWanted
+            let needsPassphrase = error.code == .passphraseWanted
             throw CredentialError(
                 part: .key,
-                reason: isLocked
+                reason: needsPassphrase
                     ? "the key is locked with a passphrase, for which a service cannot ask; write it without one: openssl pkey -in LOCKED -out KEY"
                     : "no private key in PEM form can be read (\(error.reason))")
         }

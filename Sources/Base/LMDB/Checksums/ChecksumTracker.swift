@@ -9,7 +9,8 @@ final class ChecksumTracker: @unchecked Sendable {
     struct Table {
         let name: [UInt8]
         let database: MDB_dbi
-        let isMirror: Bool
+        /// Whether this table holds the per-row checksums of another table.
+        let isRowChecksumTable: Bool
     }
 
     /// A row that was written or deleted.
@@ -23,7 +24,7 @@ final class ChecksumTracker: @unchecked Sendable {
     let isCurrent = Atomic(false)
     let hasSeenDamage = Atomic(false)
     /// ``contentChecksum`` at the last commit.
-    let committedContent = Atomic<UInt64>(0)
+    let committedChecksum = Atomic<UInt64>(0)
     let onDamage = Mutex<(@Sendable () -> Void)?>(nil)
 
     private(set) var tables: [Table] = []
@@ -32,33 +33,33 @@ final class ChecksumTracker: @unchecked Sendable {
     var changes: Set<Change>?
 
     /// The table that stores the checksums.
-    private(set) var storage: MDB_dbi = 0
+    private(set) var storageTable: MDB_dbi = 0
     /// Whether the next commit must store the checksums.
     var isDirty = false
 
-    /// `committed` and `current` are indexed by LMDB's table handle.
-    private var committed: [TableChecksum] = []
-    private var current: [TableChecksum] = []
+    /// `committedChecksums` and `currentChecksums` are indexed by LMDB's table handle.
+    private var committedChecksums: [TableChecksum] = []
+    private var currentChecksums: [TableChecksum] = []
 
     func open(_ tables: [(table: Table, checksum: TableChecksum)], storage: MDB_dbi, isCurrent: Bool, isChanged: Bool) {
         self.tables = tables.map(\.table)
-        self.storage = storage
-        current = Array(repeating: TableChecksum(), count: Int(tables.map(\.table.database).max() ?? 0) + 1)
-        for (table, checksum) in tables { current[Int(table.database)] = checksum }
-        committed = current
+        self.storageTable = storage
+        currentChecksums = Array(repeating: TableChecksum(), count: Int(tables.map(\.table.database).max() ?? 0) + 1)
+        for (table, checksum) in tables { currentChecksums[Int(table.database)] = checksum }
+        committedChecksums = currentChecksums
         self.isDirty = isChanged
         self.isCurrent.store(isCurrent, ordering: .relaxed)
-        committedContent.store(contentChecksum, ordering: .relaxed)
+        committedChecksum.store(contentChecksum, ordering: .relaxed)
     }
 
     func recordChange(_ key: UnsafeRawBufferPointer, in database: MDB_dbi, from old: UInt64?, to new: UInt64?) {
-        current[Int(database)].replace(old, with: new)
+        currentChecksums[Int(database)].replace(old, with: new)
         isDirty = true
         changes?.insert(Change(database: database, key: [UInt8](key)))
     }
 
     func reset(_ database: MDB_dbi, to checksum: TableChecksum) {
-        current[Int(database)] = checksum
+        currentChecksums[Int(database)] = checksum
         isDirty = true
         changes = nil
     }
@@ -67,8 +68,8 @@ final class ChecksumTracker: @unchecked Sendable {
     /// tables compute the same value.
     var contentChecksum: UInt64 {
         var total: UInt64 = 0
-        for table in tables where !table.isMirror {
-            var checksum = current[Int(table.database)]
+        for table in tables where !table.isRowChecksumTable {
+            var checksum = currentChecksums[Int(table.database)]
             if checksum.count > 0 { total &+= row_checksum(table.name, table.name.count, &checksum.sum, 8) }
         }
         return total
@@ -79,13 +80,15 @@ final class ChecksumTracker: @unchecked Sendable {
     /// - Returns: LMDB's status.
     func store(in transaction: OpaquePointer) -> Int32 {
         guard isDirty, isCurrent.load(ordering: .relaxed) else { return MDB_SUCCESS }
-        let checksums = tables.lazy.map { [current] in (name: $0.name, checksum: current[Int($0.database)]) }
+        let checksums = tables.lazy.map { [currentChecksums] in
+            (name: $0.name, checksum: currentChecksums[Int($0.database)])
+        }
         let row = StoredChecksums.encode(transactionID: UInt64(mdb_txn_id(transaction)), checksums)
         return StoredChecksums.key.withUnsafeBytes { keyBytes in
             row.withUnsafeBytes { rowBytes in
                 var key = MDB_val(keyBytes)
                 var value = MDB_val(rowBytes)
-                return mdb_put(transaction, storage, &key, &value, 0)
+                return mdb_put(transaction, storageTable, &key, &value, 0)
             }
         }
     }
@@ -93,8 +96,8 @@ final class ChecksumTracker: @unchecked Sendable {
     func endTransaction(isCommitted: Bool) {
         guard isDirty else { return }
         isDirty = false
-        if isCommitted { committed = current } else { current = committed }
-        committedContent.store(contentChecksum, ordering: .relaxed)
+        if isCommitted { committedChecksums = currentChecksums } else { currentChecksums = committedChecksums }
+        committedChecksum.store(contentChecksum, ordering: .relaxed)
     }
 
     /// If `status` indicates a damaged file, sets `hasSeenDamage`, calls `onDamage` and returns `MDB_CORRUPTED`.

@@ -5,23 +5,23 @@ import Synchronization
 /// Checksummed tables. LMDB has no checksums of its own, so a flipped bit in a key would otherwise make a row vanish
 /// without an error.
 extension Environment {
-    public struct TableRequest: Sendable {
+    public struct TableSpec: Sendable {
         let name: String
-        let isMirrored: Bool
+        let hasRowChecksums: Bool
 
-        /// - Parameter isMirrored: Keeps the checksum of each row in a second table, and compares every read with it. A
-        ///   row that is altered, lost or outdated then throws ``LMDBError/Code/corrupted``, at the cost of a second
-        ///   lookup.
-        public init(name: String, isMirrored: Bool) {
+        /// - Parameter hasRowChecksums: Keeps the checksum of each row in a second table, and compares every read with
+        ///   it. A row that is altered, lost or outdated then throws ``LMDBError/Code/corrupted``, at the cost of a
+        ///   second lookup.
+        public init(name: String, hasRowChecksums: Bool) {
             self.name = name
-            self.isMirrored = isMirrored
+            self.hasRowChecksums = hasRowChecksums
         }
     }
 
     /// Opens tables whose checksums are stored with every commit, for ``FileReader`` to verify. Creates missing tables.
     ///
     /// Call with all tables, before other threads use the environment. Then check ``hasChecksums``.
-    public func openChecksummedTables(_ requests: [TableRequest]) throws -> [RawTable] {
+    public func openChecksummedTables(_ requests: [TableSpec]) throws -> [RawTable] {
         try write { txn in
             let transaction = txn.handle.pointer
             var isChanged = false
@@ -38,29 +38,34 @@ extension Environment {
             let storage = try open(StoredChecksums.table)
             let key = StoredChecksums.key
             let uncheckedKey = StoredChecksums.uncheckedKey
-            let stored = try storage.get(key.span.bytes, in: txn)?.withUnsafeBytes { StoredChecksums(decoding: $0) }
-            var isCurrent = (stored?.transactionID ?? 0) + 1 == mdb_txn_id(transaction)
+            let storedChecksums = try storage.get(key.span.bytes, in: txn)?.withUnsafeBytes {
+                StoredChecksums(decoding: $0)
+            }
+            var isCurrent = (storedChecksums?.transactionID ?? 0) + 1 == mdb_txn_id(transaction)
             if try storage.contains(uncheckedKey.span.bytes, in: txn) { isCurrent = false }
-            var opened: [(table: ChecksumTracker.Table, checksum: TableChecksum)] = []
+            var trackedTables: [(table: ChecksumTracker.Table, checksum: TableChecksum)] = []
             var tables: [RawTable] = []
             for request in requests {
                 let table = try open(request.name)
-                let mirror = request.isMirrored ? try open(StoredChecksums.mirror(of: request.name)) : nil
-                for (raw, name) in [(table, request.name), (mirror, StoredChecksums.mirror(of: request.name))] {
+                let rowChecksumTable =
+                    request.hasRowChecksums ? try open(StoredChecksums.rowChecksumTableName(of: request.name)) : nil
+                for (raw, name) in [
+                    (table, request.name), (rowChecksumTable, StoredChecksums.rowChecksumTableName(of: request.name)),
+                ] {
                     guard let raw else { continue }
-                    if stored?.tables[name] == nil, try !table.isEmpty(in: txn) || !raw.isEmpty(in: txn) {
+                    if storedChecksums?.tables[name] == nil, try !table.isEmpty(in: txn) || !raw.isEmpty(in: txn) {
                         isCurrent = false
                     }
                     let entry = ChecksumTracker.Table(
-                        name: Array(name.utf8), database: raw.database, isMirror: name != request.name)
-                    opened.append((entry, stored?.tables[name] ?? TableChecksum()))
+                        name: Array(name.utf8), database: raw.database, isRowChecksumTable: name != request.name)
+                    trackedTables.append((entry, storedChecksums?.tables[name] ?? TableChecksum()))
                 }
                 tables.append(
                     RawTable(
                         database: table.database, environmentID: id, ledger: .passUnretained(ledger),
-                        mirror: mirror?.database ?? 0))
+                        mirror: rowChecksumTable?.database ?? 0))
             }
-            ledger.open(opened, storage: storage.database, isCurrent: isCurrent, isChanged: isChanged)
+            ledger.open(trackedTables, storage: storage.database, isCurrent: isCurrent, isChanged: isChanged)
             checksummedTables = Array(zip(requests, tables))
             return tables
         }
@@ -70,7 +75,7 @@ extension Environment {
     /// call ``rebuildChecksums()``.
     public var hasChecksums: Bool { ledger.isCurrent.load(ordering: .relaxed) }
 
-    /// Recomputes all checksums and mirrors in one transaction, assuming that the current rows are correct.
+    /// Recomputes all table and row checksums in one transaction, assuming that the current rows are correct.
     public func rebuildChecksums() throws {
         ledger.isCurrent.store(false, ordering: .relaxed)
         try write { txn in
@@ -85,10 +90,10 @@ extension Environment {
         }
     }
 
-    /// Marks the rows as coming from a possibly damaged source. If the mark is set at the next open, ``hasChecksums``
+    /// Flags the rows as coming from a possibly damaged source. If the flag is set at the next open, ``hasChecksums``
     /// is false.
     public func setUnchecked(_ isUnchecked: Bool, in txn: inout WriteTransaction) throws(LMDBError) {
-        let table = RawTable(database: ledger.storage, environmentID: id)
+        let table = RawTable(database: ledger.storageTable, environmentID: id)
         let key = StoredChecksums.uncheckedKey
         if isUnchecked {
             try table.put(key.span.bytes, key.span.bytes.extracting(first: 0), in: &txn)
@@ -99,7 +104,7 @@ extension Environment {
     }
 
     /// A single checksum over all tables at the last commit. Environments with the same rows have the same value.
-    public var contentChecksum: UInt64 { ledger.committedContent.load(ordering: .relaxed) }
+    public var contentChecksum: UInt64 { ledger.committedChecksum.load(ordering: .relaxed) }
 
     /// The content checksum including the changes of an open transaction.
     public func contentChecksum(in txn: borrowing WriteTransaction) -> UInt64 { ledger.contentChecksum }
@@ -143,7 +148,8 @@ extension Environment {
 }
 
 extension RawTable {
-    /// Unlike ``forEach(prefix:from:order:in:_:)``, it lets `visit` write to other tables.
+    /// Visits every row without comparing checksums. Unlike ``forEach(prefix:from:order:in:_:)``, it lets `visit` write
+    /// to other tables.
     fileprivate func forEachUnchecked(
         in transaction: OpaquePointer, _ visit: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) throws -> Void
     ) throws {

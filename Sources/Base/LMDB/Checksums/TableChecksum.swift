@@ -24,7 +24,7 @@ struct TableChecksum: Equatable, Sendable {
         row_checksum(key.baseAddress, key.count, value.baseAddress, value.count)
     }
 
-    /// Whether `stored`, a value from a mirror table, is the checksum of the given row.
+    /// Whether `stored`, a value from a row checksum table, is the checksum of the given row.
     static func matches(
         _ stored: UnsafeRawBufferPointer, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
     ) -> Bool {
@@ -47,9 +47,9 @@ struct StoredChecksums: Equatable {
     var transactionID: UInt64
     var tables: [String: TableChecksum] = [:]
 
-    /// The prefix sorts mirrors away from their tables in LMDB's list of tables, so that one damaged entry cannot hide
-    /// both.
-    static func mirror(of table: String) -> String { "#" + table }
+    /// Returns the name of the table that holds a table's per-row checksums. The prefix sorts the two apart in LMDB's
+    /// list of tables, so that one damaged entry cannot hide both.
+    static func rowChecksumTableName(of table: String) -> String { "#" + table }
 
     static func isInternal(_ table: String) -> Bool { table == Self.table || table.hasPrefix("#") }
 

@@ -85,7 +85,7 @@ enum FileLayout {
         }
 
         /// Both meta pages, each nil if it is damaged.
-        static func both(_ descriptor: Int32) throws -> (first: Meta?, second: Meta?) {
+        static func readBoth(_ descriptor: Int32) throws -> (first: Meta?, second: Meta?) {
             let first = try Meta(descriptor, at: 0)
             return (first, try Meta(descriptor, at: first?.pageSize ?? min(Int(getpagesize()), 32_768)))
         }

@@ -2,7 +2,7 @@ import Glibc
 
 /// Reads and verifies one commit of a data file without using LMDB, which may crash on a damaged file. Not thread-safe.
 public final class FileReader {
-    public enum Verdict: Equatable, Sendable {
+    public enum Integrity: Equatable, Sendable {
         case intact
         /// The trees are intact, but no checksums describe this commit: a program without checksums wrote it, or they
         /// are lost.
@@ -13,7 +13,7 @@ public final class FileReader {
     private let ownsDescriptor: Bool
     private let meta: FileLayout.Meta
     private var trees: [String: FileLayout.Tree] = [:]
-    private var stored: StoredChecksums?
+    private var storedChecksums: StoredChecksums?
 
     /// Whether the list of tables was read completely. Only a reader from ``salvaging(_:)`` can have false here.
     public private(set) var hasAllTables = true
@@ -27,25 +27,32 @@ public final class FileReader {
     public convenience init?(directory: String) throws {
         guard let descriptor = try Self.open(directory) else { return nil }
         defer { close(descriptor) }
-        guard case (let first?, let second?) = try FileLayout.Meta.both(descriptor), first.pageSize == second.pageSize
+        guard case (let first?, let second?) = try FileLayout.Meta.readBoth(descriptor),
+            first.pageSize == second.pageSize
         else {
             throw FileDamage("its header is unreadable")
         }
-        let even = first.transactionID
-        let odd = second.transactionID
-        guard even == 0 && odd == 0 || even % 2 == 0 && max(even, odd) - min(even, odd) == 1 else {
+        let evenTransactionID = first.transactionID
+        let oddTransactionID = second.transactionID
+        guard
+            evenTransactionID == 0 && oddTransactionID == 0
+                || evenTransactionID % 2 == 0
+                    && max(evenTransactionID, oddTransactionID) - min(evenTransactionID, oddTransactionID) == 1
+        else {
             throw FileDamage("its header is inconsistent")
         }
         // Prefetch, since pages are read in tree order, which is slow unless they are cached.
         posix_fadvise(descriptor, 0, 0, POSIX_FADV_WILLNEED)
-        try self.init(dup(descriptor), ownsDescriptor: true, meta: odd > even ? second : first, isStrict: true)
+        try self.init(
+            dup(descriptor), ownsDescriptor: true, meta: oddTransactionID > evenTransactionID ? second : first,
+            isStrict: true)
     }
 
     /// Opens the newest of the file's two commits that has a complete list of tables, or the newer one if neither has.
     public static func salvaging(_ directory: String) throws -> FileReader {
         guard let descriptor = try open(directory) else { throw FileDamage("it is missing or empty") }
         defer { close(descriptor) }
-        let (first, second) = try FileLayout.Meta.both(descriptor)
+        let (first, second) = try FileLayout.Meta.readBoth(descriptor)
         let readers = try [first, second].compactMap { $0 }.sorted { $0.transactionID > $1.transactionID }.map {
             try FileReader(dup(descriptor), ownsDescriptor: true, meta: $0, isStrict: false)
         }
@@ -60,8 +67,9 @@ public final class FileReader {
     /// - Returns: Nil if the commit's meta page has been overwritten.
     convenience init?(descriptor: Int32, transactionID: UInt64) throws {
         // Read twice, since a read may overlap the write of a later commit.
-        let metas = try FileLayout.Meta.both(descriptor)
-        guard try metas == FileLayout.Meta.both(descriptor), let first = metas.first, let second = metas.second else {
+        let metas = try FileLayout.Meta.readBoth(descriptor)
+        guard try metas == FileLayout.Meta.readBoth(descriptor), let first = metas.first, let second = metas.second
+        else {
             return nil
         }
         let meta = transactionID % 2 == 0 ? first : second
@@ -84,7 +92,7 @@ public final class FileReader {
         }
         guard let tree = trees[StoredChecksums.table] else { return }
         try walk.walk(tree, .table, skip: { _ in }) { key, value in
-            if key.elementsEqual(StoredChecksums.key) { stored = StoredChecksums(decoding: value) }
+            if key.elementsEqual(StoredChecksums.key) { storedChecksums = StoredChecksums(decoding: value) }
         }
     }
 
@@ -111,7 +119,7 @@ public final class FileReader {
     }
 
     /// Whether the stored checksums were written by this commit.
-    public var hasChecksums: Bool { stored?.transactionID == meta.transactionID }
+    public var hasChecksums: Bool { storedChecksums?.transactionID == meta.transactionID }
 
     // MARK: Verifying
 
@@ -119,27 +127,30 @@ public final class FileReader {
     /// against its checksum.
     ///
     /// - Throws: ``FileDamage``, ``LMDBError``, or what ``didRead`` throws.
-    public func verify() throws -> Verdict {
+    public func verify() throws -> Integrity {
         let walk = try makeWalk()
         try walk.walk(meta.catalog, .catalog, skip: { throw FileDamage("its list of tables is damaged: \($0)") }) {
             _, _ in
         }
-        var found: [String: TableChecksum] = [:]
-        for name in trees.keys.sorted() { found[name] = try read(name, with: walk) { _, _ in } }
+        var computedChecksums: [String: TableChecksum] = [:]
+        for name in trees.keys.sorted() { computedChecksums[name] = try read(name, with: walk) { _, _ in } }
         try verifyFreePages(with: walk)
-        guard let stored else { return .noChecksums }
+        guard let storedChecksums else { return .noChecksums }
         // `mdb_copy -c` changes the transaction ID but no rows, so matching checksums are accepted regardless of their
         // ID.
-        guard let differing = stored.tables.filter({ found[$0.key] != $0.value }).keys.min() else { return .intact }
+        guard let mismatchedTable = storedChecksums.tables.filter({ computedChecksums[$0.key] != $0.value }).keys.min()
+        else { return .intact }
         guard hasChecksums else { return .noChecksums }
-        throw Self.mismatch(in: differing)
+        throw Self.mismatch(in: mismatchedTable)
     }
 
     /// Visits a table's rows in order. Trust the rows only after this returns, since the table's checksum is compared
     /// at the end.
     public func forEachRow(of table: String, _ visit: (_ key: RawSpan, _ value: RawSpan) throws -> Void) throws {
-        let found = try read(table, with: try makeWalk()) { try visit($0.bytes, $1.bytes) }
-        guard !hasChecksums || stored?.tables[table] == found else { throw Self.mismatch(in: table) }
+        let computedChecksum = try read(table, with: try makeWalk()) { try visit($0.bytes, $1.bytes) }
+        guard !hasChecksums || storedChecksums?.tables[table] == computedChecksum else {
+            throw Self.mismatch(in: table)
+        }
     }
 
     private func read(_ table: String, with walk: TreeWalk, _ visit: TreeWalk.Visit) throws -> TableChecksum? {
@@ -163,7 +174,7 @@ public final class FileReader {
             }
             for index in 0..<list.loadUnaligned(as: Int.self) {
                 let page = list.loadUnaligned(fromByteOffset: 8 + 8 * index, as: UInt64.self)
-                guard walk.claim(page, isFree: true) else { throw damage }
+                guard walk.markVisited(page, isFree: true) else { throw damage }
                 if page >= walk.filePageCount { unwrittenCount += 1 }
             }
         }
@@ -202,14 +213,14 @@ public final class FileReader {
         } else if !hasAllTables {
             skip()
         }
-        return hasChecksums ? stored?.tables[table] ?? TableChecksum() == checksum : nil
+        return hasChecksums ? storedChecksums?.tables[table] ?? TableChecksum() == checksum : nil
     }
 
-    /// Returns the key and checksum of each row that a table should have. Nil if the table's mirror is missing or
+    /// Returns the key and checksum of each row that a table should have. Nil if its row checksum table is missing or
     /// damaged.
-    public func mirror(of table: String) throws -> [[UInt8]: UInt64]? {
-        let name = StoredChecksums.mirror(of: table)
-        guard stored?.tables[name] != nil else { return nil }
+    public func rowChecksums(of table: String) throws -> [[UInt8]: UInt64]? {
+        let name = StoredChecksums.rowChecksumTableName(of: table)
+        guard storedChecksums?.tables[name] != nil else { return nil }
         var rows: [[UInt8]: UInt64] = [:]
         let isIntact = try salvageRows(of: name, skip: {}) { key, value in
             if value.byteCount == 8 {
@@ -219,7 +230,7 @@ public final class FileReader {
         return isIntact == true ? rows : nil
     }
 
-    /// The checksum that ``mirror(of:)`` returns for an intact row.
+    /// The checksum that ``rowChecksums(of:)`` returns for an intact row.
     public static func checksum(key: RawSpan, value: RawSpan) -> UInt64 {
         TableChecksum.ofRow(key.unsafeBytes, value.unsafeBytes)
     }

@@ -20,9 +20,9 @@ final class TreeWalk {
         let key: Bytes
         let flags: UInt16
         /// The length of the value in a leaf; the child's page number in a branch.
-        let number: UInt64
+        let sizeOrChildPage: UInt64
         /// In a leaf, the bytes after the key: the value, or the number of its first overflow page.
-        let content: Bytes
+        let payload: Bytes
     }
 
     /// Called with the number of bytes after each read from the file.
@@ -33,9 +33,9 @@ final class TreeWalk {
     /// The file may end before `meta.lastPage`, since LMDB does not write pages that it frees in the transaction that
     /// allocated them.
     let filePageCount: UInt64
-    private var visited: [UInt64]
-    private let pages: UnsafeMutableRawBufferPointer
-    private var overflow: [UInt8] = []
+    private var visitedBitmap: [UInt64]
+    private let pageBuffers: UnsafeMutableRawBufferPointer
+    private var overflowBuffer: [UInt8] = []
     private var kind = Kind.table
     private var rowCount = UInt64(0)
 
@@ -45,15 +45,16 @@ final class TreeWalk {
         self.descriptor = descriptor
         self.meta = meta
         filePageCount = UInt64(status.st_size / meta.pageSize)
-        visited = Array(repeating: 0, count: Int(filePageCount / 64) + 1)
-        pages = .allocate(byteCount: (FileLayout.depthMax + 1) * meta.pageSize, alignment: 16)
+        visitedBitmap = Array(repeating: 0, count: Int(filePageCount / 64) + 1)
+        pageBuffers = .allocate(byteCount: (FileLayout.depthMax + 1) * meta.pageSize, alignment: 16)
     }
 
-    deinit { pages.deallocate() }
+    deinit { pageBuffers.deallocate() }
 
     /// Visits the rows of a tree in order.
     ///
-    /// - Parameter skip: Called where rows cannot be read. The walk continues after them unless it throws.
+    /// - Parameter skip: Called with the cause where rows cannot be read. The walk continues after them unless it
+    ///   throws.
     func walk(_ tree: FileLayout.Tree, _ kind: Kind, skip: (String) throws -> Void, _ visit: Visit) throws {
         self.kind = kind
         rowCount = 0
@@ -69,28 +70,31 @@ final class TreeWalk {
         }
     }
 
-    /// - Returns: False if the page does not exist or was already claimed.
-    func claim(_ page: UInt64, isFree: Bool = false) -> Bool {
+    /// Marks a page as reached.
+    ///
+    /// - Returns: False if the page does not exist or was already reached.
+    func markVisited(_ page: UInt64, isFree: Bool = false) -> Bool {
         guard page >= 2, page <= meta.lastPage else { return false }
         guard page < filePageCount else { return isFree }
         let word = Int(page / 64)
         let bit = UInt64(1) << (page % 64)
-        defer { visited[word] |= bit }
-        return visited[word] & bit == 0
+        defer { visitedBitmap[word] |= bit }
+        return visitedBitmap[word] & bit == 0
     }
 
     private func walk(
-        page number: UInt64, level: Int, from lower: Bytes?, below upper: Bytes?, _ skip: (String) throws -> Void,
+        page number: UInt64, level: Int, from lowerBound: Bytes?, below upperBound: Bytes?,
+        _ skip: (String) throws -> Void,
         _ visit: Visit
     )
         throws
     {
-        let space = UnsafeMutableRawBufferPointer(
-            rebasing: pages[(level * meta.pageSize)..<((level + 1) * meta.pageSize)])
-        guard claim(number), try read(page: number, as: level > 1 ? .branch : .leaf, into: space) else {
+        let pageBuffer = UnsafeMutableRawBufferPointer(
+            rebasing: pageBuffers[(level * meta.pageSize)..<((level + 1) * meta.pageSize)])
+        guard markVisited(number), try read(page: number, as: level > 1 ? .branch : .leaf, into: pageBuffer) else {
             return try skip("page \(number) is unreadable")
         }
-        let page = Bytes(space)
+        let page = Bytes(pageBuffer)
         let offsetsEnd = Int(page.loadUnaligned(fromByteOffset: 12, as: UInt16.self))
         let nodesStart = Int(page.loadUnaligned(fromByteOffset: 14, as: UInt16.self))
         guard offsetsEnd > FileLayout.pageHeaderByteCount, offsetsEnd % 2 == 0, offsetsEnd <= nodesStart,
@@ -99,28 +103,31 @@ final class TreeWalk {
             return try skip("page \(number) is unreadable")
         }
         let count = (offsetsEnd - FileLayout.pageHeaderByteCount) / 2
-        var previous = Bytes?.none
+        var previousKey = Bytes?.none
         var usedByteCount = 0
         for index in 0..<count {
             guard let node = node(index, of: page, from: nodesStart, isLeaf: level == 1) else {
                 try skip("a row of page \(number) is unreadable")
                 continue
             }
-            usedByteCount += (FileLayout.nodeHeaderByteCount + node.key.count + node.content.count + 1) & ~1
+            usedByteCount += (FileLayout.nodeHeaderByteCount + node.key.count + node.payload.count + 1) & ~1
             // LMDB ignores the first key of a branch page.
             if level == 1 || index > 0 {
-                let isAbove = previous.map { precedes($0, node.key) } ?? lower.map { !precedes(node.key, $0) } ?? true
-                let isBelow = index < count - 1 || upper.map { precedes(node.key, $0) } ?? true
+                let isAbove =
+                    previousKey.map { precedes($0, node.key) } ?? lowerBound.map { !precedes(node.key, $0) } ?? true
+                let isBelow = index < count - 1 || upperBound.map { precedes(node.key, $0) } ?? true
                 if !isAbove || !isBelow { try skip("the keys of page \(number) are out of order") }
-                previous = node.key
+                previousKey = node.key
             }
             if level == 1 {
                 if try !visitRow(node, visit) { try skip("a row of page \(number) is unreadable") }
             } else {
-                let next =
-                    index + 1 < count ? self.node(index + 1, of: page, from: nodesStart, isLeaf: false)?.key : upper
+                let childUpperBound =
+                    index + 1 < count
+                    ? self.node(index + 1, of: page, from: nodesStart, isLeaf: false)?.key : upperBound
                 try walk(
-                    page: node.number, level: level - 1, from: index == 0 ? lower : node.key, below: next, skip, visit)
+                    page: node.sizeOrChildPage, level: level - 1, from: index == 0 ? lowerBound : node.key,
+                    below: childUpperBound, skip, visit)
             }
         }
         // LMDB keeps a page's nodes contiguous, and relies on these sizes when it moves them during a write.
@@ -140,32 +147,33 @@ final class TreeWalk {
             return nil
         }
         return Node(
-            key: Bytes(rebasing: page[keyStart..<keyEnd]), flags: flags, number: number,
-            content: Bytes(rebasing: page[keyEnd..<end]))
+            key: Bytes(rebasing: page[keyStart..<keyEnd]), flags: flags, sizeOrChildPage: number,
+            payload: Bytes(rebasing: page[keyEnd..<end]))
     }
 
     /// - Returns: False if the row cannot be read.
     private func visitRow(_ node: Node, _ visit: Visit) throws -> Bool {
         if node.flags == (kind == .catalog ? FileLayout.tableFlag : 0) {
             rowCount += 1
-            try visit(node.key, node.content)
+            try visit(node.key, node.payload)
             return true
         }
         guard node.flags == FileLayout.overflowFlag, kind != .catalog else { return false }
-        let first = node.content.loadUnaligned(as: UInt64.self)
-        let end = FileLayout.pageHeaderByteCount + Int(node.number)
+        let firstPage = node.payload.loadUnaligned(as: UInt64.self)
+        let end = FileLayout.pageHeaderByteCount + Int(node.sizeOrChildPage)
         // Read the header first, so that a corrupt length cannot cause an allocation.
-        let header = UnsafeMutableRawBufferPointer(rebasing: pages[..<FileLayout.pageHeaderByteCount])
-        guard first < filePageCount, try read(page: first, as: .overflow, into: header) else { return false }
+        let header = UnsafeMutableRawBufferPointer(rebasing: pageBuffers[..<FileLayout.pageHeaderByteCount])
+        guard firstPage < filePageCount, try read(page: firstPage, as: .overflow, into: header) else { return false }
         let pageCount = UInt64(header.loadUnaligned(fromByteOffset: 12, as: UInt32.self))
-        guard end <= Int(pageCount) * meta.pageSize, (first..<first + pageCount).allSatisfy({ claim($0) }) else {
+        guard end <= Int(pageCount) * meta.pageSize, (firstPage..<firstPage + pageCount).allSatisfy({ markVisited($0) })
+        else {
             return false
         }
-        if overflow.count < end { overflow = Array(repeating: 0, count: end) }
-        var buffer = exchange(&overflow, with: [])
-        defer { overflow = buffer }
+        if overflowBuffer.count < end { overflowBuffer = Array(repeating: 0, count: end) }
+        var buffer = exchange(&overflowBuffer, with: [])
+        defer { overflowBuffer = buffer }
         return try buffer.withUnsafeMutableBytes { space in
-            guard try read(page: first, as: .overflow, into: UnsafeMutableRawBufferPointer(rebasing: space[..<end]))
+            guard try read(page: firstPage, as: .overflow, into: UnsafeMutableRawBufferPointer(rebasing: space[..<end]))
             else { return false }
             rowCount += 1
             try visit(node.key, Bytes(rebasing: space[FileLayout.pageHeaderByteCount..<end]))
@@ -173,13 +181,13 @@ final class TreeWalk {
         }
     }
 
-    private func read(page number: UInt64, as kind: FileLayout.PageKind, into space: UnsafeMutableRawBufferPointer)
+    private func read(page number: UInt64, as kind: FileLayout.PageKind, into buffer: UnsafeMutableRawBufferPointer)
         throws -> Bool
     {
-        guard try FileLayout.read(descriptor, into: space, at: Int(number) * meta.pageSize) else { return false }
-        try didRead(space.count)
-        return space.loadUnaligned(as: UInt64.self) == number
-            && space.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == kind.rawValue
+        guard try FileLayout.read(descriptor, into: buffer, at: Int(number) * meta.pageSize) else { return false }
+        try didRead(buffer.count)
+        return buffer.loadUnaligned(as: UInt64.self) == number
+            && buffer.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == kind.rawValue
     }
 
     private func precedes(_ a: Bytes, _ b: Bytes) -> Bool {

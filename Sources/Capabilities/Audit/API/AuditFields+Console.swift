@@ -2,7 +2,7 @@ internal import AuditRecords
 
 extension AuditFields {
     private static let lookupPrefixes = ["Describe", "List", "Lookup", "Search", "Simulate", "Validate"]
-    private static let otherLookups: Set = [
+    private static let otherLookupActions: Set = [
         "ExplainAccess", "GetCallerIdentity", "GetClusterStatus", "GetKeyPolicy", "GetKeyRotationStatus",
         "GetResourcePolicy", "GetSecretUsage",
         "GetStatus",
@@ -16,10 +16,10 @@ extension AuditFields {
     var isConsoleLookup: Bool {
         guard self[.userAgent]?.hasPrefix("Mozilla/") == true, has(.sessionStart), let service = self[.service],
             let action = self[.action],
-            self[.kind] == AuditKind.read.rawValue, all(.outcome) == [AuditOutcome.ok.rawValue], !has(.versionRead),
+            self[.kind] == AuditKind.read.rawValue, values(.outcome) == [AuditOutcome.ok.rawValue], !has(.versionRead),
             service != "lambda"
         else { return false }
-        return Self.lookupPrefixes.contains(where: action.hasPrefix) || Self.otherLookups.contains(action)
+        return Self.lookupPrefixes.contains(where: action.hasPrefix) || Self.otherLookupActions.contains(action)
             || service == "iam" && action.hasPrefix("Get")
     }
 }

@@ -5,9 +5,10 @@ extension Service {
     static let cloudTrail = Service(
         name: "cloudtrail", format: .json(targetPrefix: "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101."),
         operations: [LookupEvents.self],
-        writes: .afterBarrier,
-        recorded: RecordedParameters("AttributeKey AttributeValue EndTime LookupAttributes MaxResults StartTime"),
-        secretMembers: [], components: [], alternateTargetPrefix: "CloudTrail_20131101.")
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters(
+            "AttributeKey AttributeValue EndTime LookupAttributes MaxResults StartTime"),
+        secretMembers: [], requiredComponents: [], alternateTargetPrefix: "CloudTrail_20131101.")
 }
 
 /// Error codes specific to CloudTrail.

@@ -5,12 +5,12 @@ internal import JSON
 
 /// An audit record in CloudTrail's format (audit.md section 1).
 package struct CloudTrailEvent: Sendable {
-    static let domain = ".amazonaws.com"
+    static let serviceDomainSuffix = ".amazonaws.com"
 
     package let entry: AuditEntry
     let region: String
     /// The account that is looking up the event; nil for operators, who see everything.
-    var viewer: String?
+    var viewerAccount: String?
 
     package init(_ entry: AuditEntry, region: String) {
         self.entry = entry
@@ -19,24 +19,24 @@ package struct CloudTrailEvent: Sendable {
 
     package var fields: AuditFields { entry.record.fields }
     package var name: String { fields[.action] ?? "" }
-    package var time: String { Self.text(ofSecond: entry.record.time / 1_000) }
+    package var time: String { Self.timestampText(ofSecond: entry.record.time / 1_000) }
     package var json: String { JSONWriter.text { write(to: &$0) } }
 
     var kind: AuditKind? { fields[.kind].flatMap(AuditKind.init) }
-    var source: String { fields[.service].map { $0 == "conclave" ? $0 : $0 + Self.domain } ?? "" }
+    var source: String { fields[.service].map { $0 == "conclave" ? $0 : $0 + Self.serviceDomainSuffix } ?? "" }
     /// Whether the caller belongs to an account other than the viewer's. If so, that account's names are hidden from
     /// the viewer.
-    var isCrossAccount: Bool { viewer != nil && viewer != fields[.account] }
+    var isCrossAccount: Bool { viewerAccount != nil && viewerAccount != fields[.account] }
 
     var resources: [(arn: String, account: String, type: String)] {
-        fields.all(.resource).compactMap { arn in
+        fields.values(.resource).compactMap { arn in
             let parts = arn.split(separator: ":", omittingEmptySubsequences: false)
-            guard parts.count > 5, !isCrossAccount || String(parts[4]) == viewer else { return nil }
-            return (arn, String(parts[4]), Self.types[String(parts[5].prefix { $0 != "/" })] ?? "AWS::Unknown")
+            guard parts.count > 5, !isCrossAccount || String(parts[4]) == viewerAccount else { return nil }
+            return (arn, String(parts[4]), Self.resourceTypes[String(parts[5].prefix { $0 != "/" })] ?? "AWS::Unknown")
         }
     }
 
-    private static let types = [
+    private static let resourceTypes = [
         "secret": "AWS::SecretsManager::Secret", "function": "AWS::Lambda::Function",
         "parameter": "AWS::SSM::Parameter", "user": "AWS::IAM::User",
         "role": "AWS::IAM::Role", "group": "AWS::IAM::Group", "policy": "AWS::IAM::Policy",
@@ -46,7 +46,7 @@ package struct CloudTrailEvent: Sendable {
 
     /// The record's details, sorted by name. Multiple values of one name are joined.
     package var details: [(name: String, value: String)] {
-        Dictionary(grouping: fields.all(.detail)) { String($0.unicodeScalars.prefix { $0 != "=" }) }
+        Dictionary(grouping: fields.values(.detail)) { String($0.unicodeScalars.prefix { $0 != "=" }) }
             .map { name, texts in
                 (name, texts.map { String($0.unicodeScalars.dropFirst(name.count + 1)) }.joined(separator: ", "))
             }.sorted(by: <)
@@ -60,16 +60,16 @@ package struct CloudTrailEvent: Sendable {
         json.member("eventSource", source)
         json.member("eventName", name)
         json.member("awsRegion", region)
-        json.member("sourceIPAddress", ifAny: isSystemEvent ? source : fields[.address])
-        json.member("userAgent", ifAny: isSystemEvent ? source : fields[.userAgent])
-        json.member("errorCode", ifAny: fields[.errorCode])
-        json.member("errorMessage", ifAny: isCrossAccount ? nil : fields[.errorMessage])
+        json.member("sourceIPAddress", ifPresent: isSystemEvent ? source : fields[.address])
+        json.member("userAgent", ifPresent: isSystemEvent ? source : fields[.userAgent])
+        json.member("errorCode", ifPresent: fields[.errorCode])
+        json.member("errorMessage", ifPresent: isCrossAccount ? nil : fields[.errorMessage])
         json.name("requestParameters")
         if !isCrossAccount, let parameters = fields[.parameters] { json.value(json: parameters) } else { json.null() }
         json.name("responseElements")
         writeResponse(to: &json)
         json.object("additionalEventData") { writeAdditionalEventData(to: &$0) }
-        json.member("requestID", entry.record.request.description)
+        json.member("requestID", entry.record.requestID.description)
         json.member("eventID", entry.head.link.description)
         json.member("readOnly", kind == .read)
         json.array("resources", resources) { json, resource in
@@ -81,14 +81,14 @@ package struct CloudTrailEvent: Sendable {
         }
         json.member("eventType", isSystemEvent ? "AwsServiceEvent" : "AwsApiCall")
         json.member("managementEvent", true)
-        json.member("recipientAccountId", ifAny: viewer ?? fields[.account])
+        json.member("recipientAccountId", ifPresent: viewerAccount ?? fields[.account])
         json.member("eventCategory", "Management")
         if let reason = fields[.addendum] { json.object("addendum") { $0.member("reason", reason) } }
-        guard viewer == nil else { return }
+        guard viewerAccount == nil else { return }
         json.object("conclave") {
             $0.member("node", Int64(clamping: entry.node))
             $0.member("record", Int64(clamping: entry.head.count))
-            $0.member("outcome", ifAny: fields[.outcome])
+            $0.member("outcome", ifPresent: fields[.outcome])
             $0.member("timeMillis", entry.record.time)
         }
     }
@@ -96,26 +96,26 @@ package struct CloudTrailEvent: Sendable {
     private func writeIdentity(to json: inout JSONWriter) {
         let type = isCrossAccount ? "AWSAccount" : fields[.callerType] ?? "AWSService"
         json.member("type", type)
-        json.member("principalId", ifAny: fields[.callerID])
-        json.member("accountId", ifAny: fields[.account])
+        json.member("principalId", ifPresent: fields[.callerID])
+        json.member("accountId", ifPresent: fields[.account])
         if isCrossAccount { return }
         if kind == .act { json.member("invokedBy", source) }
-        json.member("arn", ifAny: fields[.caller])
-        json.member("accessKeyId", ifAny: fields[.accessKey])
+        json.member("arn", ifPresent: fields[.caller])
+        json.member("accessKeyId", ifPresent: fields[.accessKey])
         if ["IAMUser", "WebIdentityUser", "Operator"].contains(type) {
-            json.member("userName", ifAny: fields[.callerName])
+            json.member("userName", ifPresent: fields[.callerName])
         }
         guard let start = fields[.sessionStart].flatMap({ Int64($0) }) else {
-            return json.member("identityProvider", ifAny: fields[.provider])
+            return json.member("identityProvider", ifPresent: fields[.provider])
         }
         json.object("sessionContext") { json in
             if let role = fields[.role] {
                 json.object("sessionIssuer") {
                     $0.member("type", "Role")
-                    $0.member("principalId", ifAny: fields[.callerID]?.split(separator: ":").first.map(String.init))
+                    $0.member("principalId", ifPresent: fields[.callerID]?.split(separator: ":").first.map(String.init))
                     $0.member("arn", role)
-                    $0.member("accountId", ifAny: fields[.account])
-                    $0.member("userName", ifAny: role.split(separator: "/").last.map(String.init))
+                    $0.member("accountId", ifPresent: fields[.account])
+                    $0.member("userName", ifPresent: role.split(separator: "/").last.map(String.init))
                 }
             }
             if let provider = fields[.provider] {
@@ -123,24 +123,29 @@ package struct CloudTrailEvent: Sendable {
             }
             json.member(
                 "attributes",
-                ["creationDate": Self.text(ofSecond: start), "mfaAuthenticated": fields[.secondFactor] ?? "false"])
-            json.member("sourceIdentity", ifAny: fields[.sourceIdentity])
+                [
+                    "creationDate": Self.timestampText(ofSecond: start),
+                    "mfaAuthenticated": fields[.secondFactor] ?? "false",
+                ])
+            json.member("sourceIdentity", ifPresent: fields[.sourceIdentity])
         }
     }
 
     private func writeResponse(to json: inout JSONWriter) {
         guard fields[.outcome] == AuditOutcome.ok.rawValue else { return json.null() }
-        if case let keys = fields.all(.issuedKey), !keys.isEmpty {
-            let holders = fields.all(.issuedTo)
+        if case let keys = fields.values(.issuedKey), !keys.isEmpty {
+            let recipientARNs = fields.values(.issuedTo)
             return json.object {
                 // Only a runner receives several keys. Otherwise, several keys mean that the call was retried, and the
                 // last key is the valid one.
-                let issued = name == "ReceiveInvocations" ? keys[...] : keys.suffix(1)
+                let issuedKeyIDs = name == "ReceiveInvocations" ? keys[...] : keys.suffix(1)
                 $0.member(
-                    holders.isEmpty ? "accessKey" : "credentials", ["accessKeyId": issued.joined(separator: ", ")])
-                if !holders.isEmpty {
+                    recipientARNs.isEmpty ? "accessKey" : "credentials",
+                    ["accessKeyId": issuedKeyIDs.joined(separator: ", ")])
+                if !recipientARNs.isEmpty {
                     $0.member(
-                        name.hasPrefix("Get") ? "user" : "assumedRoleUser", ["arn": holders.joined(separator: ", ")])
+                        name.hasPrefix("Get") ? "user" : "assumedRoleUser",
+                        ["arn": recipientARNs.joined(separator: ", ")])
                 }
                 if name == "AssumeRoleWithWebIdentity" { writeWebIdentity(to: &$0) }
             }
@@ -150,8 +155,8 @@ package struct CloudTrailEvent: Sendable {
         }
         guard kind == .write, fields.has(.secret) else { return json.null() }
         json.object {
-            $0.member("arn", ifAny: fields[.resource])
-            $0.member("versionId", ifAny: fields[.versionWritten])
+            $0.member("arn", ifPresent: fields[.resource])
+            $0.member("versionId", ifPresent: fields[.versionWritten])
         }
     }
 
@@ -170,7 +175,7 @@ package struct CloudTrailEvent: Sendable {
 
     private func writeAdditionalEventData(to json: inout JSONWriter) {
         if fields.has(.denied) {
-            json.array("denied", resources.map(\.arn).filter(fields.all(.denied).contains)) { $0.string($1) }
+            json.array("denied", resources.map(\.arn).filter(fields.values(.denied).contains)) { $0.string($1) }
         }
         if isCrossAccount { return }
         for (name, value) in details {
@@ -178,18 +183,18 @@ package struct CloudTrailEvent: Sendable {
             json.string(value)
         }
         if kind == .act, fields[.service] != "kms", fields[.service] != "ssm" {
-            json.member("SecretId", ifAny: fields[.resource])
+            json.member("SecretId", ifPresent: fields[.resource])
         }
-        if fields.has(.versionRead) { json.array("versionsRead", fields.all(.versionRead)) { $0.string($1) } }
-        if fields.has(.key) { json.array("keysUsed", fields.all(.key)) { $0.string($1) } }
+        if fields.has(.versionRead) { json.array("versionsRead", fields.values(.versionRead)) { $0.string($1) } }
+        if fields.has(.key) { json.array("keysUsed", fields.values(.key)) { $0.string($1) } }
     }
 
     /// Formats a time like `2026-01-31T23:59:59Z`.
-    private static func text(ofSecond second: Int64) -> String {
+    private static func timestampText(ofSecond second: Int64) -> String {
         func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
         let date = CivilDate(daysSince1970: second / 86_400)
-        let rest = Int(second % 86_400)
+        let secondOfDay = Int(second % 86_400)
         return
-            "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(twoDigits(rest / 3_600)):\(twoDigits(rest / 60 % 60)):\(twoDigits(rest % 60))Z"
+            "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(twoDigits(secondOfDay / 3_600)):\(twoDigits(secondOfDay / 60 % 60)):\(twoDigits(secondOfDay % 60))Z"
     }
 }

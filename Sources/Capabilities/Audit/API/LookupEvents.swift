@@ -29,16 +29,16 @@ enum LookupEvents: Operation {
     struct Input: InputStructure {
         /// Like AWS, uses only the first lookup attribute.
         let attribute: Attribute?
-        let start: Int64?
-        let end: Int64?
+        let startTime: Int64?
+        let endTime: Int64?
         let category: String?
         let maxResults: Int64?
         let nextToken: String?
 
         init(reading members: inout Members) {
             attribute = members.optional("LookupAttributes", StructureListShape(Attribute.self))?.first
-            start = members.optional("StartTime", EpochSecondsShape())
-            end = members.optional("EndTime", EpochSecondsShape())
+            startTime = members.optional("StartTime", EpochSecondsShape())
+            endTime = members.optional("EndTime", EpochSecondsShape())
             category = members.optional("EventCategory", StringShape())
             maxResults = members.optional("MaxResults", IntegerShape(range: Int64(Int32.min)...Int64(Int32.max)))
             nextToken = members.optional("NextToken", Shapes.nextToken)
@@ -52,7 +52,7 @@ enum LookupEvents: Operation {
 
         func write(to json: inout JSONWriter) {
             json.array("Events", events) { json, event in json.object { event.writeLookupResult(to: &$0) } }
-            json.member("NextToken", ifAny: nextToken)
+            json.member("NextToken", ifPresent: nextToken)
             if !missingNodes.isEmpty { json.array("MissingNodes", missingNodes) { $0.integer(Int64($1)) } }
         }
     }
@@ -69,35 +69,35 @@ enum LookupEvents: Operation {
         guard input.category ?? "insight" == "insight" else {
             throw APIError(.cloudTrail(.invalidCategory), "Invalid event category specified.")
         }
-        let query = try query(input, call)
+        let query = try makeQuery(input, call)
         guard input.category == nil else { return .now(Output()) }
         let scope = call.pageScope([
             input.attribute?.key ?? "", input.attribute?.value ?? "", "\(query.since)", "\(query.until)",
         ])
-        let positions = try positions(in: input.nextToken, scope, call)
+        let positions = try decodePositions(in: input.nextToken, scope, call)
         let limit = min(input.maxResults.map { Int($0) } ?? eventsMax, eventsMax)
         let output = call.eventLoop.makeFutureWithTask {
-            var search = try ClusterSearch(query, in: recorder.cluster, from: positions, pageSize: eventsMax + 1)
+            var search = try ClusterSearch(query, in: recorder.clusterTrails, from: positions, pageSize: eventsMax + 1)
             var output = Output()
             let deadline = ContinuousClock.now + pageTimeout
             while output.events.count < limit, let entry = await search.next(before: deadline) {
                 var event = CloudTrailEvent(entry, region: call.services.scope.region)
-                event.viewer = call.account.description
+                event.viewerAccount = call.account.description
                 if input.attribute.map(event.matches) ?? true { output.events.append(event) }
             }
             output.missingNodes = search.damagedNodes.union(search.failures.keys).sorted()
-            if !search.isAtEnd { output.nextToken = token(for: search.positions, scope, call) }
+            if !search.isAtEnd { output.nextToken = encodePageToken(for: search.positions, scope, call) }
             return output
         }
         return .later(output)
     }
 
-    private static func query(_ input: Input, _ call: Call) throws(APIError) -> AuditQuery {
+    private static func makeQuery(_ input: Input, _ call: Call) throws(APIError) -> AuditQuery {
         var query = AuditQuery()
         query.isNewestFirst = true
         query.require(call.account.description, in: .account)
-        if let start = input.start { query.since = start * 1_000 }
-        if let end = input.end { query.until = end * 1_000 + 999 }
+        if let start = input.startTime { query.since = start * 1_000 }
+        if let end = input.endTime { query.until = end * 1_000 + 999 }
         // The message is AWS's, although it reads the wrong way round.
         guard query.since <= query.until else {
             throw APIError(.cloudTrail(.invalidTimeRange), "The start time precedes the end time.")
@@ -129,16 +129,18 @@ enum LookupEvents: Operation {
         return query
     }
 
-    private static func token(for positions: [UInt64: UInt64], _ scope: PageTokens.Scope, _ call: Call) -> String {
+    private static func encodePageToken(for positions: [UInt64: UInt64], _ scope: PageTokens.Scope, _ call: Call)
+        -> String
+    {
         var cursor: [UInt8] = []
-        for (node, next) in positions {
+        for (node, position) in positions {
             cursor.write(node)
-            cursor.write(next)
+            cursor.write(position)
         }
         return call.services.pageTokens.token(cursor: cursor, scope, now: call.now)
     }
 
-    private static func positions(in token: String?, _ scope: PageTokens.Scope, _ call: Call) throws(APIError)
+    private static func decodePositions(in token: String?, _ scope: PageTokens.Scope, _ call: Call) throws(APIError)
         -> [UInt64: UInt64]
     {
         guard let token else { return [:] }
@@ -165,8 +167,8 @@ extension AuditQuery {
         guard parts.count == 7, parts[5] == "secret" else {
             return require(text, in: parts.count > 1 ? .resource : .secret)
         }
-        let suffixCount = parts[6].dropLast(6).hasSuffix("-") ? 7 : 0
-        require(String(parts[6]), String(parts[6].dropLast(suffixCount)), in: .secret)
+        let suffixLength = parts[6].dropLast(6).hasSuffix("-") ? 7 : 0
+        require(String(parts[6]), String(parts[6].dropLast(suffixLength)), in: .secret)
         require(String(parts[4]), in: .account)
     }
 }
@@ -190,10 +192,10 @@ extension CloudTrailEvent {
         json.member("EventId", entry.head.link.description)
         json.member("EventName", name)
         json.member("ReadOnly", "\(kind == .read)")
-        json.member("AccessKeyId", ifAny: isCrossAccount ? nil : fields[.accessKey])
+        json.member("AccessKeyId", ifPresent: isCrossAccount ? nil : fields[.accessKey])
         json.member("EventTime", entry.record.time / 1_000)
         json.member("EventSource", source)
-        json.member("Username", ifAny: isCrossAccount ? nil : fields[.callerName])
+        json.member("Username", ifPresent: isCrossAccount ? nil : fields[.callerName])
         json.array("Resources", resources) { json, resource in
             json.object {
                 $0.member("ResourceType", resource.type)

@@ -11,91 +11,104 @@ internal import State
 /// the state to the trail, then anchors the trail's head in the state.
 struct Anchoring: Sendable {
     private let trail: Trail
-    private let member: ClusterMember
+    private let clusterMember: ClusterMember
     private let store: StateStore
     /// The last anchor that this process is known to have set.
-    private(set) var anchored = ChainHead.empty
+    private(set) var lastAnchoredHead = ChainHead.empty
     /// Pending records that are already in the trail, but not yet cleared from the state.
-    private var clearable: Set<PendingAuditRecords.Key> = []
+    private var clearableKeys: Set<PendingAuditRecords.Key> = []
 
-    init(_ trail: Trail, _ member: ClusterMember, _ store: StateStore) {
+    init(_ trail: Trail, _ clusterMember: ClusterMember, _ store: StateStore) {
         self.trail = trail
-        self.member = member
+        self.clusterMember = clusterMember
         self.store = store
     }
 
-    /// - Returns: The range of records found to be lost, and whether more pending records are waiting.
-    mutating func step() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
-        let own = member.node.id
+    /// - Returns: In `missingRecords`, the records that the previous anchor covers but the trail no longer has; in `hasMore`,
+    ///   whether more pending records are waiting.
+    mutating func synchronize() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
+        let localNodeID = clusterMember.node.id
         let receipts = trail.receipts.take()
-        if member.node.board.featureLevel >= .v0_8 {
-            clearable.formUnion(receipts.map { PendingAuditRecords.Key(node: own, request: $0) })
+        if clusterMember.node.board.featureLevel >= .v0_8 {
+            clearableKeys.formUnion(receipts.map { PendingAuditRecords.Key(node: localNodeID, requestID: $0) })
         }
         // The leader also writes the pending records of permanently removed nodes.
         let removedNodes =
-            member.node.board.facts.role == .leader ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
-        for node in [own] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
+            clusterMember.node.board.facts.role == .leader
+            ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
+        for node in [localNodeID] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
         var confirmedHead = try await trail.receipts.beginAnchor()
         defer { trail.receipts.endAnchor(at: confirmedHead) }
-        if let confirmedHead { anchored = confirmedHead }
-        // If this node's copy of the state is stale, the command is rejected.
-        let former = try confirmedHead ?? store.auditAnchor(of: own).head
-        let loss = former == anchored ? nil : try await runBlocking { [trail] in try trail.loss(against: former) }
+        if let confirmedHead { lastAnchoredHead = confirmedHead }
+        // If this node's copy of the state is stale, so is `previousAnchor`, and the anchor command below is rejected.
+        let previousAnchor = try confirmedHead ?? store.auditAnchor(of: localNodeID).head
+        let lostRecords =
+            previousAnchor == lastAnchoredHead
+            ? nil : try await runBlocking { [trail] in try trail.missingRecords(against: previousAnchor) }
         let head = trail.head
-        let keys = Array(clearable.prefix(AnchorTrail.clearedMax))
-        guard head != anchored || !keys.isEmpty else { return (nil, false) }
+        let keysToClear = Array(clearableKeys.prefix(AnchorTrailCommand.clearedKeysMax))
+        guard head != lastAnchoredHead || !keysToClear.isEmpty else { return (nil, false) }
         confirmedHead = nil
         guard
-            try await member.change(
-                .anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, cleared: keys))) == .done
+            try await clusterMember.proposeAndWait(
+                .anchorTrail(
+                    AnchorTrailCommand(
+                        of: localNodeID, from: previousAnchor, to: head, missingRange: lostRecords,
+                        clearedKeys: keysToClear))) == .done
         else { return (nil, false) }
-        anchored = head
+        lastAnchoredHead = head
         confirmedHead = head
-        clearable.subtract(keys)
-        return (loss, keys.count > AnchorTrail.clearedMax / 2)
+        clearableKeys.subtract(keysToClear)
+        return (lostRecords, keysToClear.count > AnchorTrailCommand.clearedKeysMax / 2)
     }
 
     private mutating func writePendingRecords(for node: NodeID) async throws {
         let (keys, records) = try await runBlocking { [self] in try recordsToWrite(from: node) }
         let eventLoop = MultiThreadedEventLoopGroup.singleton.any()
-        for written in records.map({ trail.append($0, on: eventLoop) }) {
-            guard try await written.get() else { return }
+        for appendResult in records.map({ trail.append($0, on: eventLoop) }) {
+            guard try await appendResult.get() else { return }
         }
-        clearable.formUnion(keys)
+        clearableKeys.formUnion(keys)
     }
 
     /// Returns the records to write, and the keys of the pending entries that can be cleared afterwards. Most entries
     /// belong to calls that have already written their own record.
     private func recordsToWrite(from node: NodeID) throws -> ([PendingAuditRecords.Key], [AuditRecord]) {
-        let isOwn = node == member.node.id
-        let pendingEntries = try store.pendingAuditRecords(of: node, limit: AnchorTrail.clearedMax)
-            .filter { !clearable.contains($0.key) && !($0.key.isCallKey && progress(of: $0, isOwn: isOwn) == .recent) }
-        guard let start = pendingEntries.map(\.recordCount).min() else { return ([], []) }
-        let requests =
-            pendingEntries.compactMap(\.call?.request) + pendingEntries.flatMap(\.systemEvents).map(\.request)
+        let isLocalNode = node == clusterMember.node.id
+        let pendingEntries = try store.pendingAuditRecords(of: node, limit: AnchorTrailCommand.clearedKeysMax)
+            .filter {
+                !clearableKeys.contains($0.key)
+                    && !($0.key.isCallKey && progress(of: $0, isLocalNode: isLocalNode) == .awaitingReceipt)
+            }
+        guard let searchStart = pendingEntries.map(\.trailLength).min() else { return ([], []) }
+        let requestIDs =
+            pendingEntries.compactMap(\.callRecord?.requestID) + pendingEntries.flatMap(\.systemEvents).map(\.requestID)
         // Has an entry for each request that is already in the trail; the value says whether its outcome is known.
-        var hasKnownOutcome = isOwn ? try trail.find(Set(requests), after: start) : [:]
+        var hasKnownOutcome = isLocalNode ? try trail.findRequests(Set(requestIDs), after: searchStart) : [:]
         var keys = [PendingAuditRecords.Key]()
         var records = [AuditRecord]()
         for entry in pendingEntries {
-            if var call = entry.call, hasKnownOutcome[call.request] != true {
-                if hasKnownOutcome[call.request] == nil, progress(of: entry, isOwn: isOwn) != .finished { continue }
+            if var call = entry.callRecord, hasKnownOutcome[call.requestID] != true {
+                if hasKnownOutcome[call.requestID] == nil, progress(of: entry, isLocalNode: isLocalNode) != .finished {
+                    continue
+                }
                 call.fields.add(.outcome, AuditOutcome.ok.rawValue)
-                call.fields.add(.addendum, hasKnownOutcome[call.request] == nil ? "SERVICE_OUTAGE" : "UPDATED_DATA")
+                call.fields.add(.addendum, hasKnownOutcome[call.requestID] == nil ? "SERVICE_OUTAGE" : "UPDATED_DATA")
                 records.append(call)
-                hasKnownOutcome[call.request] = true
+                hasKnownOutcome[call.requestID] = true
             }
-            records += entry.systemEvents.filter { hasKnownOutcome[$0.request] == nil }
+            records += entry.systemEvents.filter { hasKnownOutcome[$0.requestID] == nil }
             keys.append(entry.key)
         }
         return (keys, records.sorted { $0.time < $1.time })
     }
 
     /// Another node's calls count as finished, since that node has been removed.
-    private func progress(of entry: PendingAuditRecords, isOwn: Bool) -> CallProgress {
-        guard isOwn, let call = entry.call else { return .finished }
+    private func progress(of entry: PendingAuditRecords, isLocalNode: Bool) -> CallProgress {
+        guard isLocalNode, let call = entry.callRecord else { return .finished }
         return CallProgress(
-            of: call, after: entry.recordCount, opening: trail.atStartup, hasMissed: trail.missedCount > 0,
-            now: member.node.clock.now.millisecondsSince1970)
+            of: call, after: entry.trailLength, trailAtStartup: trail.atStartup,
+            hasMissedRecords: trail.missedCount > 0,
+            now: clusterMember.node.clock.now.millisecondsSince1970)
     }
 }

@@ -4,9 +4,9 @@ internal import AuditRecords
 /// in the state.
 enum CallProgress {
     /// The call will most likely produce a receipt soon, so the trail's files are not searched for it.
-    case recent
+    case awaitingReceipt
     /// The call may still write its own record.
-    case slow
+    case awaitingRecord
     /// The call has ended. If its record is not in the trail, the node writes it from the pending copy.
     case finished
 
@@ -15,22 +15,23 @@ enum CallProgress {
     private static let recordTimeout: Int64 = 20_000
 
     /// - Parameter recordCount: The trail's length when the change was proposed.
-    /// - Parameter opening: See ``Trail/atStartup``.
-    /// - Parameter hasMissed: Whether this process has failed to write a record.
+    /// - Parameter trailAtStartup: The trail's record count and the time when this process started.
+    /// - Parameter hasMissedRecords: Whether this process has failed to write a record.
     init(
-        of call: AuditRecord, after recordCount: UInt64, opening: (count: UInt64, time: Int64), hasMissed: Bool,
+        of call: AuditRecord, after recordCount: UInt64, trailAtStartup: (count: UInt64, time: Int64),
+        hasMissedRecords: Bool,
         now: Int64
     ) {
-        // Check both: the count still works after the clock was set back, and the time still works while no record can
-        // be written.
-        let isFromThisProcess = recordCount > opening.count || call.time >= opening.time
+        // Check both the record count and the time: the count still works after the clock was set back, and the time
+        // still works while no record can be written.
+        let isFromThisProcess = recordCount > trailAtStartup.count || call.time >= trailAtStartup.time
         // An operator's command produces no receipt, and may keep writing for minutes.
         let isFromOperator = call.fields[.callerType] == "Operator"
         let age = abs(now - call.time)
-        if !isFromThisProcess || age >= (isFromOperator && !hasMissed ? 30 : 1) * Self.recordTimeout {
+        if !isFromThisProcess || age >= (isFromOperator && !hasMissedRecords ? 30 : 1) * Self.recordTimeout {
             self = .finished
         } else {
-            self = age < Self.receiptTimeout && !isFromOperator ? .recent : .slow
+            self = age < Self.receiptTimeout && !isFromOperator ? .awaitingReceipt : .awaitingRecord
         }
     }
 }

@@ -25,38 +25,38 @@ package struct AuditClient: ClusterTrails {
     private let transport: Transport
     let overview: AuditOverview
     /// Nil if the node runs release 0.8.0.
-    let setting: TrailSetting?
-    /// The trails that a search reads.
-    var trails: [UInt64]
+    let trailSetting: TrailSetting?
+    /// The trails that a search reads, by ``ChainID/key``.
+    var trailKeys: [UInt64]
 
     /// Connects over the admin socket, and records the command in the audit trail.
     init(socket node: AdminClient, command: String) async throws {
         let setting = try? JSONText.value(
             TrailSetting.self, from: try node.sendRequest(TrailSetting.Request.trailSetting))
         let overview = try JSONDecoder().decode(
-            AuditOverview.self, from: try await Self.json(.overview(command: command), .socket(node)))
+            AuditOverview.self, from: try await Self.fetchJSON(.overview(command: command), .socket(node)))
         self.init(.socket(node), overview, setting)
     }
 
-    /// - Parameter isContinued: True for a later page, which reuses a recent list of copies instead of querying all
-    ///   nodes again.
-    init(inProcess node: NodeContext, isContinued: Bool) async throws {
-        let overview = try await AuditHandler(on: node).overview(holdingsAge: isContinued ? .seconds(30) : .zero)
+    /// - Parameter isLaterPage: True for a page after the first, which reuses a recent list of copies instead of
+    ///   querying all nodes again.
+    init(inProcess node: NodeContext, isLaterPage: Bool) async throws {
+        let overview = try await AuditHandler(on: node).overview(copyListMaxAge: isLaterPage ? .seconds(30) : .zero)
         self.init(.inProcess(node), overview, try TrailSetting(on: node))
     }
 
-    private init(_ transport: Transport, _ overview: AuditOverview, _ setting: TrailSetting?) {
+    private init(_ transport: Transport, _ overview: AuditOverview, _ trailSetting: TrailSetting?) {
         self.transport = transport
         self.overview = overview
-        self.setting = setting
-        trails = overview.trails
+        self.trailSetting = trailSetting
+        trailKeys = overview.trails
     }
 
-    package func nodes() -> [UInt64] { trails }
-    var activeMembers: [AuditOverview.Member] { overview.members.filter { !$0.isRemoved } }
+    package func chainKeys() -> [UInt64] { trailKeys }
+    var activeNodes: [AuditOverview.Member] { overview.members.filter { !$0.isRemoved } }
 
-    func send<Value: Codable>(_ id: UInt64, _ request: TrailRequest) async throws -> Value {
-        try TrailAnswer.value(in: try await Self.json(.ask(node: id, request), transport))
+    func send<Value: Codable>(_ nodeID: UInt64, _ request: TrailRequest) async throws -> Value {
+        try TrailAnswer.value(in: try await Self.fetchJSON(.ask(node: nodeID, request), transport))
     }
 
     package func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage
@@ -64,9 +64,9 @@ package struct AuditClient: ClusterTrails {
         try await send(node, .search(query, from: start, limit: limit))
     }
 
-    /// Notes to include in the first page of each response.
-    var notes: [String] {
-        setting?.isOff == true
+    /// Notices to include in the first page of each response.
+    var notices: [String] {
+        trailSetting?.isOff == true
             ? ["The audit trail is off, so new calls are not recorded; 'conclave audit on' on a node starts it."] : []
     }
 
@@ -75,7 +75,9 @@ package struct AuditClient: ClusterTrails {
         secrets: [SecretSummary], next: SecretListCursor?
     ) {
         guard case .inProcess(let node) = transport else {
-            return (try JSONDecoder().decode([SecretSummary].self, from: try await Self.json(.secrets, transport)), nil)
+            return (
+                try JSONDecoder().decode([SecretSummary].self, from: try await Self.fetchJSON(.secrets, transport)), nil
+            )
         }
         return try await runBlocking { [store = node.store] in
             let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter {
@@ -95,7 +97,7 @@ package struct AuditClient: ClusterTrails {
         }
     }
 
-    private static func json(_ request: AuditRequest, _ transport: Transport) async throws -> Data {
+    private static func fetchJSON(_ request: AuditRequest, _ transport: Transport) async throws -> Data {
         switch transport {
         case .inProcess(let node): try await AuditHandler(on: node).answer(request).body.withUnsafeBytes { Data($0) }
         case .socket(let node):
@@ -111,6 +113,7 @@ package struct AuditClient: ClusterTrails {
 /// A pagination cursor over the secrets of all accounts.
 struct SecretListCursor: Codable, Sendable {
     var account: UInt64 = 0
+    /// The ``ListCursor`` within that account, encoded; nil to start with its first secret.
     var after: [UInt8]?
 }
 
@@ -131,7 +134,7 @@ struct TrailSetting: Codable, Sendable {
 
     init(on node: NodeContext) throws {
         isOff = try node.trail?.recording.isOn != true && node.store.auditSwitch()?.isOn != true
-        actions = (try? node.services())?.offered.flatMap(\.operations).map { $0.name } ?? []
+        actions = (try? node.services())?.offeredServices.flatMap(\.operations).map { $0.name } ?? []
     }
 }
 

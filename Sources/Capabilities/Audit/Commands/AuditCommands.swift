@@ -24,11 +24,12 @@ struct AuditCommands: AsyncParsableCommand {
         var limit = "100"
 
         func run() async throws {
-            let search = try filter.search(.newest)
-            let count = try RawSetting(text: limit, origin: "--limit").parse(SettingParser.number(in: 1...100_000))
+            let search = try filter.makeSearch(.newest)
+            let recordLimit = try RawSetting(text: limit, origin: "--limit").parse(
+                SettingParser.number(in: 1...100_000))
             var reader = try await TrailReader(try options.connect(), command: "search")
-            let found = try await reader.newest(count + 1, of: search)
-            let records = found.prefix(count).reversed()
+            let matchingRecords = try await reader.newestRecords(recordLimit + 1, of: search)
+            let records = matchingRecords.prefix(recordLimit).reversed()
             if options.format == .json {
                 FileHandles.print(records.map { $0.cloudTrailEvent + "\n" }.joined())
             } else if records.isEmpty {
@@ -36,7 +37,7 @@ struct AuditCommands: AsyncParsableCommand {
             } else {
                 FileHandles.print(TextTable.text(FoundRecord.columnHeaders, records.map(\.cells)))
             }
-            if found.count > count {
+            if matchingRecords.count > recordLimit {
                 FileHandles.printToStandardError(
                     "Older records match too; raise --limit, or use 'conclave audit export'.")
             }
@@ -53,20 +54,20 @@ struct AuditCommands: AsyncParsableCommand {
         @OptionGroup var filter: AuditFilter
 
         func run() async throws {
-            var search = try filter.search(.follow)
+            var search = try filter.makeSearch(.follow)
             search.limit = SearchAuditRecords.limitMax
             var reader = try await TrailReader(try options.connect(), command: "tail")
             // Get the follow position first, so that no record is missed between the two searches.
             var page = try await reader.run(search)
-            let last = try await reader.newest(10, of: search)
-            last.reversed().forEach(show)
-            let shown = Set(last.map(\.eventId))
+            let lastRecords = try await reader.newestRecords(10, of: search)
+            lastRecords.reversed().forEach(show)
+            let shownEventIDs = Set(lastRecords.map(\.eventId))
             while let token = page.nextToken {
                 if page.records.count < 100 { try await Task.sleep(for: .milliseconds(500)) }
                 search.nextToken = token
                 page = try await reader.run(search)
-                for record in page.records where !shown.contains(record.eventId) { show(record) }
-                reader.report(page.gaps)
+                for record in page.records where !shownEventIDs.contains(record.eventId) { show(record) }
+                reader.reportGaps(page.gaps)
             }
             throw AuditClient.incompleteExitCode
         }
@@ -88,13 +89,13 @@ struct AuditCommands: AsyncParsableCommand {
         @OptionGroup var filter: AuditFilter
 
         func run() async throws {
-            var search = try filter.search(.oldest)
+            var search = try filter.makeSearch(.oldest)
             search.limit = SearchAuditRecords.limitMax
             var reader = try await TrailReader(try options.connect(), command: "export")
             repeat {
                 let page = try await reader.run(search)
                 FileHandles.print(page.records.map { $0.cloudTrailEvent + "\n" }.joined())
-                reader.report(page.gaps)
+                reader.reportGaps(page.gaps)
                 search.nextToken = page.nextToken
             } while search.nextToken != nil
             try reader.throwIfIncomplete()

@@ -42,31 +42,34 @@ extension AuditCommands {
         func run() async throws {
             var reader = try await TrailReader(try options.connect(), command: GetAuditCost.command)
             var request = GetAuditCost()
-            var all = GetAuditCost.Answer()
+            var totals = GetAuditCost.Answer()
             repeat {
                 let page = try await reader.run(request)
-                reader.report(page.gaps)
-                all.secrets += page.secrets
-                all.calls += page.calls
+                reader.reportGaps(page.gaps)
+                totals.secrets += page.secrets
+                totals.calls += page.calls
                 request.nextToken = page.nextToken
             } while request.nextToken != nil
             let prices = Prices()
-            let rows = Self.rows(all, prices)
+            let rows = Self.rows(totals, prices)
             if options.format == .json {
                 FileHandles.print(JSONText.line(Report(prices: prices, months: rows)))
             } else {
                 let cells = rows.map {
-                    [$0.month, $0.account, "\($0.calls)", Self.text($0.secretMonths), Self.text($0.dollars)]
+                    [
+                        $0.month, $0.account, "\($0.calls)", Self.formatTwoDecimals($0.secretMonths),
+                        Self.formatTwoDecimals($0.dollars),
+                    ]
                 }
                 FileHandles.print(TextTable.text(["MONTH", "ACCOUNT", "CALLS", "SECRET-MONTHS", "USD AT AWS"], cells))
                 FileHandles.print(
-                    "Prices of \(prices.asOf): \(Self.text(prices.secretMonth)) a secret and month, \(Self.text(prices.tenThousandCalls)) for 10,000 calls.\n"
+                    "Prices of \(prices.asOf): \(Self.formatTwoDecimals(prices.secretMonth)) a secret and month, \(Self.formatTwoDecimals(prices.tenThousandCalls)) for 10,000 calls.\n"
                 )
             }
             try reader.throwIfIncomplete()
         }
 
-        private static func rows(_ all: GetAuditCost.Answer, _ prices: Prices) -> [Row] {
+        private static func rows(_ totals: GetAuditCost.Answer, _ prices: Prices) -> [Row] {
             func month(_ day: Int64) -> String {
                 String(UTCTime(millisecondsSince1970: day * 86_400_000).text.prefix(7))
             }
@@ -79,23 +82,23 @@ extension AuditCommands {
                     row.secretMonths * prices.secretMonth + Double(row.calls) / 10_000 * prices.tenThousandCalls
                 rows[row.month + account] = row
             }
-            for calls in all.calls { add(calls: calls.count, calls.account, on: calls.day) }
+            for calls in totals.calls { add(calls: calls.count, calls.account, on: calls.day) }
             let today = WallClock.seconds / 86_400
-            let createdByAccount = Dictionary(grouping: all.secrets, by: \.account)
-            for day in all.calls.map(\.day).reduce(today, min)...today {
+            let createdByAccount = Dictionary(grouping: totals.secrets, by: \.account)
+            for day in totals.calls.map(\.day).reduce(today, min)...today {
                 let daysInMonth = ((day - 30)...(day + 30)).count {
                     CivilDate(daysSince1970: $0).month == CivilDate(daysSince1970: day).month
                 }
-                for (account, made) in createdByAccount {
+                for (account, creationCounts) in createdByAccount {
                     add(
-                        secretMonths: Double(made.reduce(0) { $1.day <= day ? $0 + $1.count : $0 })
+                        secretMonths: Double(creationCounts.reduce(0) { $1.day <= day ? $0 + $1.count : $0 })
                             / Double(daysInMonth), account, on: day)
                 }
             }
             return rows.sorted { $0.key < $1.key }.map(\.value).filter { $0.dollars > 0 }
         }
 
-        private static func text(_ number: Double) -> String {
+        private static func formatTwoDecimals(_ number: Double) -> String {
             let cents = Int((number * 100).rounded())
             return "\(cents / 100).\(cents % 100 / 10)\(cents % 10)"
         }

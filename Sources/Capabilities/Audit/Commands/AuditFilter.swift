@@ -43,14 +43,14 @@ struct AuditFilter: ParsableArguments {
     }
 
     /// - Throws: If an option is invalid. This check runs before any node is contacted.
-    func search(_ order: SearchAuditRecords.Order) throws -> SearchAuditRecords {
+    func makeSearch(_ order: SearchAuditRecords.Order) throws -> SearchAuditRecords {
         var search = SearchAuditRecords(
             principal: principal, secret: secret, action: action, outcome: outcome, requestId: requestId)
         search.account = account
         search.since = since
         search.until = until
         search.order = order
-        _ = try search.query(knownActions: [])
+        _ = try search.makeQuery(knownActions: [])
         return search
     }
 }

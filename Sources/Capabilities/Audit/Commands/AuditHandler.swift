@@ -14,73 +14,81 @@ internal import State
 struct AuditHandler: ClusterTrails {
     let copier: TrailCopier
 
-    private var member: ClusterMember { copier.member }
+    private var clusterMember: ClusterMember { copier.clusterMember }
     private var store: StateStore { copier.store }
 
     init(copier: TrailCopier) { self.copier = copier }
-    init(on node: NodeContext) { copier = node.prepared(TrailCopier.self) }
+    init(on node: NodeContext) { copier = node.dependency(TrailCopier.self) }
 
-    func nodes() throws -> [UInt64] { try copier.trails() }
+    func chainKeys() throws -> [UInt64] { try copier.trailKeys() }
 
     func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage {
-        try await step(in: node, .search(query, from: start, limit: limit), query, from: start)
+        try await readStep(in: node, .search(query, from: start, limit: limit), query, from: start)
     }
 
-    func answer(_ request: AuditRequest) async throws -> AdminHandler.Answer {
+    func answer(_ request: AuditRequest) async throws -> AdminHandler.Response {
         let json =
             switch request {
-            case .overview: try JSONEncoder().encode(try await overview(holdingsAge: .zero))
+            case .overview: try JSONEncoder().encode(try await overview(copyListMaxAge: .zero))
             case .secrets: try await runBlocking { try JSONEncoder().encode(try secrets()) }
             case .ask(let node, let question, let takesCopies):
                 takesCopies == true ? try await sendUsingCopies(node, question) : try await send(node, question)
             }
-        return AdminHandler.Answer(body: json.withUnsafeBytes { SecretBytes(copying: $0) })
+        return AdminHandler.Response(body: json.withUnsafeBytes { SecretBytes(copying: $0) })
     }
 
-    private func sendUsingCopies(_ key: UInt64, _ request: TrailRequest) async throws -> Data {
+    private func sendUsingCopies(_ chainKey: UInt64, _ request: TrailRequest) async throws -> Data {
         func json(_ value: some Codable) throws -> Data { try JSONEncoder().encode(TrailAnswer(value: value)) }
         switch request {
         case .search(let query, let start, _):
-            return try json(try await step(in: key, request, query, from: start) as AuditPage)
+            return try json(try await readStep(in: chainKey, request, query, from: start) as AuditPage)
         case .tally(_, let query, let start):
-            return try json(try await step(in: key, request, query, from: start) as AuditTally)
-        case .verify: return try await send(key, request)
+            return try json(try await readStep(in: chainKey, request, query, from: start) as AuditTally)
+        case .verify: return try await send(chainKey, request)
         case .verifyCopy(let chain, _):
-            return try json(try await copier.sendAndDecode(key, .read(chain, through: .max, request)) as Verification)
+            return try json(
+                try await copier.sendAndDecode(chainKey, .read(chain, through: .max, request)) as Verification)
         }
     }
 
-    private func step<Step: ReadingStep>(
-        in key: UInt64, _ request: TrailRequest, _ query: AuditQuery, from start: UInt64
+    /// Runs one step of a search or tally on the trail with this ``ChainID/key``. Falls back to other nodes' copies for
+    /// records that the trail's own node cannot supply.
+    private func readStep<Step: ReadingStep>(
+        in chainKey: UInt64, _ request: TrailRequest, _ query: AuditQuery, from start: UInt64
     ) async throws -> Step {
-        try await TrailRouter(copier: copier, query: query, start: start, trailQuery: request).step(in: key) {
-            try TrailAnswer.value(in: try await send(key, request))
+        try await TrailRouter(copier: copier, query: query, startRecord: start, trailRequest: request).readStep(
+            in: chainKey
+        ) {
+            try TrailAnswer.value(in: try await send(chainKey, request))
         }
     }
 
     private func send(_ node: UInt64, _ request: TrailRequest) async throws -> Data {
         let request = ByteBuffer(bytes: try JSONEncoder().encode(request))
-        if node == member.node.id.raw {
+        if node == clusterMember.node.id.raw {
             return Data(await TrailRequest.answer(request, from: copier.trail).readableBytesView)
         }
-        guard let answer = try? await member.queryAudit(of: NodeID(node), request) else {
+        guard let answer = try? await clusterMember.queryAudit(of: NodeID(node), request) else {
             throw CommandFailure(description: "it does not answer")
         }
         return Data(answer.readableBytesView)
     }
 
-    /// - Parameter holdingsAge: The maximum age of the cached list of copies. Refreshing it queries all other nodes.
-    func overview(holdingsAge: Swift.Duration) async throws -> AuditOverview {
+    /// - Parameter copyListMaxAge: The maximum age of the cached list of copies. Refreshing it queries all other nodes.
+    func overview(copyListMaxAge: Swift.Duration) async throws -> AuditOverview {
         // Trails must be readable even without a quorum.
-        let isCurrent = (try? await member.catchUp()) != nil
+        let isCurrent = (try? await clusterMember.catchUp()) != nil
         let members = try store.nodes().map {
             AuditOverview.Member(
                 id: $0.id.raw, isRemoved: $0.state != .active, anchor: try store.auditAnchor(of: $0.id))
         }
-        let holdings = await copier.refreshHoldings(unlessWithin: holdingsAge)
-        let copies = holdings.filter { !$0.isOriginal }.sorted { ($0.chain.key, $0.holder) < ($1.chain.key, $1.holder) }
+        let storedChains = await copier.refreshKnownChains(unlessWithin: copyListMaxAge)
+        let copies = storedChains.filter { !$0.isOriginal }.sorted {
+            ($0.chain.key, $0.holder) < ($1.chain.key, $1.holder)
+        }
         return AuditOverview(
-            region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies, searched: try nodes())
+            region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies,
+            searched: try chainKeys())
     }
 
     private func secrets() throws -> [SecretSummary] {

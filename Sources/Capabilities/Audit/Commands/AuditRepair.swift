@@ -17,7 +17,7 @@ extension AuditCommands {
                   conclave audit repair --data-dir /var/lib/conclave
                 """)
 
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         @Flag(
             help: "Where no node has a good copy: record the loss in the audit trail, and stop reporting it as damage.")
@@ -34,7 +34,7 @@ extension AuditCommands {
             for chain in (scope.hasTrail ? [ChainID(node: scope.node)] : []) + copies { try await run.repair(chain) }
             progress.end()
             let outcomes = run.outcomes
-            let hasDamageLeft = run.outcomes.contains { $0.state == .damaged }
+            let hasUnrepairedDamage = run.outcomes.contains { $0.state == .damaged }
             if node.format == .json {
                 FileHandles.print(JSONText.line(["files": outcomes]))
             } else {
@@ -43,13 +43,13 @@ extension AuditCommands {
                         ? "No audit file of node \(scope.node) is damaged.\n" : outcomes.map(\.text).joined())
             }
             reportOtherDamage(besides: scope.node, using: socket)
-            guard hasDamageLeft else { return }
+            guard hasUnrepairedDamage else { return }
             FileHandles.printToStandardError(
                 "Start the nodes that are down, and try again. If the records are lost for good, add --accept-loss.")
             throw ExitCode.failure
         }
 
-        private func reportOtherDamage(besides own: UInt64, using socket: AdminClient) {
+        private func reportOtherDamage(besides localNodeID: UInt64, using socket: AdminClient) {
             guard
                 let report = try? JSONText.value(
                     StatusReport.self, from: try socket.sendRequest(ClusterRequest.findings))
@@ -57,9 +57,9 @@ extension AuditCommands {
                 return FileHandles.printToStandardError(
                     "Other nodes may have damage too; 'conclave audit verify' checks all nodes.")
             }
-            let damaged = Set(
+            let damagedNodes = Set(
                 report.findings.filter { ["audit-damaged", "audit-copy-damaged"].contains($0.code) }.map(\.subject))
-            for name in damaged.subtracting(["node \(own)"]).sorted() {
+            for name in damagedNodes.subtracting(["node \(localNodeID)"]).sorted() {
                 FileHandles.printToStandardError(
                     "Audit files of \(name) are damaged. On that node, run: conclave audit repair --data-dir ITS_DIRECTORY"
                 )
@@ -78,6 +78,7 @@ private struct RepairOutcome: Encodable {
     let folder: String
     let firstRecord: UInt64
     var lastRecord: UInt64?
+    /// The name under which the damaged file was kept.
     var keptAs: String?
     var reason: String?
 
@@ -102,34 +103,38 @@ private struct RepairRun {
 
     /// Verifies again after each round of repairs, since verification stops at the first damage in a file.
     mutating func repair(_ chain: ChainID) async throws {
-        let isOwn = chain == ChainID(node: node)
-        let folder = isOwn ? "audit" : "audit-copies/\(chain.folder)"
-        var reasons: [UInt64: String] = [:]
-        var check = try await client.verification(of: chain, on: node)
-        while case let fresh = check.findings.filter({ reasons[$0.record] == nil }), !fresh.isEmpty {
-            for finding in fresh {
+        let isLocalChain = chain == ChainID(node: node)
+        let folder = isLocalChain ? "audit" : "audit-copies/\(chain.directoryName)"
+        var reasonsByRecord: [UInt64: String] = [:]
+        var verification = try await client.verification(of: chain, on: node)
+        while case let newFindings = verification.findings.filter({ reasonsByRecord[$0.record] == nil }),
+            !newFindings.isEmpty
+        {
+            for finding in newFindings {
                 do {
                     try rebuild(finding, of: chain, in: folder)
-                    reasons[finding.record] = finding.problem
+                    reasonsByRecord[finding.record] = finding.problem
                 } catch let failure as CommandFailure {
-                    reasons[finding.record] = "\(failure)"
+                    reasonsByRecord[finding.record] = "\(failure)"
                 }
             }
-            check = try await client.verification(of: chain, on: node)
+            verification = try await client.verification(of: chain, on: node)
         }
-        for finding in check.findings {
-            try resolveUnrepaired(finding.record, of: chain, in: folder, reasons[finding.record] ?? finding.problem)
+        for finding in verification.findings {
+            try resolveUnrepaired(
+                finding.record, of: chain, in: folder, reasonsByRecord[finding.record] ?? finding.problem)
         }
-        guard isOwn else { return }
-        for loss in check.unresolvedLosses(client.overview.anchor(of: node).losses) {
-            // The node has reused these numbers for new records, so the old records stay in their copies.
+        guard isLocalChain else { return }
+        for loss in verification.unresolvedLosses(client.overview.anchor(of: node).losses) {
+            // The node has reused the lost records' numbers for new records, so the lost ones can exist only in a
+            // copy's branch.
             let copy = client.overview.copies?.first { copy in
                 copy.chain.node == node && copy.chain.branch != nil && copy.first <= loss.lowerBound
                     && copy.head.count >= loss.upperBound
             }
-            let lost = "the node lost the records through \(loss.upperBound) before it started"
+            let lossDescription = "the node lost the records through \(loss.upperBound) before it started"
             let reason =
-                lost
+                lossDescription
                 + (copy.map { ", and searches find them in the copy on node \($0.holder)" }
                     ?? ", and no node that answers has them all")
             try resolveUnrepaired(
@@ -138,17 +143,18 @@ private struct RepairRun {
     }
 
     private mutating func rebuild(_ finding: Verification.Finding, of chain: ChainID, in folder: String) throws {
-        var next: UInt64?
+        var nextRecord: UInt64?
         repeat {
             let file = try JSONText.value(
-                RepairedFile.self, from: try socket.sendRequest(RepairRequest.rebuild(chain, finding, from: next)))
+                RepairedFile.self, from: try socket.sendRequest(RepairRequest.rebuild(chain, finding, from: nextRecord))
+            )
             outcomes.append(
                 RepairOutcome(
                     node: chain.node, state: .restored, folder: folder, firstRecord: file.first, lastRecord: file.last,
                     keptAs: file.keptAs)
             )
-            next = file.next
-        } while next != nil
+            nextRecord = file.next
+        } while nextRecord != nil
     }
 
     private mutating func resolveUnrepaired(

@@ -14,8 +14,9 @@ enum AuditRequest: AdminRequest {
     case overview(command: String)
     /// The response is a list of ``SecretSummary``.
     case secrets
-    /// Forwards a request to one node's trail; the response is a ``TrailAnswer``. Commands of release 0.8.0 omit
-    /// `takesCopies` and get no records from copies, since they would not report gaps in them.
+    /// Forwards a request to one node's trail; the response is a ``TrailAnswer``. `takesCopies` allows reading from
+    /// other nodes' copies of that trail. Commands of release 0.8.0 omit it and get no records from copies, since they
+    /// would not report gaps in them.
     case ask(node: UInt64, TrailRequest, takesCopies: Bool? = true)
 
     static var envelope: String? { "audit" }
@@ -43,6 +44,7 @@ struct AuditOverview: Codable, Sendable {
     /// The copies that the responding nodes hold of each other's chains. Nil from a node of release 0.8.0, as is
     /// `searched`.
     let copies: [StoredChain]?
+    /// The stored form of `trails`.
     let searched: [UInt64]?
 
     /// The trails that a cluster-wide search reads, by ``ChainID/key``.
@@ -67,12 +69,12 @@ struct SecretSummary: Codable, Sendable {
 /// added.
 package enum TrailRequest: Codable, Sendable {
     case search(AuditQuery, from: UInt64, limit: Int)
-    case tally(AuditTally.Subject, AuditQuery, from: UInt64)
+    case tally(AuditTally.Metric, AuditQuery, from: UInt64)
     case verify(Verification)
     /// Verifies a copy that the node holds. Between nodes, this is wrapped in a ``CopyRequest``.
     case verifyCopy(ChainID, Verification)
 
-    static var noTrail: CommandFailure {
+    static var noTrailError: CommandFailure {
         CommandFailure(description: "it keeps no audit trail; 'conclave status' says how to switch it on")
     }
 
@@ -81,7 +83,7 @@ package enum TrailRequest: Codable, Sendable {
         func encoded(_ answer: TrailAnswer<some Any>) -> ByteBuffer {
             ByteBuffer(bytes: (try? JSONEncoder().encode(answer)) ?? Data())
         }
-        guard let trail, !trail.isUnused else { return encoded(TrailAnswer<Bool>(error: "\(noTrail)")) }
+        guard let trail, !trail.isUnused else { return encoded(TrailAnswer<Bool>(error: "\(noTrailError)")) }
         do {
             switch try JSONDecoder().decode(Self.self, from: Data(request.readableBytesView)) {
             case .search(let query, let start, let limit):
@@ -93,9 +95,9 @@ package enum TrailRequest: Codable, Sendable {
                 if tally.hasDamage == true { trail.requestCheck() }
                 return encoded(TrailAnswer(value: tally))
             case .verify(let verification):
-                let check = try await runBlocking { try trail.verify(verification) }
-                if check.isDone, !check.findings.isEmpty { trail.reportDamage() }
-                return encoded(TrailAnswer(value: check))
+                let result = try await runBlocking { try trail.verify(verification) }
+                if result.isDone, !result.findings.isEmpty { trail.reportDamage() }
+                return encoded(TrailAnswer(value: result))
             case .verifyCopy:
                 return encoded(TrailAnswer<Bool>(error: "this request applies to its copies, not to its own trail"))
             }

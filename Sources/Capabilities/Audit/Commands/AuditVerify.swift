@@ -57,11 +57,11 @@ struct TrailVerdict: Codable, Sendable {
         let states = nodes.flatMap { report in
             [(report.node, report.state)] + report.copies.map { ($0.holder, $0.state) }
         }
-        let damaged = Set(states.filter { $0.1 == .damaged }.map(\.0)).sorted()
-        for node in damaged {
+        let damagedNodes = Set(states.filter { $0.1 == .damaged }.map(\.0)).sorted()
+        for node in damagedNodes {
             FileHandles.printToStandardError("Run 'conclave audit repair' on the machine of node \(node).")
         }
-        if !damaged.isEmpty { throw ExitCode.failure }
+        if !damagedNodes.isEmpty { throw ExitCode.failure }
         if states.contains(where: { $0.1 == .unchecked }) || !isCurrent { throw AuditClient.incompleteExitCode }
     }
 }
@@ -69,11 +69,12 @@ struct TrailVerdict: Codable, Sendable {
 extension AuditClient {
     /// Verifies all of a chain's files on one node.
     func verification(of chain: ChainID, on holder: UInt64) async throws -> Verification {
-        var check = Verification(against: chain.branch == nil ? overview.anchor(of: chain.node).head : .empty)
-        while !check.isDone {
-            check = try await send(holder, chain == ChainID(node: holder) ? .verify(check) : .verifyCopy(chain, check))
+        var progress = Verification(against: chain.branch == nil ? overview.anchor(of: chain.node).head : .empty)
+        while !progress.isDone {
+            progress = try await send(
+                holder, chain == ChainID(node: holder) ? .verify(progress) : .verifyCopy(chain, progress))
         }
-        return check
+        return progress
     }
 }
 
@@ -97,27 +98,29 @@ private struct TrailReport: Codable {
     init(_ member: AuditOverview.Member, _ client: AuditClient) async {
         node = member.id
         anchoredRecords = member.anchor.head.count
-        for holding in client.overview.copies ?? [] where holding.chain.node == node {
-            copies.append(await CopyReport(holding, client))
+        for storedChain in client.overview.copies ?? [] where storedChain.chain.node == node {
+            copies.append(await CopyReport(storedChain, client))
         }
-        let copied = copies.filter { !$0.lostByNode }.compactMap(\.lastRecord).max() ?? 0
-        missingRecords = member.anchor.head.count - min(member.anchor.head.count, copied)
+        let lastCopiedRecord = copies.filter { !$0.lostByNode }.compactMap(\.lastRecord).max() ?? 0
+        missingRecords = member.anchor.head.count - min(member.anchor.head.count, lastCopiedRecord)
         guard !member.isRemoved else { return }
         do {
-            let check = try await client.verification(of: ChainID(node: node), on: node)
-            firstRecord = check.first
-            lastRecord = check.checkedThrough
+            let verification = try await client.verification(of: ChainID(node: node), on: node)
+            firstRecord = verification.first
+            lastRecord = verification.checkedThrough
             missingRecords = nil
-            if case let all = (check.accepted ?? []) + (check.acceptedLosses ?? []), !all.isEmpty {
-                accepted = all.sorted()
+            if case let acceptedRecords = (verification.accepted ?? []) + (verification.acceptedLosses ?? []),
+                !acceptedRecords.isEmpty
+            {
+                accepted = acceptedRecords.sorted()
             }
-            let losses = check.unresolvedLosses(member.anchor.losses).map {
+            let lossFindings = verification.unresolvedLosses(member.anchor.losses).map {
                 Verification.Finding(
                     $0.lowerBound,
                     "when the node started, it no longer had the records from here through \($0.upperBound) as they were"
                 )
             }
-            findings = (losses + check.findings).sorted { $0.record < $1.record }
+            findings = (lossFindings + verification.findings).sorted { $0.record < $1.record }
             state = findings.isEmpty ? .intact : .damaged
         } catch {
             state = .unchecked
@@ -139,33 +142,34 @@ private struct TrailReport: Codable {
     }
 
     var text: String {
-        let missing = missingRecords ?? 0
+        let missingCount = missingRecords ?? 0
         let summary =
             switch state {
             case .intact:
-                "intact" + Self.range(firstRecord, lastRecord)
+                "intact" + Self.rangeText(firstRecord, lastRecord)
                     + (anchoredRecords.map { ", anchored through \($0)" } ?? "")
-            case .damaged: Self.damage(findings)
+            case .damaged: Self.damageText(findings)
             case .unchecked:
                 "NOT CHECKED" + (reason.map { ", \($0)" } ?? "")
-                    + (missing > 0 ? "; at least \(missing) records are out of reach" : "")
+                    + (missingCount > 0 ? "; at least \(missingCount) records are out of reach" : "")
             case .removed:
-                "removed from the cluster" + (missing > 0 ? "; at least \(missing) records went with it" : "")
+                "removed from the cluster" + (missingCount > 0 ? "; at least \(missingCount) records went with it" : "")
             }
         return "Node \(node): \(summary).\n" + findings.map { "  \($0.text(in: "audit"))\n" }.joined()
             + (accepted ?? []).map { "  Record \($0): an operator has accepted the loss that begins here.\n" }.joined()
             + copies.map(\.text).joined()
     }
 
-    static func range(_ first: UInt64?, _ last: UInt64?) -> String {
+    static func rangeText(_ first: UInt64?, _ last: UInt64?) -> String {
         last.map { ", records \(first ?? 0) to \($0)" } ?? ""
     }
-    static func damage(_ findings: [Verification.Finding]) -> String {
+    static func damageText(_ findings: [Verification.Finding]) -> String {
         "DAMAGED" + (findings.first.map { ", the first bad record is \($0.record)" } ?? "")
     }
 }
 
 private struct CopyReport: Codable {
+    /// The node that stores the copy.
     let holder: UInt64
     /// Relative to the holder's data directory.
     let folder: String
@@ -175,19 +179,20 @@ private struct CopyReport: Codable {
     private(set) var firstRecord: UInt64?
     private(set) var lastRecord: UInt64?
     private(set) var findings: [Verification.Finding] = []
+    /// The first record of each loss that an operator has accepted.
     private(set) var accepted: [UInt64]?
     private(set) var reason: String?
 
-    init(_ holding: StoredChain, _ client: AuditClient) async {
-        holder = holding.holder
-        folder = "audit-copies/\(holding.chain.folder)"
-        lostByNode = holding.chain.branch != nil
+    init(_ storedChain: StoredChain, _ client: AuditClient) async {
+        holder = storedChain.holder
+        folder = "audit-copies/\(storedChain.chain.directoryName)"
+        lostByNode = storedChain.chain.branch != nil
         do {
-            let check = try await client.verification(of: holding.chain, on: holder)
-            firstRecord = check.first
-            lastRecord = check.checkedThrough
-            findings = check.findings
-            accepted = check.accepted
+            let verification = try await client.verification(of: storedChain.chain, on: holder)
+            firstRecord = verification.first
+            lastRecord = verification.checkedThrough
+            findings = verification.findings
+            accepted = verification.accepted
             state = findings.isEmpty ? .intact : .damaged
         } catch {
             reason = "\(error)"
@@ -208,9 +213,9 @@ private struct CopyReport: Codable {
         let summary =
             switch state {
             case .intact:
-                "intact" + TrailReport.range(firstRecord, lastRecord)
+                "intact" + TrailReport.rangeText(firstRecord, lastRecord)
                     + (accepted == nil ? "" : ", but for an accepted loss")
-            case .damaged: TrailReport.damage(findings)
+            case .damaged: TrailReport.damageText(findings)
             case .unchecked, .removed: "NOT CHECKED" + (reason.map { ", \($0)" } ?? "")
             }
         return "  \(lostByNode ? "Records that it has lost, copy" : "Copy") on node \(holder): \(summary).\n"

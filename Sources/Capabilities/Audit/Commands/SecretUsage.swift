@@ -36,31 +36,33 @@ package struct SecretUsage: AsyncParsableCommand {
         var secrets = [GetSecretUsage.Secret]()
         var since = ""
         // Read totals, keyed by secret ARN and then by [version, reader].
-        var sums: [String: [[String]: GetSecretUsage.Reads]] = [:]
+        var readTotals: [String: [[String]: GetSecretUsage.Reads]] = [:]
         repeat {
             let page = try await reader.run(query)
-            reader.report(page.gaps)
+            reader.reportGaps(page.gaps)
             secrets += page.secrets
             for var reads in page.reads {
                 let key = [reads.version, reads.reader]
-                if let old = sums[reads.secret]?[key] {
-                    reads.count = old.count + reads.count
-                    reads.lastRead = max(old.lastRead, reads.lastRead)
+                if let previousReads = readTotals[reads.secret]?[key] {
+                    reads.count = previousReads.count + reads.count
+                    reads.lastRead = max(previousReads.lastRead, reads.lastRead)
                 }
-                sums[reads.secret, default: [:]][key] = reads
+                readTotals[reads.secret, default: [:]][key] = reads
             }
             since = page.since
             query.nextToken = page.nextToken
         } while query.nextToken != nil
-        let all = secrets.map { SecretUsageSummary($0, Array((sums[$0.arn] ?? [:]).values), since: since) }
-        let uses = all.filter { !unused || $0.unused }.sorted { $0.arn < $1.arn }
+        let allSummaries = secrets.map {
+            SecretUsageSummary($0, Array((readTotals[$0.arn] ?? [:]).values), since: since)
+        }
+        let summaries = allSummaries.filter { !unused || $0.unused }.sorted { $0.arn < $1.arn }
         if options.format == .json {
-            FileHandles.print(JSONText.line(["secrets": uses]))
+            FileHandles.print(JSONText.line(["secrets": summaries]))
         } else if secret.map(TextPattern.hasWildcard) ?? true {
             FileHandles.print(
-                TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], uses.map(\.cells)))
+                TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], summaries.map(\.cells)))
         } else {
-            FileHandles.print(uses.map(\.text).joined(separator: "\n"))
+            FileHandles.print(summaries.map(\.text).joined(separator: "\n"))
         }
         try reader.throwIfIncomplete()
     }
@@ -91,17 +93,18 @@ private struct SecretUsageSummary: Encodable {
     let behind: [String]
 
     /// Compares times as strings, which is safe because they all have the same format.
-    init(_ secret: GetSecretUsage.Secret, _ sums: [GetSecretUsage.Reads], since: String) {
+    init(_ secret: GetSecretUsage.Secret, _ readTotals: [GetSecretUsage.Reads], since: String) {
         arn = secret.arn
         account = secret.account
         name = secret.name
-        readings = sums.sorted { ($0.lastRead, $0.reader, $0.version) > ($1.lastRead, $1.reader, $1.version) }.map {
+        readings = readTotals.sorted { ($0.lastRead, $0.reader, $0.version) > ($1.lastRead, $1.reader, $1.version) }.map
+        {
             Reading(
                 reader: $0.reader, version: $0.version, labels: secret.labels[$0.version] ?? [], reads: $0.count,
                 lastRead: $0.lastRead)
         }
         lastRead = readings.first?.lastRead ?? secret.lastReadOn
-        unused = sums.isEmpty && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
+        unused = readTotals.isEmpty && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
         readers = Set(readings.map(\.reader)).sorted()
         behind = Set(readers).subtracting(readings.filter { $0.labels.contains("AWSCURRENT") }.map(\.reader)).sorted()
     }
@@ -120,9 +123,11 @@ private struct SecretUsageSummary: Encodable {
         let rows = readings.map {
             [$0.reader, $0.version, $0.labels.joined(separator: ","), "\($0.reads)", $0.lastRead]
         }
-        let list = readers.map { "  \($0)\(behind.contains($0) ? " (has not read the current version either)" : "")\n" }
-            .joined()
+        let readerList = readers.map {
+            "  \($0)\(behind.contains($0) ? " (has not read the current version either)" : "")\n"
+        }
+        .joined()
         return
-            "\(arn)\n\(TextTable.text(["READER", "VERSION", "LABELS", "READS", "LAST READ"], rows))\nAfter a rotation these must read it again:\n\(list)"
+            "\(arn)\n\(TextTable.text(["READER", "VERSION", "LABELS", "READS", "LAST READ"], rows))\nAfter a rotation these must read it again:\n\(readerList)"
     }
 }

@@ -7,11 +7,12 @@ internal import NIOCore
 /// A request between nodes about the audit chains that they hold, available from level `v0_9`. It is sent as JSON, so
 /// members may only be added.
 enum CopyRequest: Codable, Sendable {
-    /// Returns the node's ``StoredChain``s.
+    /// Returns the receiver's ``StoredChain``s: its own trail and the copies that it stores.
     case holdings
-    /// Returns a ``CopyBatch``, followed by its raw bytes.
+    /// Returns a ``CopyBatch`` with the records after a position, followed by its raw bytes. `holder` is the requesting
+    /// node.
     case batch(ChainID, after: CopyPosition, holder: UInt64)
-    /// Returns a ``ChainHeadAnswer``.
+    /// Returns a ``ChainHeadAnswer`` with the chain's head as of the given record.
     case head(ChainID, at: UInt64)
     /// Runs the ``TrailRequest`` on the chain's records up to and including `through`.
     case read(ChainID, through: UInt64, TrailRequest)

@@ -8,20 +8,21 @@ final class DiskIOLimiter: Sendable {
     private static let hangThreshold = Swift.Duration.seconds(10)
     private static let runningMax = 24
 
-    private let running = Mutex<(next: Int, since: [Int: ContinuousClock.Instant])>((0, [:]))
+    /// `next` is the last operation ID that was assigned, and `since` has the start time of each running operation.
+    private let runningOperations = Mutex<(next: Int, since: [Int: ContinuousClock.Instant])>((0, [:]))
 
-    var isHung: Bool { running.withLock { $0.since.values.contains { .now - $0 > Self.hangThreshold } } }
+    var isHung: Bool { runningOperations.withLock { $0.since.values.contains { .now - $0 > Self.hangThreshold } } }
 
     func run<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
-        guard !isHung, running.withLock({ $0.since.count < Self.runningMax }) else {
+        guard !isHung, runningOperations.withLock({ $0.since.count < Self.runningMax }) else {
             throw CommandFailure(description: "its disk does not answer")
         }
-        let operationID = running.withLock { running in
+        let operationID = runningOperations.withLock { running in
             running.next += 1
             running.since[running.next] = .now
             return running.next
         }
-        defer { running.withLock { $0.since[operationID] = nil } }
+        defer { runningOperations.withLock { $0.since[operationID] = nil } }
         return try await runBlocking(work)
     }
 }

@@ -11,8 +11,8 @@ enum RepairRequest: AdminRequest {
     /// Rebuilds the file that a finding refers to. To continue, pass the previous answer's `next` as `from`. The
     /// answer's body is a ``RepairedFile``.
     case rebuild(ChainID, Verification.Finding, from: UInt64?)
-    /// Accepts a loss, so that it is no longer reported: the damage that starts at `record`, or with `isOfAnchor` the
-    /// anchor's loss that starts there.
+    /// Accepts a loss of records, so that it is no longer reported. `record` is the first record of the damage or, with
+    /// `isOfAnchor`, the first of the anchored records that the node no longer had when it started.
     case accept(ChainID, record: UInt64, isOfAnchor: Bool, reason: String)
 
     static var envelope: String? { "auditRepair" }
@@ -37,6 +37,7 @@ struct RepairScope: Codable {
 }
 
 struct RepairedFile: Codable {
+    /// `first` and `last` are the numbers of the file's first and last records.
     let first: UInt64
     let last: UInt64
     /// The name under which the damaged file was kept; nil if the file was missing.
@@ -50,34 +51,34 @@ struct RepairedFile: Codable {
 struct FileRepair {
     let copier: TrailCopier
 
-    func answer(_ request: RepairRequest) async throws -> AdminHandler.Answer {
+    func answer(_ request: RepairRequest) async throws -> AdminHandler.Response {
         switch request {
         case .begin:
-            return AdminHandler.Answer(
-                json: RepairScope(node: copier.ownNodeID, hasTrail: copier.trail?.isUnused == false))
+            return AdminHandler.Response(
+                json: RepairScope(node: copier.localNodeID, hasTrail: copier.trail?.isUnused == false))
         case .rebuild(let chain, let finding, let start):
-            return AdminHandler.Answer(json: try await rebuild(chain, finding, from: start))
+            return AdminHandler.Response(json: try await rebuild(chain, finding, from: start))
         case .accept(let chain, let record, let isOfAnchor, _):
-            if let trail = try ownTrail(of: chain) {
+            if let trail = try localTrail(of: chain) {
                 // Start a new file: verification stops reading a file at the damage, and it must find the acceptance
                 // record.
                 trail.closeNewestFile()
-                let (action, damage, loss) = Verification.acceptance
-                try await recordEvent(action, [isOfAnchor ? loss : damage: "\(record)"], in: trail)
+                let (action, damageKey, lossKey) = Verification.acceptanceEvent
+                try await recordEvent(action, [isOfAnchor ? lossKey : damageKey: "\(record)"], in: trail)
                 trail.requestCheck()
             } else {
                 let copy = try copier.copy(of: chain)
-                try await copier.copyDisk.run { try copy.accept(lossAt: record) }
+                try await copier.copyWriteLimiter.run { try copy.accept(lossAt: record) }
                 copier.scheduleCheck(chain)
             }
-            return AdminHandler.Answer()
+            return AdminHandler.Response()
         }
     }
 
     /// Returns this node's trail if `chain` is its own chain, or nil if the chain is a copy.
-    private func ownTrail(of chain: ChainID) throws -> Trail? {
-        guard chain == ChainID(node: copier.ownNodeID) else { return nil }
-        guard let trail = copier.trail else { throw TrailRequest.noTrail }
+    private func localTrail(of chain: ChainID) throws -> Trail? {
+        guard chain == ChainID(node: copier.localNodeID) else { return nil }
+        guard let trail = copier.trail else { throw TrailRequest.noTrailError }
         return trail
     }
 
@@ -91,33 +92,35 @@ struct FileRepair {
     private func rebuild(_ chain: ChainID, _ finding: Verification.Finding, from start: UInt64?) async throws
         -> RepairedFile
     {
-        let extent = try await closedExtent(of: finding, in: chain)
-        let first = start ?? extent.lowerBound
-        let last = start == nil ? extent.upperBound : try await end(after: start ?? 0, in: chain)
-        guard first > 0, first <= last else {
+        let extent = try await closeAndGetExtent(of: finding, in: chain)
+        let firstRecord = start ?? extent.lowerBound
+        let lastRecord = start == nil ? extent.upperBound : try await lastMissingRecord(after: start ?? 0, in: chain)
+        guard firstRecord > 0, firstRecord <= lastRecord else {
             throw CommandFailure(description: "its files have changed meanwhile; run the command again")
         }
-        let sources = [copier.ownNodeID] + (try await holders(of: chain, agreeingOn: first...last))
+        let sources = [copier.localNodeID] + (try await holders(of: chain, agreeingOn: firstRecord...lastRecord))
         var file: RebuiltFile?
         for source in sources where file == nil {
             guard
-                let head = (try? await copier.sendAndDecode(source, .head(chain, at: first - 1)) as ChainHeadAnswer)?
+                let head =
+                    (try? await copier.sendAndDecode(source, .head(chain, at: firstRecord - 1)) as ChainHeadAnswer)?
                     .head
             else { continue }
             file = try await copier.read(chain) { RebuiltFile(of: $0, after: head) }
         }
-        guard var file else { throw Self.noGoodCopyError(of: first) }
-        try await fill(&file, through: last, of: chain, from: sources)
-        let kept: String?
-        if let trail = try ownTrail(of: chain) {
-            kept = try await copier.ownDisk.run { [file] in try trail.install(file) }
+        guard var file else { throw Self.noGoodCopyError(of: firstRecord) }
+        try await fill(&file, through: lastRecord, of: chain, from: sources)
+        let damagedFileName: String?
+        if let trail = try localTrail(of: chain) {
+            damagedFileName = try await copier.trailDiskLimiter.run { [file] in try trail.install(file) }
             trail.requestCheck()
         } else {
             let copy = try copier.copy(of: chain)
-            kept = try await copier.copyDisk.run { [file] in try copy.install(file) }
+            damagedFileName = try await copier.copyWriteLimiter.run { [file] in try copy.install(file) }
         }
         return RepairedFile(
-            first: first, last: file.head.count, keptAs: kept, next: file.head.count < last ? file.head.count + 1 : nil)
+            first: firstRecord, last: file.head.count, keptAs: damagedFileName,
+            next: file.head.count < lastRecord ? file.head.count + 1 : nil)
     }
 
     private static func noGoodCopyError(of record: UInt64) -> CommandFailure {
@@ -126,56 +129,61 @@ struct FileRepair {
 
     /// Returns the record range of the finding's file. Closes the file first if it is the newest, since a file must not
     /// be replaced during appends.
-    private func closedExtent(of finding: Verification.Finding, in chain: ChainID) async throws -> ClosedRange<UInt64> {
+    private func closeAndGetExtent(of finding: Verification.Finding, in chain: ChainID) async throws -> ClosedRange<
+        UInt64
+    > {
         func extent() async throws -> (records: ClosedRange<UInt64>, isNewest: Bool) {
-            guard let extent = try await copier.read(chain, { try $0.extent(of: finding) }) else {
+            guard let extent = try await copier.read(chain, { try $0.recordsToRewrite(of: finding) }) else {
                 throw Self.noGoodCopyError(of: finding.record)
             }
             return extent
         }
         guard try await extent().isNewest else { return try await extent().records }
-        if let trail = try ownTrail(of: chain) {
+        if let trail = try localTrail(of: chain) {
             trail.closeNewestFile()
             try await recordEvent("AuditFileClosed", ["reason": "repair"], in: trail)
         } else {
             let copy = try copier.copy(of: chain)
-            try await copier.copyDisk.run { copy.closeNewestFile() }
+            try await copier.copyWriteLimiter.run { copy.closeNewestFile() }
         }
         return try await extent().records
     }
 
     /// Returns the last record number before the next existing file.
-    private func end(after record: UInt64, in chain: ChainID) async throws -> UInt64 {
-        try await copier.read(chain) { try $0.extent(of: Verification.Finding(record, ""))?.records.upperBound ?? 0 }
+    private func lastMissingRecord(after record: UInt64, in chain: ChainID) async throws -> UInt64 {
+        try await copier.read(chain) {
+            try $0.recordsToRewrite(of: Verification.Finding(record, ""))?.records.upperBound ?? 0
+        }
     }
 
-    /// Returns the other nodes that provably hold the same chain as this node: their hash link after the damage matches
-    /// the local one.
+    /// Returns the other nodes that provably hold the same chain as this node: their chain hash after the damage
+    /// matches the local one.
     private func holders(of chain: ChainID, agreeingOn records: ClosedRange<UInt64>) async throws -> [UInt64] {
         var holders: [UInt64] = []
-        for holding in await copier.refreshHoldings() where holding.chain == chain && holding.holder != copier.ownNodeID
-        {
-            let record = min(records.upperBound, holding.head.count)
-            guard record >= records.lowerBound, let ours = try await copier.read(chain, { try $0.head(at: record) }),
-                (try? await copier.sendAndDecode(holding.holder, .head(chain, at: record)) as ChainHeadAnswer)?.head
-                    == ours
+        for storedChain in await copier.refreshKnownChains()
+        where storedChain.chain == chain && storedChain.holder != copier.localNodeID {
+            let record = min(records.upperBound, storedChain.head.count)
+            guard record >= records.lowerBound,
+                let localHead = try await copier.read(chain, { try $0.head(at: record) }),
+                (try? await copier.sendAndDecode(storedChain.holder, .head(chain, at: record)) as ChainHeadAnswer)?.head
+                    == localHead
             else { continue }
-            holders.append(holding.holder)
+            holders.append(storedChain.holder)
         }
         return holders
     }
 
-    private func fill(_ file: inout RebuiltFile, through last: UInt64, of chain: ChainID, from sources: [UInt64])
+    private func fill(_ file: inout RebuiltFile, through lastRecord: UInt64, of chain: ChainID, from sources: [UInt64])
         async throws
     {
         var sourceIndex = 0
-        var failures = 0
-        while file.head.count < last {
-            let next = file.head.count + 1
+        var failureCount = 0
+        while file.head.count < lastRecord {
+            let nextRecord = file.head.count + 1
             let query = TrailRequest.search(AuditQuery(), from: file.head.count + 1, limit: .max)
-            guard failures < sources.count else { throw Self.noGoodCopyError(of: next) }
+            guard failureCount < sources.count else { throw Self.noGoodCopyError(of: nextRecord) }
             let page: AuditPage? = try? await copier.sendAndDecode(
-                sources[sourceIndex % sources.count], .read(chain, through: last, query))
+                sources[sourceIndex % sources.count], .read(chain, through: lastRecord, query))
             entries: for entry in (try? page?.entries(of: chain.node)) ?? [] {
                 switch file.add(entry) {
                 case .added: continue
@@ -183,11 +191,11 @@ struct FileRepair {
                 case .full: return
                 }
             }
-            if file.head.count >= next {
-                failures = 0
+            if file.head.count >= nextRecord {
+                failureCount = 0
             } else {
                 sourceIndex += 1
-                failures += 1
+                failureCount += 1
             }
         }
     }

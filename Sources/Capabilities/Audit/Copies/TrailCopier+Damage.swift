@@ -4,8 +4,8 @@ internal import Synchronization
 
 /// Verifies copies in the background, because they are all that remains of a removed node's trail.
 extension TrailCopier {
-    private static let initialDelay = Swift.Duration.seconds(3_600)
-    private static let interval = Swift.Duration.seconds(86_400)
+    private static let firstCheckDelay = Swift.Duration.seconds(3_600)
+    private static let checkInterval = Swift.Duration.seconds(86_400)
     /// After each step, the daily check sleeps for this multiple of the step's duration.
     private static let sleepFactor = 9
 
@@ -16,44 +16,48 @@ extension TrailCopier {
 
     /// Runs one verification step. The last step raises or clears the finding `audit-copy-damaged`.
     func verify(_ copy: TrailCopy, _ verification: Verification) async throws -> Verification {
-        let check = try await readingDisk.run {
+        let result = try await copyReadLimiter.run {
             do { return try copy.verify(verification) } catch {
                 // A file that cannot be read is as useless as a damaged one.
-                self.state.withLock { _ = $0.damaged.insert(copy.chain) }
+                self.state.withLock { _ = $0.damagedCopies.insert(copy.chain) }
                 throw error
             }
         }
-        if check.isDone {
+        if result.isDone {
             state.withLock {
-                if check.findings.isEmpty { $0.damaged.remove(copy.chain) } else { $0.damaged.insert(copy.chain) }
+                if result.findings.isEmpty {
+                    $0.damagedCopies.remove(copy.chain)
+                } else {
+                    $0.damagedCopies.insert(copy.chain)
+                }
             }
         }
-        return check
+        return result
     }
 
     func watchForDamage() async {
-        var dueAt = ContinuousClock.now + Self.initialDelay
+        var nextFullCheckAt = ContinuousClock.now + Self.firstCheckDelay
         var recheckAt = ContinuousClock.now
         while (try? await Task.sleep(for: .seconds(1))) != nil {
             let start = ContinuousClock.now
             // Recheck damaged copies: an operator may have fixed the file, or retention may have deleted it.
-            let urgent = state.withLock {
-                exchange(&$0.pendingChecks, with: []).union(start > recheckAt ? $0.damaged : [])
+            let urgentChains = state.withLock {
+                exchange(&$0.pendingChecks, with: []).union(start > recheckAt ? $0.damagedCopies : [])
             }
-            for copy in copies.all where start > dueAt || urgent.contains(copy.chain) {
+            for copy in copies.all where start > nextFullCheckAt || urgentChains.contains(copy.chain) {
                 // Errors are ignored here: a hung disk is reported as audit-copy-failing.
-                try? await check(copy, isThrottled: !urgent.contains(copy.chain))
+                try? await checkCopy(copy, isThrottled: !urgentChains.contains(copy.chain))
             }
-            if start > dueAt { dueAt = .now + Self.interval }
-            if !urgent.isEmpty { recheckAt = .now + max(.seconds(5), (.now - start) * Self.sleepFactor) }
+            if start > nextFullCheckAt { nextFullCheckAt = .now + Self.checkInterval }
+            if !urgentChains.isEmpty { recheckAt = .now + max(.seconds(5), (.now - start) * Self.sleepFactor) }
         }
     }
 
-    private func check(_ copy: TrailCopy, isThrottled: Bool) async throws {
-        var check = Verification(against: copy.chain.branch == nil ? try anchor(of: copy.chain.node) : .empty)
-        while !check.isDone {
+    private func checkCopy(_ copy: TrailCopy, isThrottled: Bool) async throws {
+        var verification = Verification(against: copy.chain.branch == nil ? try anchor(of: copy.chain.node) : .empty)
+        while !verification.isDone {
             let start = ContinuousClock.now
-            check = try await verify(copy, check)
+            verification = try await verify(copy, verification)
             try await Task.sleep(for: isThrottled ? (.now - start) * Self.sleepFactor : .zero)
         }
     }

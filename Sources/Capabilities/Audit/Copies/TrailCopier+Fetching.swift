@@ -15,22 +15,22 @@ extension TrailCopier {
 
     func runFetchLoop() async {
         repeat {
-            guard isSupported, retention.copyByteCount != 0 else { continue }
+            guard isCopyingSupported, retention.copyByteCount != 0 else { continue }
             for node in nodesToCopy { _ = scheduleRound(for: node) }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
-    /// The other members, plus removed nodes whose records some node still holds.
-    private var nodesToCopy: Set<UInt64> { Set(peers + holdings.map(\.chain.node)).subtracting([ownNodeID]) }
+    /// The other cluster members, plus removed nodes whose records some node still holds.
+    private var nodesToCopy: Set<UInt64> { Set(peers + knownChains.map(\.chain.node)).subtracting([localNodeID]) }
 
     /// Returns once this node has fetched what the other nodes held at the time of the call.
     func catchUp(leaving node: UInt64) async {
-        guard retention.copyByteCount != 0, node != ownNodeID else { return }
+        guard retention.copyByteCount != 0, node != localNodeID else { return }
         await scheduleRound(for: node).value
-        await refreshHoldings()
+        await refreshKnownChains()
         for task in nodesToCopy.map(scheduleRound) { await task.value }
-        // Keep fetching briefly: the leaving node serves calls until it learns of its removal, and its links are cut
-        // right after that.
+        // Keep fetching briefly: the leaving node serves calls until it learns of its removal, and its peer connections
+        // are closed right after that.
         Task {
             for _ in 0..<40 where (try? await Task.sleep(for: .milliseconds(50))) != nil {
                 await scheduleRound(for: node).value
@@ -41,60 +41,66 @@ extension TrailCopier {
     /// Returns a fetch round that starts after this call, reusing a queued round if there is one.
     private func scheduleRound(for node: UInt64) -> Task<Void, Never> {
         state.withLock { state in
-            if let last = state.rounds[node], last.isWaiting { return last.task }
-            let before = state.rounds[node]?.task
+            if let latestRound = state.fetchRounds[node], latestRound.isWaiting { return latestRound.task }
+            let previousTask = state.fetchRounds[node]?.task
             let task = Task {
-                await before?.value
+                await previousTask?.value
                 let isClosed = self.state.withLock { state in
-                    state.rounds[node]?.isWaiting = false
+                    state.fetchRounds[node]?.isWaiting = false
                     return state.isClosed
                 }
                 guard !isClosed else { return }
                 var problem: String?
                 do { try await fetchAll(of: node) } catch { problem = "\(error)" }
-                self.state.withLock { $0.problems[node] = problem }
+                self.state.withLock { $0.copyProblems[node] = problem }
             }
-            state.rounds[node] = (task, true)
+            state.fetchRounds[node] = (task, true)
             return task
         }
     }
 
     private func fetchAll(of node: UInt64) async throws {
         try await fetchCurrentChain(of: node)
-        for holding in holdings
-        where holding.chain.node == node && holding.chain.branch != nil && holding.holder != ownNodeID {
-            let copy = try await open(holding.chain)
-            if holding.isBetter(than: copy.holding(on: ownNodeID)) { try await fetch(copy, from: holding.holder) }
+        for storedChain in knownChains
+        where storedChain.chain.node == node && storedChain.chain.branch != nil && storedChain.holder != localNodeID {
+            let copy = try await open(storedChain.chain)
+            if storedChain.isBetter(than: copy.storedChain(onNode: localNodeID)) {
+                try await fetch(copy, from: storedChain.holder)
+            }
         }
     }
 
     private func fetchCurrentChain(of node: UInt64) async throws {
         let copy = try await open(ChainID(node: node))
-        func others(_ all: [StoredChain]) -> [StoredChain] {
-            all.filter { $0.chain == copy.chain && $0.holder != ownNodeID }
+        func remoteChains(_ storedChains: [StoredChain]) -> [StoredChain] {
+            storedChains.filter { $0.chain == copy.chain && $0.holder != localNodeID }
         }
         // Other holders may have older records than the node itself.
         if copy.reader.head == .empty, try anchor(of: node) != .empty {
-            let oldestFirst = others(await refreshHoldings(unlessWithin: .seconds(1))).filter { !$0.contradictsAnchor }
-                .sorted { $0.first < $1.first }
+            let oldestFirst = remoteChains(await refreshKnownChains(unlessWithin: .seconds(1))).filter {
+                !$0.contradictsAnchor
+            }
+            .sorted { $0.first < $1.first }
             if let oldest = oldestFirst.first,
                 !oldestFirst.contains(where: { $0.isOriginal && $0.first == oldest.first })
             {
                 try await fetch(copy, from: oldest.holder)
             }
         }
-        let isReached = try await fetch(copy, from: node)
-        state.withLock { if isReached { $0.reachableNodes.insert(node) } else { $0.reachableNodes.remove(node) } }
-        guard !isReached else { return }
-        for holding in others(holdings) where !holding.isOriginal && holding.isBetter(than: copy.holding(on: ownNodeID))
-        {
-            try await fetch(copy, from: holding.holder)
+        let isReachable = try await fetch(copy, from: node)
+        state.withLock { if isReachable { $0.reachableNodes.insert(node) } else { $0.reachableNodes.remove(node) } }
+        guard !isReachable else { return }
+        for storedChain in remoteChains(knownChains)
+        where !storedChain.isOriginal && storedChain.isBetter(than: copy.storedChain(onNode: localNodeID)) {
+            try await fetch(copy, from: storedChain.holder)
         }
     }
 
     func open(_ chain: ChainID) async throws -> TrailCopy {
         if let copy = copies[chain] { return copy }
-        return try await copyDisk.run { [self] in try copies.open(chain, anchored: try anchor(of: chain.node).count) }
+        return try await copyWriteLimiter.run { [self] in
+            try copies.open(chain, anchoredCount: try anchor(of: chain.node).count)
+        }
     }
 
     /// Fetches batches up to the head that the source reported first, so that a busy source gets few requests for large
@@ -104,28 +110,28 @@ extension TrailCopier {
     @discardableResult
     private func fetch(_ copy: TrailCopy, from source: UInt64) async throws -> Bool {
         var targetCount: UInt64? = nil
-        var takesPacked: Bool = true
+        var acceptsCompressed: Bool = true
         var hasBranched: Bool = false
         while copy.reader.head.count < targetCount ?? .max, !state.withLock({ $0.isClosed }) {
             var position = copy.position
-            position.takesPacked = exchange(&takesPacked, with: true)
-            guard let batch = try? await batch(of: copy.chain, after: position, from: source) else { return false }
+            position.takesPacked = exchange(&acceptsCompressed, with: true)
+            guard let batch = try? await fetchBatch(of: copy.chain, after: position, from: source) else { return false }
             targetCount = targetCount ?? batch.head.count
-            let skips = position.head != .empty && batch.first ?? 0 > position.head.count + 1
-            if skips, source == copy.chain.node, try await bridgeGap(of: copy, to: source) { continue }
+            let skipsRecords = position.head != .empty && batch.firstRecord ?? 0 > position.head.count + 1
+            if skipsRecords, source == copy.chain.node, try await bridgeGap(of: copy, to: source) { continue }
             do {
                 if batch.diverges {
                     // Only the chain's own node, or a better copy, can prove that this copy has records that the node
                     // has lost.
-                    let isBehind =
+                    let isSourceBehind =
                         source != copy.chain.node && batch.head.count < position.head.count
-                        && !copy.holding(on: ownNodeID).contradictsAnchor
-                    guard copy.chain.branch == nil, !isBehind, !exchange(&hasBranched, with: true) else { break }
+                        && !copy.storedChain(onNode: localNodeID).contradictsAnchor
+                    guard copy.chain.branch == nil, !isSourceBehind, !exchange(&hasBranched, with: true) else { break }
                     try await branch(copy, after: try await commonHead(of: copy, and: source, batch))
                 } else if batch.bytes.isEmpty {
                     break
                 } else {
-                    try await copyDisk.run { [self] in
+                    try await copyWriteLimiter.run { [self] in
                         try checkFreeSpace()
                         try copy.store(batch)
                     }
@@ -136,8 +142,8 @@ extension TrailCopier {
                 guard copy.chain.branch == nil else { break }
                 if source != copy.chain.node, try await bridgeGap(of: copy, to: source) { continue }
                 try await branch(copy, after: nil)
-            } catch TrailCopy.Refusal.notAuthentic where batch.isPacked {
-                takesPacked = false
+            } catch TrailCopy.Refusal.notAuthentic where batch.isCompressed {
+                acceptsCompressed = false
             }
         }
         return true
@@ -145,65 +151,74 @@ extension TrailCopier {
 
     /// Fetches records that the source has deleted or cannot read from another holder. Returns whether the copy grew.
     private func bridgeGap(of copy: TrailCopy, to source: UInt64) async throws -> Bool {
-        let count = copy.reader.head.count
-        for other in await refreshHoldings()
-        where other.chain == copy.chain && ![ownNodeID, source].contains(other.holder) && !other.contradictsAnchor {
-            guard other.first <= count + 1, other.head.count > count else { continue }
-            try await fetch(copy, from: other.holder)
-            if copy.reader.head.count > count { return true }
+        let initialCount = copy.reader.head.count
+        for storedChain in await refreshKnownChains()
+        where storedChain.chain == copy.chain && ![localNodeID, source].contains(storedChain.holder)
+            && !storedChain.contradictsAnchor
+        {
+            guard storedChain.first <= initialCount + 1, storedChain.head.count > initialCount else { continue }
+            try await fetch(copy, from: storedChain.holder)
+            if copy.reader.head.count > initialCount { return true }
         }
         return false
     }
 
-    private func batch(of chain: ChainID, after position: CopyPosition, from source: UInt64) async throws -> CopyBatch {
+    private func fetchBatch(of chain: ChainID, after position: CopyPosition, from source: UInt64) async throws
+        -> CopyBatch
+    {
         var (batch, bytes): (CopyBatch, [UInt8]) = try CopyAnswer.decode(
-            try await send(.batch(chain, after: position, holder: ownNodeID), to: source))
+            try await send(.batch(chain, after: position, holder: localNodeID), to: source))
         batch.bytes = bytes
         return batch
     }
 
-    /// Finds the last record that this copy and the source share. Equal links prove that all earlier records are equal,
-    /// which allows a binary search.
-    private func commonHead(of copy: TrailCopy, and source: UInt64, _ theirs: CopyBatch) async throws -> ChainHead? {
-        func shared(_ record: UInt64) async throws -> ChainHead? {
-            let other: ChainHeadAnswer = try await sendAndDecode(source, .head(copy.chain, at: record))
-            return try await read(copy.chain) { try $0.head(at: record) } == other.head ? other.head : nil
+    /// Finds the last record that this copy and the source share. Equal chain hashes prove that all earlier records are
+    /// equal, which allows a binary search.
+    private func commonHead(of copy: TrailCopy, and source: UInt64, _ sourceBatch: CopyBatch) async throws -> ChainHead?
+    {
+        func sharedHead(_ record: UInt64) async throws -> ChainHead? {
+            let sourceAnswer: ChainHeadAnswer = try await sendAndDecode(source, .head(copy.chain, at: record))
+            return try await read(copy.chain) { try $0.head(at: record) } == sourceAnswer.head ? sourceAnswer.head : nil
         }
-        let ours = copy.holding(on: ownNodeID)
-        var low = max(ours.first, theirs.oldest, 1) - 1
-        var high = min(ours.head.count, theirs.head.count)
-        guard low <= high, var common = try await shared(low) else { return nil }
+        let localChain = copy.storedChain(onNode: localNodeID)
+        var low = max(localChain.first, sourceBatch.oldest, 1) - 1
+        var high = min(localChain.head.count, sourceBatch.head.count)
+        guard low <= high, var lastSharedHead = try await sharedHead(low) else { return nil }
         while low < high, case let middle = low + (high - low + 1) / 2 {
-            if let head = try await shared(middle) {
+            if let head = try await sharedHead(middle) {
                 low = middle
-                common = head
+                lastSharedHead = head
             } else {
                 high = middle - 1
             }
         }
-        return common
+        return lastSharedHead
     }
 
-    private func branch(_ copy: TrailCopy, after common: ChainHead?) async throws {
+    /// Moves the copy's records after `commonHead` to a branch, since their node no longer has them, and logs a
+    /// warning.
+    private func branch(_ copy: TrailCopy, after commonHead: ChainHead?) async throws {
         guard
-            let kept = try await copyDisk.run({ [copies] in try copies.branch(copy, after: common) })?.holding(
-                on: ownNodeID)
+            let branchedChain = try await copyWriteLimiter.run({ [copies] in try copies.branch(copy, after: commonHead)
+                })?.storedChain(
+                    onNode: localNodeID)
         else { return }
         logger.warning(
             "a node no longer has some of its audit records; this node keeps its copy of them",
             metadata: [
-                "of_node": "\(kept.chain.node)", "records": "\(kept.first)...\(kept.head.count)",
-                "folder": "\(kept.chain.folder)",
+                "of_node": "\(branchedChain.chain.node)",
+                "records": "\(branchedChain.first)...\(branchedChain.head.count)",
+                "folder": "\(branchedChain.chain.directoryName)",
             ])
     }
 
     private func checkFreeSpace() throws {
-        let (free, isShared) = try copies.prepare(beside: directory.path)
-        // Leave twice the reserve, so that the state has room to grow before the copies cause the node to refuse
-        // writes.
-        let needed = Self.marginByteCount + (isShared ? 2 * reserveByteCount : 0)
-        guard free >= needed else {
-            throw CommandFailure(description: "less than \(needed >> 20) MiB are free on their disk")
+        let (freeByteCount, sharesStateDisk) = try copies.createDirectory(comparingDeviceWith: directory.path)
+        // On the state's disk, leave twice the reserve below which the node refuses writes, so that the state has room
+        // to grow before the copies trigger that limit.
+        let requiredByteCount = Self.marginByteCount + (sharesStateDisk ? 2 * reserveByteCount : 0)
+        guard freeByteCount >= requiredByteCount else {
+            throw CommandFailure(description: "less than \(requiredByteCount >> 20) MiB are free on their disk")
         }
     }
 }

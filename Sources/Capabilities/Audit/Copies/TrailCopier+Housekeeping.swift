@@ -11,30 +11,34 @@ extension TrailCopier {
     /// Housekeeping loop: opens the copies on disk, compresses and prunes their files, and checks copies of unreachable
     /// nodes against their anchors.
     func runHousekeeping() async {
-        var (isOpen, prunedAt, compared): (Bool, Int64?, [UInt64: [ChainHead]]) = (false, nil, [:])
+        var (hasOpenedCopies, prunedAt, comparedHeads): (Bool, Int64?, [UInt64: [ChainHead]]) = (false, nil, [:])
         repeat {
             do {
-                if !isOpen {
-                    for chain in try await copyDisk.run({ [copies] in try copies.storedChains() }) {
+                if !hasOpenedCopies {
+                    for chain in try await copyWriteLimiter.run({ [copies] in try copies.chainIDsOnDisk() }) {
                         _ = try await open(chain)
                     }
-                    isOpen = true
+                    hasOpenedCopies = true
                 }
                 for copy in copies.all where copy.chain.branch == nil && copy.reader.head != .empty {
                     let node = copy.chain.node
                     let anchor = try anchor(of: copy.chain.node)
-                    let isFollowed =
+                    let tracksReachableNode =
                         state.withLock { $0.reachableNodes.contains(node) }
-                        && !copy.holding(on: ownNodeID).contradictsAnchor
-                    guard !isFollowed, case let heads = [anchor, copy.reader.head], compared[node] != heads else {
+                        && !copy.storedChain(onNode: localNodeID).contradictsAnchor
+                    guard !tracksReachableNode, case let heads = [anchor, copy.reader.head],
+                        comparedHeads[node] != heads
+                    else {
                         continue
                     }
-                    try await copyDisk.run { try copy.compare(with: anchor) }
-                    compared[node] = heads
-                    if copy.holding(on: ownNodeID).contradictsAnchor { scheduleCheck(copy.chain) }
+                    try await copyWriteLimiter.run { try copy.checkAnchor(with: anchor) }
+                    comparedHeads[node] = heads
+                    if copy.storedChain(onNode: localNodeID).contradictsAnchor { scheduleCheck(copy.chain) }
                 }
-                if !copies.holdings(on: ownNodeID).isEmpty {
-                    prunedAt = try await copyDisk.run { [self, prunedAt] in try packAndPrune(after: prunedAt) }
+                if !copies.nonEmptyChains(on: localNodeID).isEmpty {
+                    prunedAt = try await copyWriteLimiter.run { [self, prunedAt] in
+                        try compressAndPrune(after: prunedAt)
+                    }
                 }
                 state.withLock { $0.housekeepingProblem = nil }
             } catch {
@@ -45,24 +49,28 @@ extension TrailCopier {
 
     /// Compresses finished files and deletes those beyond the retention limits.
     ///
-    /// - Parameter last: The time of the previous pruning pass.
-    /// - Returns: The time of the latest pruning pass, which is `last` if this call skipped it.
-    private func packAndPrune(after last: Int64?) throws -> Int64? {
+    /// - Parameter lastPrunedAt: The time of the previous pruning pass.
+    /// - Returns: The time of the latest pruning pass, which is `lastPrunedAt` if this call skipped it.
+    private func compressAndPrune(after lastPrunedAt: Int64?) throws -> Int64? {
         try copies.findRestoredBranches()
-        // A file's age counts from when it was packed, so neither pack nor delete unless the cluster confirms this
-        // node's clock.
+        // A file's age counts from when it was compressed, so neither compress nor delete unless the cluster confirms
+        // this node's clock.
         let now = WallClock.now
-        guard member.node.clock.verdict(on: now) == .confirmed else { return last }
+        guard clusterMember.node.clock.verdict(on: now) == .confirmed else { return lastPrunedAt }
         let time = now.millisecondsSince1970
-        let members = peers
-        // Pruning must still run if packing fails for lack of space.
-        let packing = Result { try copies.pack(at: time) { !members.contains($0) } }
-        if case .success(false) = packing, let last, abs(time - last) < 3_600_000 { return last }
+        let peerIDs = peers
+        // Pruning must still run if compression fails for lack of space.
+        let compressionResult = Result { try copies.compressClosedFiles(at: time) { !peerIDs.contains($0) } }
+        if case .success(false) = compressionResult, let lastPrunedAt, abs(time - lastPrunedAt) < 3_600_000 {
+            return lastPrunedAt
+        }
         // By default, allow one trail's size limit for each member's copy, and one more for all removed nodes together.
-        let hasRemoved = copies.holdings(on: ownNodeID).contains { !members.contains($0.chain.node) }
-        let limit = retention.copyByteCount ?? retention.byteCount * max(1, members.count + (hasRemoved ? 1 : 0))
-        let remainingByteCount = try copies.prune(toByteCount: limit, oldest: time - Int64(retention.days) * 86_400_000)
-        { chain, records, reason in
+        let hasRemovedNodeCopy = copies.nonEmptyChains(on: localNodeID).contains { !peerIDs.contains($0.chain.node) }
+        let limit =
+            retention.copyByteCount ?? retention.byteCount * max(1, peerIDs.count + (hasRemovedNodeCopy ? 1 : 0))
+        let remainingByteCount = try copies.prune(
+            toByteCount: limit, expiryTime: time - Int64(retention.days) * 86_400_000
+        ) { chain, records, reason in
             guard let trail, trail.isInUse else { return }
             let details: KeyValuePairs<String, String?> = [
                 "node": "\(chain.node)", "from": "\(records.lowerBound)", "through": "\(records.upperBound)",
@@ -70,8 +78,8 @@ extension TrailCopier {
             ]
             trail.recordEvent(AuditFields(.act, "AuditCopiesDeleted", details).with(.ok))
         }
-        state.withLock { $0.byteCount = remainingByteCount }
-        _ = try packing.get()
+        state.withLock { $0.copyByteCount = remainingByteCount }
+        _ = try compressionResult.get()
         return time
     }
 }

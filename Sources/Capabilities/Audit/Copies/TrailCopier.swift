@@ -15,59 +15,62 @@ internal import Synchronization
 /// Keeps a local copy of every other node's audit chain, and serves this node's own chain and its copies to the other
 /// nodes.
 ///
-/// Copying is pull-based, so each holder decides what it stores and how fast. API calls never wait for it. Thread-safe.
+/// Copying is pull-based, so each node decides which copies it stores and how fast. API calls never wait for it.
+/// Thread-safe.
 package final class TrailCopier: Sendable {
     struct State {
-        /// The holdings that each other node last reported. Nodes that did not answer have no entry.
-        var holdings: [UInt64: [StoredChain]] = [:]
-        /// When the last poll for holdings started and ended.
+        /// The chains that each other node last reported as stored. Nodes that did not answer have no entry.
+        var chainsByNode: [UInt64: [StoredChain]] = [:]
+        /// When the last poll for stored chains started and ended.
         var lastPoll: (from: ContinuousClock.Instant, until: ContinuousClock.Instant)?
         /// The first record of this node's own chain.
-        var oldest: UInt64 = 1
+        var oldestLocalRecord: UInt64 = 1
         /// For each node, the latest fetch round, and whether that round is still queued.
-        var rounds: [UInt64: (task: Task<Void, Never>, isWaiting: Bool)] = [:]
+        var fetchRounds: [UInt64: (task: Task<Void, Never>, isWaiting: Bool)] = [:]
         /// The nodes that served the latest fetch of their chain themselves.
         var reachableNodes: Set<UInt64> = []
         /// For each node, the reason why the copy of its chain cannot be stored.
-        var problems: [UInt64: String] = [:]
+        var copyProblems: [UInt64: String] = [:]
         var housekeepingProblem: String?
         /// Copies that are waiting for verification.
         var pendingChecks: Set<ChainID> = []
         /// Copies in which the last verification found damage.
-        var damaged: Set<ChainID> = []
-        var byteCount = 0
-        /// How many of this node's records each holder has confirmed.
-        var confirmed: [UInt64: UInt64] = [:]
+        var damagedCopies: Set<ChainID> = []
+        /// The size of the copies' compressed files after the last pruning pass.
+        var copyByteCount = 0
+        /// How many of this node's records each other node has confirmed storing.
+        var confirmedCountByNode: [UInt64: UInt64] = [:]
         /// The record count that other nodes have yet to confirm, and since when it has been waiting. Used to measure
         /// copy lag.
-        var waiting: (count: UInt64, since: ContinuousClock.Instant) = (0, .now)
+        var awaitingConfirmation: (count: UInt64, since: ContinuousClock.Instant) = (0, .now)
         var tasks: [Task<Void, Never>] = []
         var isClosed = false
     }
 
-    let member: ClusterMember
+    let clusterMember: ClusterMember
     let store: StateStore
     /// Nil on a node that keeps no trail itself. Such a node still holds copies.
     let trail: Trail?
     let copies: TrailCopies
     let directory: DataDirectory
     let retention: Retention
-    /// See `reserve-free-bytes`.
+    /// The free disk space below which the node refuses writes: the setting `reserve-free-bytes`.
     let reserveByteCount: Int
     let logger: Logger
-    let ownDisk = DiskIOLimiter()
-    let copyDisk = DiskIOLimiter()
+    let trailDiskLimiter = DiskIOLimiter()
+    let copyWriteLimiter = DiskIOLimiter()
     /// A separate limiter for reading copies, so that heavy searching cannot block the storing of new records.
-    let readingDisk = DiskIOLimiter()
+    let copyReadLimiter = DiskIOLimiter()
     let state = Mutex(State())
 
     /// Starts copying. Call ``close()`` to stop.
     package init(
-        member: ClusterMember, store: StateStore, trail: Trail?, in directory: DataDirectory, retention: Retention,
+        clusterMember: ClusterMember, store: StateStore, trail: Trail?, in directory: DataDirectory,
+        retention: Retention,
         reserveByteCount: Int,
         logger: Logger
     ) {
-        self.member = member
+        self.clusterMember = clusterMember
         self.store = store
         self.trail = trail
         self.directory = directory
@@ -75,22 +78,22 @@ package final class TrailCopier: Sendable {
         self.reserveByteCount = reserveByteCount
         self.logger = logger
         copies = TrailCopies(path: directory.auditCopiesDirectory) { store.keyring.trailKey(of: NodeID($0)) }
-        member.handleAuditCopyQueries { [weak self] in await self?.answer($0) ?? ByteBuffer() }
+        clusterMember.handleAuditCopyQueries { [weak self] in await self?.answer($0) ?? ByteBuffer() }
         state.withLock {
             $0.tasks = [
-                Task { await self.runFetchLoop() }, Task { await self.pollHoldings() },
+                Task { await self.runFetchLoop() }, Task { await self.pollKnownChains() },
                 Task { await self.runHousekeeping() }, Task { await self.watchForDamage() },
             ]
         }
     }
 
-    var ownNodeID: UInt64 { member.node.id.raw }
+    var localNodeID: UInt64 { clusterMember.node.id.raw }
     /// Whether the cluster's level supports copying. Nodes of earlier releases do not understand ``CopyRequest``.
-    var isSupported: Bool { member.node.board.featureLevel >= .v0_9 }
+    var isCopyingSupported: Bool { clusterMember.node.board.featureLevel >= .v0_9 }
     /// Every node that has ever been a member.
     var nodeRecords: [NodeRecord] { (try? store.nodes()) ?? [] }
-    /// The other members.
-    var peers: [UInt64] { nodeRecords.filter { $0.state == .active && $0.id.raw != ownNodeID }.map(\.id.raw) }
+    /// The other active members of the cluster.
+    var peers: [UInt64] { nodeRecords.filter { $0.state == .active && $0.id.raw != localNodeID }.map(\.id.raw) }
 
     func anchor(of node: UInt64) throws -> ChainHead { try store.auditAnchor(of: NodeID(node)).head }
 
@@ -99,72 +102,78 @@ package final class TrailCopier: Sendable {
     func close() async {
         let tasks = state.withLock { state in
             state.isClosed = true
-            return state.tasks + state.rounds.values.map(\.task)
+            return state.tasks + state.fetchRounds.values.map(\.task)
         }
         for task in tasks { task.cancel() }
-        guard isSupported, uncopiedCount > 0 else { return }
+        guard isCopyingSupported, uncopiedCount > 0 else { return }
         await withTaskGroup { group in
             for peer in peers {
                 group.addTask {
-                    let _: Bool? = try? await self.sendAndDecode(peer, .catchUp(leaving: self.ownNodeID), seconds: 1)
+                    let _: Bool? = try? await self.sendAndDecode(
+                        peer, .catchUp(leaving: self.localNodeID), timeoutSeconds: 1)
                 }
             }
         }
     }
 
-    // MARK: Holdings
+    // MARK: Stored chains
 
-    /// The last reported holdings of the other nodes, plus this node's own.
-    var holdings: [StoredChain] { ownHoldings + state.withLock { $0.holdings.values.flatMap { $0 } } }
+    /// The chains that the other nodes last reported as stored, plus those on this node.
+    var knownChains: [StoredChain] { localChains + state.withLock { $0.chainsByNode.values.flatMap { $0 } } }
 
-    var ownHoldings: [StoredChain] {
+    var localChains: [StoredChain] {
         let original = trail.map { trail in
             StoredChain(
-                ChainID(node: ownNodeID), holder: ownNodeID, first: state.withLock { $0.oldest }, head: trail.head)
+                ChainID(node: localNodeID), holder: localNodeID, first: state.withLock { $0.oldestLocalRecord },
+                head: trail.head)
         }
-        return copies.holdings(on: ownNodeID) + [original].compactMap { $0 }.filter { $0.head.count > 0 }
+        return copies.nonEmptyChains(on: localNodeID) + [original].compactMap { $0 }.filter { $0.head.count > 0 }
     }
 
-    /// Polls all members for their holdings, unless the last poll ended less than `age` ago.
+    /// Polls all members for the chains that they store, unless the last poll ended less than `age` ago.
     @discardableResult
-    func refreshHoldings(unlessWithin age: Swift.Duration = .zero) async -> [StoredChain] {
+    func refreshKnownChains(unlessWithin age: Swift.Duration = .zero) async -> [StoredChain] {
         let start = ContinuousClock.now
-        guard isSupported, age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true })
-        else { return holdings }
+        guard isCopyingSupported,
+            age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true })
+        else { return knownChains }
         let answers = await withTaskGroup(of: (UInt64, [StoredChain]?).self) { group in
-            for node in peers + [ownNodeID] { group.addTask { (node, try? await self.sendAndDecode(node, .holdings)) } }
-            return await group.reduce(into: [UInt64: [StoredChain]]()) { $0[$1.0] = $1.0 == ownNodeID ? nil : $1.1 }
+            for node in peers + [localNodeID] {
+                group.addTask { (node, try? await self.sendAndDecode(node, .holdings)) }
+            }
+            return await group.reduce(into: [UInt64: [StoredChain]]()) { $0[$1.0] = $1.0 == localNodeID ? nil : $1.1 }
         }
         state.withLock {
             if $0.lastPoll?.from ?? start <= start {
-                $0.holdings = answers
+                $0.chainsByNode = answers
                 $0.lastPoll = (start, .now)
             }
         }
-        return holdings
+        return knownChains
     }
 
-    private func pollHoldings() async {
+    private func pollKnownChains() async {
         repeat {
-            await refreshHoldings(unlessWithin: .seconds(4))
+            await refreshKnownChains(unlessWithin: .seconds(4))
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
     // MARK: Requests
 
     /// Sends a request and decodes the answer. `node` may be this node.
-    func sendAndDecode<Value: Codable>(_ node: UInt64, _ copyRequest: CopyRequest, seconds: Int64? = nil) async throws
+    func sendAndDecode<Value: Codable>(_ node: UInt64, _ copyRequest: CopyRequest, timeoutSeconds: Int64? = nil)
+        async throws
         -> Value
     {
-        try CopyAnswer.decode(try await send(copyRequest, to: node, seconds: seconds)).value
+        try CopyAnswer.decode(try await send(copyRequest, to: node, timeoutSeconds: timeoutSeconds)).value
     }
 
-    func send(_ copyRequest: CopyRequest, to node: UInt64, seconds: Int64? = nil) async throws -> ByteBuffer {
-        if node == ownNodeID { return await answer(copyRequest) }
+    func send(_ copyRequest: CopyRequest, to node: UInt64, timeoutSeconds: Int64? = nil) async throws -> ByteBuffer {
+        if node == localNodeID { return await answer(copyRequest) }
         let body = ByteBuffer(bytes: try JSONEncoder().encode(copyRequest))
-        guard isSupported,
-            let answer = try? await member.queryAuditCopies(
-                NodeID(node), body, seconds: seconds ?? copyRequest.timeoutSeconds)
+        guard isCopyingSupported,
+            let answer = try? await clusterMember.queryAuditCopies(
+                NodeID(node), body, timeoutSeconds: timeoutSeconds ?? copyRequest.timeoutSeconds)
         else {
             throw NodeUnreachable()
         }
@@ -182,31 +191,31 @@ package final class TrailCopier: Sendable {
         func encoded(_ value: some Codable, bytes: [UInt8] = []) -> ByteBuffer {
             CopyAnswer.encode(TrailAnswer(value: value), bytes: bytes)
         }
-        func checked(_ step: some ReadingStep, of chain: ChainID) -> ByteBuffer {
+        func encodeCheckingDamage(_ step: some ReadingStep, of chain: ChainID) -> ByteBuffer {
             if step.hasDamage == true { scheduleCheck(chain) }
             return encoded(step)
         }
         do {
             switch copyRequest {
             case .holdings:
-                if let oldest = try? await read(ChainID(node: ownNodeID), { try $0.oldest() }) {
-                    state.withLock { $0.oldest = oldest }
+                if let oldest = try? await read(ChainID(node: localNodeID), { try $0.oldestRecord() }) {
+                    state.withLock { $0.oldestLocalRecord = oldest }
                 }
-                return encoded(ownHoldings)
+                return encoded(localChains)
             case .batch(let chain, let position, let holder):
                 let batch = try await read(chain) { try $0.batch(after: position) }
-                if chain == ChainID(node: ownNodeID) {
-                    state.withLock { $0.confirmed[holder] = batch.diverges ? 0 : position.head.count }
+                if chain == ChainID(node: localNodeID) {
+                    state.withLock { $0.confirmedCountByNode[holder] = batch.diverges ? 0 : position.head.count }
                 }
                 return encoded(batch, bytes: batch.bytes)
             case .head(let chain, let record):
                 return encoded(ChainHeadAnswer(head: try await read(chain) { try $0.head(at: record) }))
             case .read(let chain, let last, .search(let query, let start, let limit)):
-                return checked(
+                return encodeCheckingDamage(
                     try await read(chain) { try $0.ending(at: last).search(query, from: start, limit: limit) },
                     of: chain)
             case .read(let chain, let last, .tally(let subject, let query, let start)):
-                return checked(
+                return encodeCheckingDamage(
                     try await read(chain) { try $0.ending(at: last).tally(subject, of: query, from: start) }, of: chain)
             case .read(let chain, _, .verify(let verification)), .read(let chain, _, .verifyCopy(_, let verification)):
                 return encoded(try await verify(try copy(of: chain), verification))
@@ -230,14 +239,14 @@ package final class TrailCopier: Sendable {
     func read<Value: Sendable>(_ chain: ChainID, _ body: @escaping @Sendable (ChainReader) throws -> Value) async throws
         -> Value
     {
-        guard chain == ChainID(node: ownNodeID) else {
+        guard chain == ChainID(node: localNodeID) else {
             let copy = try copy(of: chain)
-            return try await readingDisk.run { try body(copy.reader) }
+            return try await copyReadLimiter.run { try body(copy.reader) }
         }
         // An empty trail must not answer: it says nothing about the records that this node had before its files were
         // lost.
-        guard let trail, trail.head.count > 0 else { throw TrailRequest.noTrail }
-        return try await ownDisk.run { try body(trail.reader) }
+        guard let trail, trail.head.count > 0 else { throw TrailRequest.noTrailError }
+        return try await trailDiskLimiter.run { try body(trail.reader) }
     }
 }
 

@@ -11,7 +11,7 @@ protocol AuditSink: Sendable {
     /// Identifies the sink in metrics and in the name of its position file.
     var name: String { get }
     /// The name of the setting that configures this sink.
-    var setting: String { get }
+    var settingName: String { get }
     var batching: Batching { get }
 
     /// Returns once the receiver has the events.
@@ -21,11 +21,11 @@ protocol AuditSink: Sendable {
 /// How a sink wants its records batched.
 struct Batching {
     /// Delivers records as soon as they are written.
-    static let immediate = Batching(countMax: 500, pause: .zero)
+    static let immediate = Batching(countMax: 500, interval: .zero)
 
     let countMax: Int
     /// The delay between two deliveries, unless a full batch is waiting.
-    let pause: Swift.Duration
+    let interval: Swift.Duration
 }
 
 /// Forwards a node's records to a sink, in order and at least once. It reads them from the trail's files, so API calls
@@ -40,25 +40,27 @@ final class Forwarder: Sendable {
     private let positionFile: String
     private let position: Atomic<UInt64>
     /// When delivery of the oldest pending record started, and the error of the last attempt.
-    private let attempt = Mutex<(since: ContinuousClock.Instant, error: String?)?>(nil)
+    private let currentAttempt = Mutex<(since: ContinuousClock.Instant, error: String?)?>(nil)
     private let isStopping = Atomic(false)
 
     /// The first record that the sink has not confirmed.
-    var next: UInt64 { position.load(ordering: .relaxed) }
+    var nextRecord: UInt64 { position.load(ordering: .relaxed) }
 
     /// The reason why delivery has stalled; nil if it has not.
     var stallReason: String? {
-        guard let (since, error) = attempt.withLock({ $0 }), .now - since > Self.stallThreshold else { return nil }
+        guard let (since, error) = currentAttempt.withLock({ $0 }), .now - since > Self.stallThreshold else {
+            return nil
+        }
         return error ?? "the receiver does not answer"
     }
 
-    /// Whether a sink with a batching pause has pending records and no error, so they are only waiting for the pause or
-    /// are in flight.
+    /// Whether a sink with a batching interval has pending records and no error, so they are only waiting for the
+    /// interval to end or are in flight.
     var hasPendingBatch: Bool {
-        sink.batching.pause > .zero && next <= trail.head.count && attempt.withLock { $0?.error == nil }
+        sink.batching.interval > .zero && nextRecord <= trail.head.count && currentAttempt.withLock { $0?.error == nil }
     }
 
-    /// Skips the batching pause from now on. Called when the node stops, since it may never start again.
+    /// Skips the batching interval from now on. Called when the node stops, since it may never start again.
     func flushForShutdown() { isStopping.store(true, ordering: .relaxed) }
 
     init(to sink: any AuditSink, from trail: Trail, in directory: DataDirectory) {
@@ -68,80 +70,87 @@ final class Forwarder: Sendable {
         positionFile = file
         // If the position file is missing or not signed by this node, all records are sent again.
         let text = (try? TextFile.read(file)) ?? ""
-        let kept = UInt64(text.prefix { $0 != " " }) ?? 1
-        position = Atomic(text == Self.line(kept, sink, trail) ? min(kept, trail.atStartup.count + 1) : 1)
+        let savedPosition = UInt64(text.prefix { $0 != " " }) ?? 1
+        position = Atomic(
+            text == Self.signedPositionLine(savedPosition, sink, trail)
+                ? min(savedPosition, trail.atStartup.count + 1) : 1)
     }
 
-    private static func line(_ position: UInt64, _ sink: any AuditSink, _ trail: Trail) -> String {
+    private static func signedPositionLine(_ position: UInt64, _ sink: any AuditSink, _ trail: Trail) -> String {
         "\(position) \(trail.signature(of: "\(sink.name) \(position)"))\n"
     }
 
     func run(node: UInt64, region: String, logger: Logger) async {
         let batching = sink.batching
         var backoffSeconds = 1
-        var limit = batching.countMax
-        var pauseEnd = ContinuousClock.now
+        var batchLimit = batching.countMax
+        var nextDeliveryAt = ContinuousClock.now
         repeat {
-            let waiting = trail.head.count + 1 - min(trail.head.count + 1, next)
-            guard waiting > 0, .now >= pauseEnd || waiting >= batching.countMax || isStopping.load(ordering: .relaxed)
+            let pendingCount = trail.head.count + 1 - min(trail.head.count + 1, nextRecord)
+            guard pendingCount > 0,
+                .now >= nextDeliveryAt || pendingCount >= batching.countMax || isStopping.load(ordering: .relaxed)
             else { continue }
             do {
-                while next <= trail.head.count, !Task.isCancelled, try await forward(limit, node: node, region: region)
+                while nextRecord <= trail.head.count, !Task.isCancelled,
+                    try await forwardBatch(batchLimit, node: node, region: region)
                 {
-                    limit = min(limit + limit / 16 + 1, batching.countMax)
+                    batchLimit = min(batchLimit + batchLimit / 16 + 1, batching.countMax)
                 }
-                pauseEnd = .now + batching.pause
+                nextDeliveryAt = .now + batching.interval
                 if backoffSeconds > 1 {
                     logger.notice("the audit trail is forwarded again", metadata: ["to": "\(sink.name)"])
                 }
                 backoffSeconds = 1
             } catch {
-                attempt.withLock { $0?.error = "\(error)" }
-                pauseEnd = .now
+                currentAttempt.withLock { $0?.error = "\(error)" }
+                nextDeliveryAt = .now
                 if backoffSeconds == 1, !Task.isCancelled {
                     logger.warning(
                         "the audit trail cannot be forwarded; its records are kept",
                         metadata: ["to": "\(sink.name)", "error": "\(error)"])
                 }
-                // The batch may be too large for the receiver.
-                limit = max(limit / 2, 1)
+                // Halve the batch, in case it was too large for the receiver.
+                batchLimit = max(batchLimit / 2, 1)
                 backoffSeconds = min(2 * backoffSeconds, Self.backoffSecondsMax)
             }
         } while (try? await Task.sleep(for: .seconds(backoffSeconds))) != nil
     }
 
     /// - Returns: Whether more records are waiting.
-    private func forward(_ limit: Int, node: UInt64, region: String) async throws -> Bool {
-        attempt.withLock { $0 = $0 ?? (.now, nil) }
-        let (events, page) = try await runBlocking { [self] in try read(limit, node: node, region: region) }
+    private func forwardBatch(_ limit: Int, node: UInt64, region: String) async throws -> Bool {
+        currentAttempt.withLock { $0 = $0 ?? (.now, nil) }
+        let (events, page) = try await runBlocking { [self] in try readBatch(limit, node: node, region: region) }
         if !events.isEmpty { try await sink.deliver(events, region: region) }
-        if next + UInt64(events.count) < page.next {
+        if nextRecord + UInt64(events.count) < page.next {
             trail.recordEvent(
                 AuditFields(
-                    .act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(next) to \(page.next - 1)"]
+                    .act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(nextRecord) to \(page.next - 1)"]
                 ).with(.failed))
         }
         position.store(page.next, ordering: .relaxed)
-        attempt.withLock { $0 = nil }
+        currentAttempt.withLock { $0 = nil }
         // Ignore write errors: a full disk must not stop forwarding, which lets old records be deleted. At worst some
         // records are sent twice.
-        try? await runBlocking { [self] in try TextFile.write(Self.line(page.next, sink, trail), to: positionFile) }
+        try? await runBlocking { [self] in
+            try TextFile.write(Self.signedPositionLine(page.next, sink, trail), to: positionFile)
+        }
         return !page.isLast
     }
 
     /// Reads one batch. Pages are limited in bytes, so a large batch takes several; capping the page count bounds
     /// memory use.
-    private func read(_ limit: Int, node: UInt64, region: String) throws -> (events: [CloudTrailEvent], last: AuditPage)
-    {
+    private func readBatch(_ limit: Int, node: UInt64, region: String) throws -> (
+        events: [CloudTrailEvent], last: AuditPage
+    ) {
         var events = [CloudTrailEvent]()
-        var start = next
-        var pagesLeft = limit / Batching.immediate.countMax
+        var start = nextRecord
+        var remainingPageCount = limit / Batching.immediate.countMax
         while true {
             let page = try trail.search(AuditQuery(), from: start, limit: limit - events.count)
             events += try page.entries(of: node).map { CloudTrailEvent($0, region: region) }
             start = page.next
-            pagesLeft -= 1
-            if page.isLast || events.count >= limit || pagesLeft <= 0 { return (events, page) }
+            remainingPageCount -= 1
+            if page.isLast || events.count >= limit || remainingPageCount <= 0 { return (events, page) }
         }
     }
 }

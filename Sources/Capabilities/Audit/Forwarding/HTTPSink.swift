@@ -5,7 +5,7 @@ internal import NIOCore
 /// Posts JSON lines: each record, followed by the events that EventBridge would get for it.
 struct HTTPSink: AuditSink {
     let name = "sink"
-    let setting = "audit-sink"
+    let settingName = "audit-sink"
     let batching = Batching.immediate
     let url: HTTPSURL
     let tls: ClientTLS
@@ -25,7 +25,7 @@ struct HTTPSink: AuditSink {
         ]
         if let authorizationFile { headers.append(("authorization", try Self.authorization(in: authorizationFile))) }
         let connection = try await HTTPSConnection.open(url.endpoint, tls: tls)
-        let lines = events.flatMap { [$0.json] + $0.bridgeEvents }.map(\.asOneLine)
+        let lines = events.flatMap { [$0.json] + $0.eventBridgeEvents }.map(\.asOneLine)
         // If the request fails, the connection closes itself.
         let answer = try await connection.post(
             url.target, headers: headers, body: ByteBuffer(string: lines.joined(separator: "\n") + "\n"))

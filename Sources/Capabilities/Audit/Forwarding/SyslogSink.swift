@@ -17,19 +17,19 @@ internal import TLS
 final class SyslogSink: AuditSink {
     private static let timeout = TimeAmount.seconds(20)
     /// How long the node stays connected after a batch, to see whether the receiver closes first.
-    private static let pause = TimeAmount.milliseconds(500)
-    /// Batches within this time after a successful pause skip the pause, so that a busy node keeps up.
-    private static let pauseInterval = TimeAmount.seconds(1)
+    private static let lingerTime = TimeAmount.milliseconds(500)
+    /// Batches within this time after a successful linger do not linger, so that a busy node keeps up.
+    private static let lingerInterval = TimeAmount.seconds(1)
     private static let closeTimeout = TimeAmount.seconds(2)
     /// Facility 13 (log audit), severity 6 (informational).
     private static let priority = 13 * 8 + 6
 
     let name = "syslog"
-    let setting = "audit-syslog"
+    let settingName = "audit-syslog"
     let batching = Batching.immediate
     private let address: NodeAddress
     private let tls: ClientTLS
-    private let nextPause = Mutex(NIODeadline.distantPast)
+    private let nextLingerAt = Mutex(NIODeadline.distantPast)
 
     init(address: NodeAddress, tls: ClientTLS) {
         self.address = address
@@ -42,47 +42,47 @@ final class SyslogSink: AuditSink {
             "<\(Self.priority)>1 \($0.time) node-\($0.entry.node).\(region) conclave - \($0.name.prefix(32)) - \($0.json.asOneLine)"
         }
         .map { "\($0.utf8.count) \($0)" }.joined()
-        let due = nextPause.withLock { exchange(&$0, with: .distantPast) }
-        let pauses = NIODeadline.now() >= due
+        let lingerDueAt = nextLingerAt.withLock { exchange(&$0, with: .distantPast) }
+        let shouldLinger = NIODeadline.now() >= lingerDueAt
         let context = try tls.context()
-        do { try await send(text, with: context, pausing: pauses ? Self.pause : .zero) } catch {
-            throw explained(error)
+        do { try await send(text, with: context, lingering: shouldLinger ? Self.lingerTime : .zero) } catch {
+            throw failureWithAdvice(error)
         }
-        nextPause.withLock { $0 = pauses ? .now() + Self.pauseInterval : due }
+        nextLingerAt.withLock { $0 = shouldLinger ? .now() + Self.lingerInterval : lingerDueAt }
     }
 
     /// Adds advice to an error. A server that rejects the node's certificate may just disconnect, so any failure after
     /// connecting can have that cause.
-    private func explained(_ error: any Error) -> ClientFailure {
-        let reason = ClientFailure.reason(error, advice: tls.advice)
+    private func failureWithAdvice(_ error: any Error) -> ClientFailure {
+        let reason = ClientFailure.reason(error, advice: tls.unknownCAAdvice)
         if error is NIOConnectionError || ClientFailure.certificateError(in: error) != nil {
             return ClientFailure(reason)
         }
         let advice =
-            tls.identity == nil
+            tls.clientCertificate == nil
             ? "set audit-certificate-file and audit-key-file" : "check that it accepts audit-certificate-file"
         return ClientFailure("\(reason); if the server asks for a client certificate, \(advice)")
     }
 
-    private func send(_ text: String, with context: TLSContext, pausing pause: TimeAmount) async throws {
+    private func send(_ text: String, with context: TLSContext, lingering linger: TimeAmount) async throws {
         let connecting = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(
             host: address.host, port: Int(address.port))
         try await connecting.flatMap { [address] channel in
-            let done = channel.eventLoop.makePromise(of: Void.self)
-            let deadline = channel.eventLoop.scheduleTask(in: Self.timeout) { done.fail(ResponseTimeoutError()) }
-            let closing = ClosingHandler(done, closeTimeout: Self.closeTimeout)
+            let completion = channel.eventLoop.makePromise(of: Void.self)
+            let deadline = channel.eventLoop.scheduleTask(in: Self.timeout) { completion.fail(ResponseTimeoutError()) }
+            let closingHandler = ClosingHandler(completion, closeTimeout: Self.closeTimeout)
             do {
-                try channel.pipeline.syncOperations.addHandler(closing)
+                try channel.pipeline.syncOperations.addHandler(closingHandler)
                 try channel.pipeline.syncOperations.addHandler(
                     TLSHandler(session: try context.makeClientSession(to: .host(address.host))), position: .first)
                 let sent = channel.writeAndFlush(ByteBuffer(string: text)).flatMap {
-                    channel.eventLoop.scheduleTask(in: pause) {}.futureResult
+                    channel.eventLoop.scheduleTask(in: linger) {}.futureResult
                 }
-                sent.assumeIsolated().whenComplete { closing.close(channel, after: $0) }
+                sent.assumeIsolated().whenComplete { closingHandler.close(channel, after: $0) }
             } catch {
-                done.fail(error)
+                completion.fail(error)
             }
-            return done.futureResult.always { _ in
+            return completion.futureResult.always { _ in
                 deadline.cancel()
                 channel.close(promise: nil)
             }
@@ -94,20 +94,20 @@ final class SyslogSink: AuditSink {
 private final class ClosingHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
-    private let done: EventLoopPromise<Void>
+    private let completion: EventLoopPromise<Void>
     private let closeTimeout: TimeAmount
     /// When the node's close_notify was sent.
     private var closedAt: NIODeadline?
 
-    init(_ done: EventLoopPromise<Void>, closeTimeout: TimeAmount) {
-        self.done = done
+    init(_ completion: EventLoopPromise<Void>, closeTimeout: TimeAmount) {
+        self.completion = completion
         self.closeTimeout = closeTimeout
     }
 
-    func close(_ channel: any Channel, after sending: Result<Void, any Error>) {
-        if case .failure(let error) = sending { return done.fail(error) }
+    func close(_ channel: any Channel, after sendResult: Result<Void, any Error>) {
+        if case .failure(let error) = sendResult { return completion.fail(error) }
         channel.close(mode: .output).assumeIsolated().whenComplete { result in
-            if case .failure(let error) = result { self.done.fail(error) } else { self.closedAt = .now() }
+            if case .failure(let error) = result { self.completion.fail(error) } else { self.closedAt = .now() }
         }
     }
 
@@ -117,13 +117,13 @@ private final class ClosingHandler: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // Many receivers close without a close_notify of their own.
-        if (error as? TLSError)?.code == .truncated { handlePeerClose() } else { done.fail(error) }
+        if (error as? TLSError)?.code == .truncated { handlePeerClose() } else { completion.fail(error) }
     }
 
     private func handlePeerClose() {
-        if let closedAt, .now() - closedAt <= closeTimeout { return done.succeed() }
+        if let closedAt, .now() - closedAt <= closeTimeout { return completion.succeed() }
         let when = closedAt == nil ? "before the node did" : "seconds after the node did"
-        done.fail(
+        completion.fail(
             CommandFailure(
                 description: "it closed the connection \(when); if it is a proxy, check the server behind it"))
     }

@@ -11,6 +11,7 @@ package struct FoundRecord: Codable, Sendable {
     /// `NODE/RECORD`. Record numbers reveal the activity of all accounts, so only viewers of the whole cluster get
     /// them.
     let place: String?
+    /// The caller, for display: an ARN, a type and name, another account's ID, or `(service)`.
     let who: String
     package let address: String?
     package let service: String?
@@ -29,18 +30,18 @@ package struct FoundRecord: Codable, Sendable {
         time = event.time
         action = event.name
         cloudTrailEvent = event.json
-        place = event.viewer == nil ? "\(event.entry.node)/\(event.entry.head.count)" : nil
+        place = event.viewerAccount == nil ? "\(event.entry.node)/\(event.entry.head.count)" : nil
         who = event.isCrossAccount ? "account \(fields[.account] ?? "")" : caller ?? "(service)"
         address = fields[.address]
         service = fields[.service]
         outcome = fields[.errorCode] ?? fields[.outcome]
-        secrets = fields.all(.secret)
-        resources = fields.all(.resource)
+        secrets = fields.values(.secret)
+        resources = fields.values(.resource)
         details =
             event.isCrossAccount
             ? []
             : event.details.map { "\($0.name)=\($0.value)" }
-                + fields.all(.callerName).dropFirst().map { "person=\($0)" }
+                + fields.values(.callerName).dropFirst().map { "person=\($0)" }
     }
 
     var cells: [String] {
@@ -56,17 +57,19 @@ extension CloudTrailEvent {
     /// hidden field.
     var visibleFields: AuditFields {
         guard isCrossAccount else { return fields }
-        var visible = AuditFields()
+        var result = AuditFields()
         for field in [AuditField.service, .action, .kind, .account, .address, .errorCode, .outcome] {
-            visible.add(field, fields[field])
+            result.add(field, fields[field])
         }
-        visible.add(.account, viewer)
-        let own = resources.map(\.arn)
-        for arn in own { visible.add(.resource, arn) }
-        for name in fields.all(.secret)
-        where own.contains(where: { $0.hasSuffix(":secret:\(name)") || $0.dropLast(7).hasSuffix(":secret:\(name)") }) {
-            visible.add(.secret, name)
+        result.add(.account, viewerAccount)
+        let visibleARNs = resources.map(\.arn)
+        for arn in visibleARNs { result.add(.resource, arn) }
+        for name in fields.values(.secret)
+        where visibleARNs.contains(where: {
+            $0.hasSuffix(":secret:\(name)") || $0.dropLast(7).hasSuffix(":secret:\(name)")
+        }) {
+            result.add(.secret, name)
         }
-        return visible
+        return result
     }
 }

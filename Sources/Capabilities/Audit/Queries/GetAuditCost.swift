@@ -30,9 +30,9 @@ struct GetAuditCost: TrailAdminQuery {
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         var cursor = try nextToken.map(TallyCursor.init) ?? TallyCursor(since: .min, client)
         var page = Answer()
-        if nextToken == nil { page.gaps.notes = client.notes }
+        if nextToken == nil { page.gaps.notes = client.notices }
         if cursor.secrets != nil {
-            let secrets = try await cursor.takeSecrets(of: client, for: viewer) { !$0.isDeleted }
+            let secrets = try await cursor.nextSecretsPage(of: client, for: viewer) { !$0.isDeleted }
             page.secrets = Dictionary(grouping: secrets, by: \.account).flatMap { account, secrets in
                 Dictionary(grouping: secrets) { $0.createdAt / 86_400_000 }.map {
                     Count(account: account, day: $0.key, count: $0.value.count)
@@ -42,9 +42,11 @@ struct GetAuditCost: TrailAdminQuery {
             var query = AuditQuery()
             query.require("secretsmanager", in: .service)
             query.require(AuditKind.read.rawValue, AuditKind.write.rawValue, in: .kind)
-            let calls = await cursor.takeTally(.calls, of: query, from: client, for: viewer, gaps: &page.gaps).calls
+            let calls = await cursor.nextTally(.calls, of: query, from: client, for: viewer, gaps: &page.gaps).calls
             page.calls = calls.map { Count(account: $0.key.account, day: $0.key.daysSince1970, count: $0.value) }
-            if let own = viewer.onlyAccount?.description { page.calls.removeAll { $0.account != own } }
+            if let viewerAccount = viewer.onlyAccount?.description {
+                page.calls.removeAll { $0.account != viewerAccount }
+            }
         }
         page.nextToken = cursor.nextToken
         return page

@@ -65,23 +65,24 @@ struct GetSecretUsage: TrailAdminQuery {
         let since = WallClock.now.millisecondsSince1970 - Int64(days ?? 30) * 86_400_000
         var cursor = try nextToken.map(TallyCursor.init) ?? TallyCursor(since: since, client)
         var page = Answer(since: UTCTime(millisecondsSince1970: cursor.since).text)
-        if nextToken == nil { page.gaps.notes = client.notes }
+        if nextToken == nil { page.gaps.notes = client.notices }
         if cursor.secrets != nil {
-            page.secrets = try await cursor.takeSecrets(of: client, for: viewer, where: isWanted).map(Secret.init)
+            page.secrets = try await cursor.nextSecretsPage(of: client, for: viewer, where: matchesFilter).map(
+                Secret.init)
             if let secret, cursor.secrets == nil, !cursor.hasSecret {
                 throw CommandFailure(
                     description:
                         "there is no secret '\(secret)'; 'conclave audit search --secret' finds deleted ones, too")
             }
         } else {
-            let tally = await cursor.takeTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)
+            let tally = await cursor.nextTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)
             page.reads = tally.readings.compactMap { Reads($0.key, $0.value, for: viewer) }
         }
         page.nextToken = cursor.nextToken
         return page
     }
 
-    private func isWanted(_ summary: SecretSummary) -> Bool {
+    private func matchesFilter(_ summary: SecretSummary) -> Bool {
         guard let secret else { return true }
         guard TextPattern.hasWildcard(secret) else { return secret == summary.name || secret == summary.arn }
         return (secret.contains(":") ? [summary.arn, String(summary.arn.dropLast(7))] : [summary.name]).contains(
@@ -99,13 +100,13 @@ extension GetSecretUsage.Secret {
 
 extension GetSecretUsage.Reads {
     /// - Returns: Nil if the viewer may not see the secret.
-    fileprivate init?(_ reading: AuditTally.Reading, _ sum: AuditTally.Sum, for viewer: Viewer) {
+    fileprivate init?(_ reading: AuditTally.SecretRead, _ sum: AuditTally.Sum, for viewer: Viewer) {
         var reader = reading.reader
-        if let own = viewer.onlyAccount?.description {
+        if let viewerAccount = viewer.onlyAccount?.description {
             let secret = Self.parts(of: reading.secret)
             let caller = Self.parts(of: reader)
-            guard secret?.account == own else { return nil }
-            if caller?.account != own {
+            guard secret?.account == viewerAccount else { return nil }
+            if caller?.account != viewerAccount {
                 reader = caller.map { "arn:\($0.partition):iam::\($0.account):root" } ?? "(another account)"
             }
         }

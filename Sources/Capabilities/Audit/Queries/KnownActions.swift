@@ -5,7 +5,7 @@ internal import Operator
 /// name.
 enum KnownActions {
     /// Audited actions that are not API operations: operator commands and system events.
-    private static let events = [
+    private static let nonAPIActions = [
         "AcceptAuditLoss", "AcceptCrossAccountReplication", "AccountReceived", "ActivateUpgrade", "AddRegion",
         "AddSeal", "AllowProvider",
         "AuditCopiesDeleted", "AuditFileClosed", "AuditGap", "AuditLossAccepted", "AuditRecordsDeleted",
@@ -42,11 +42,11 @@ enum KnownActions {
     /// - Returns: A hint with similar names, or nil if `text` is a known name or a pattern.
     static func typoHint(about text: String, operations: [String]) -> String? {
         let action = ActionName(text)
-        let known = operations + events
+        let knownActions = operations + nonAPIActions
         guard !TextPattern.hasWildcard(action.name),
-            !known.contains(where: { $0.lowercased() == action.name.lowercased() })
+            !knownActions.contains(where: { $0.lowercased() == action.name.lowercased() })
         else { return nil }
-        let nearest = action.nearest(among: known).joined(separator: " or ")
+        let nearest = action.suggestions(among: knownActions).joined(separator: " or ")
         return "'\(text)' is not an action that Conclave knows. "
             + (nearest.isEmpty
                 ? "Give a whole name, such as GetSecretValue, or a pattern, such as 'Get*'."

@@ -11,25 +11,25 @@ struct MatchCounts {
     }
 
     private let start: Int64
-    private let length: Int64
-    private var counted: [Int64: Interval] = [:]
+    private let intervalMilliseconds: Int64
+    private var intervalsByNumber: [Int64: Interval] = [:]
 
     /// - Parameter start: The start of interval 0, in milliseconds since 1970.
     init(from start: Int64, seconds: Int) {
         self.start = start
-        length = Int64(seconds) * 1_000
+        intervalMilliseconds = Int64(seconds) * 1_000
     }
 
     /// The number of intervals with at least one match.
-    var count: Int { counted.count }
-    var intervals: [Interval] { counted.values.sorted { $0.number < $1.number } }
+    var count: Int { intervalsByNumber.count }
+    var intervals: [Interval] { intervalsByNumber.values.sorted { $0.number < $1.number } }
 
     mutating func add(_ fields: AuditFields, at time: Int64) {
         // Wrapping subtraction, because the start may come from a page token, in which a client can put any number.
-        let number = (time &- start) / length
-        var interval = counted[number] ?? Interval(number: number)
+        let number = (time &- start) / intervalMilliseconds
+        var interval = intervalsByNumber[number] ?? Interval(number: number)
         interval.matches += 1
-        if fields.all(.outcome).contains(AuditOutcome.denied.rawValue) { interval.denied += 1 }
-        counted[number] = interval
+        if fields.values(.outcome).contains(AuditOutcome.denied.rawValue) { interval.denied += 1 }
+        intervalsByNumber[number] = interval
     }
 }

@@ -11,7 +11,7 @@ internal import Telemetry
 /// Converts the filters that the user typed into an `AuditQuery`.
 extension SearchAuditRecords {
     /// - Parameter actions: The known operation names. A search for one of them opens only the files that contain it.
-    func query(knownActions actions: [String]) throws(CommandFailure) -> AuditQuery {
+    func makeQuery(knownActions actions: [String]) throws(CommandFailure) -> AuditQuery {
         var query = AuditQuery()
         if let principal { try query.require(caller: PrincipalName(principal)) }
         if let secret { try query.require(secret: secret) }
@@ -30,15 +30,15 @@ extension SearchAuditRecords {
             }
         }
         let now = WallClock.now.millisecondsSince1970
-        if let since { query.since = try Self.time(since, now: now) }
-        if let until { query.until = try Self.time(until, now: now) - 1 }
+        if let since { query.since = try Self.parseTime(since, now: now) }
+        if let until { query.until = try Self.parseTime(until, now: now) - 1 }
         guard query.since <= query.until else {
             throw CommandFailure(description: "--since must be earlier than --until")
         }
         return query
     }
 
-    static func time(_ text: String, now: Int64) throws(CommandFailure) -> Int64 {
+    static func parseTime(_ text: String, now: Int64) throws(CommandFailure) -> Int64 {
         if let daysAgo = ["today", "yesterday"].firstIndex(of: text.lowercased()) {
             return (now / 86_400_000 - Int64(daysAgo)) * 86_400_000
         }
@@ -99,10 +99,10 @@ extension AuditQuery {
     /// Records from release 0.9.0 identify a person only by session name, in which the characters that AWS forbids are
     /// replaced.
     private static func sessionNames(of name: String) -> [(field: AuditField, pattern: String)] {
-        guard !TextPattern.hasWildcard(name), let stem = Session.SignIn.sessionNamePrefix(forInvalidName: name) else {
+        guard !TextPattern.hasWildcard(name), let prefix = Session.SignIn.sessionNamePrefix(forInvalidName: name) else {
             return []
         }
-        return [(.callerName, stem + String(repeating: "?", count: 12))]
+        return [(.callerName, prefix + String(repeating: "?", count: 12))]
     }
 
     fileprivate mutating func require(_ action: ActionName, knownActions actions: [String]) throws(CommandFailure) {
@@ -113,19 +113,19 @@ extension AuditQuery {
                 require(service, in: .service)
             }
         }
-        guard let known = actions.first(where: { $0.lowercased() == action.name.lowercased() }) else {
+        guard let knownAction = actions.first(where: { $0.lowercased() == action.name.lowercased() }) else {
             return try require([(.action, action.name)])
         }
-        require(known, in: .action)
+        require(knownAction, in: .action)
     }
 
-    private mutating func require(_ choices: [(field: AuditField, pattern: String)], ignoringCase: Bool = true)
+    private mutating func require(_ alternatives: [(field: AuditField, pattern: String)], ignoringCase: Bool = true)
         throws(CommandFailure)
     {
-        guard choices.allSatisfy({ $0.pattern.utf8.count <= Self.patternByteCountMax }) else {
+        guard alternatives.allSatisfy({ $0.pattern.utf8.count <= Self.patternByteCountMax }) else {
             throw CommandFailure(
                 description: "a name or a pattern is too long for a search; give an ARN, or shorten it with *")
         }
-        require(anyOf: choices.map { ($0.field, TextPattern($0.pattern, ignoresCase: ignoringCase)) })
+        require(anyOf: alternatives.map { ($0.field, TextPattern($0.pattern, ignoresCase: ignoringCase)) })
     }
 }

@@ -37,6 +37,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
         let until: Int64
         /// The next record number of each trail that is still being read.
         var positions: [UInt64: UInt64] = [:]
+        /// For the order `oldest`: where each trail ended when the first page was requested.
         var ends: [UInt64: UInt64] = [:]
     }
 
@@ -45,8 +46,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
     static let limitMax = 2_000
     /// A page is returned early once it reaches this many bytes, this many records (including counted and hidden ones),
     /// or the time limit.
-    private static let pageByteCount = 2 << 20
-    private static let pageRecordCount = 50_000
+    private static let pageByteCountMax = 2 << 20
+    private static let pageRecordCountMax = 50_000
     private static let intervalSecondsMax = 366 * 86_400
     private static let pageTimeLimit = Swift.Duration.seconds(5)
 
@@ -89,7 +90,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
                     "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest"
             )
         }
-        var query = try query(knownActions: client.setting?.actions ?? [])
+        var query = try makeQuery(knownActions: client.trailSetting?.actions ?? [])
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         var cursor = try nextToken.map(Cursor.init) ?? Cursor(since: query.since, until: query.until)
         // Intervals need a start time, which a token from a search without `since` does not have.
@@ -100,36 +101,36 @@ package struct SearchAuditRecords: TrailAdminQuery {
 
         var client = client
         var page = Answer()
-        if nextToken == nil { page.gaps.notes = client.notes }
+        if nextToken == nil { page.gaps.notes = client.notices }
         if order == .follow {
-            client.trails = client.activeMembers.map(\.id)
+            client.trailKeys = client.activeNodes.map(\.id)
             if nextToken == nil {
                 cursor.positions = await Self.nextRecordNumbers(of: client)
                 page.nextToken = cursor.token
                 return page
             }
         } else if nextToken != nil {
-            client.trails = cursor.positions.keys.sorted()
+            client.trailKeys = cursor.positions.keys.sorted()
         }
         // Fetch larger pages when hiding records, or every few hidden records would cost a request to a node.
         let pageSize = intervalSeconds != nil ? Self.limitMax : hideConsoleLookups == true ? max(limit, 500) : limit
         var search = try ClusterSearch(query, in: client, from: cursor.positions, pageSize: pageSize)
-        search.ends = cursor.ends
-        if order == .oldest, nextToken == nil { await search.endAtPresent() }
+        search.endRecordByNode = cursor.ends
+        if order == .oldest, nextToken == nil { await search.excludeFutureRecords() }
         await fill(&page, from: &search, query, limit: limit, for: viewer, in: client.overview.region)
 
-        if nextToken == nil, page.records.isEmpty, let action, let operations = client.setting?.actions,
+        if nextToken == nil, page.records.isEmpty, let action, let operations = client.trailSetting?.actions,
             !operations.isEmpty
         {
             if let hint = KnownActions.typoHint(about: action, operations: operations) { page.gaps.notes.append(hint) }
         }
         for (node, reason) in search.failures.sorted(by: <) { page.gaps.add(failure: reason, of: node, for: viewer) }
-        for (node, note) in search.notes.sorted(by: <) { page.gaps.add(note: note, on: node, for: viewer) }
+        for (node, note) in search.gapMessages.sorted(by: <) { page.gaps.add(note: note, on: node, for: viewer) }
         for node in search.damagedNodes.sorted() { page.gaps.add(damageOn: node) }
         cursor.positions = search.positions
-        cursor.ends = search.ends
+        cursor.ends = search.endRecordByNode
         if order == .follow {
-            if !client.trails.allSatisfy(search.failures.keys.contains) { page.nextToken = cursor.token }
+            if !client.trailKeys.allSatisfy(search.failures.keys.contains) { page.nextToken = cursor.token }
             if page.records.allSatisfy({ $0.action == Self.name }) { page.waiting = true }
         } else if !search.isAtEnd {
             page.nextToken = cursor.token
@@ -144,22 +145,22 @@ package struct SearchAuditRecords: TrailAdminQuery {
         var counts = intervalSeconds.map { MatchCounts(from: query.since, seconds: $0) }
         var byteCount = 0
         var recordCount = 0
-        var hidden = 0
-        var last: CloudTrailEvent?
+        var hiddenCount = 0
+        var lastEvent: CloudTrailEvent?
         let deadline = ContinuousClock.now + Self.pageTimeLimit
-        while counts?.count ?? page.records.count < limit, byteCount < Self.pageByteCount,
-            recordCount < Self.pageRecordCount,
+        while counts?.count ?? page.records.count < limit, byteCount < Self.pageByteCountMax,
+            recordCount < Self.pageRecordCountMax,
             let entry = await search.next(before: deadline)
         {
             var event = CloudTrailEvent(entry, region: region)
-            event.viewer = viewer.onlyAccount?.description
+            event.viewerAccount = viewer.onlyAccount?.description
             let fields = event.visibleFields
             // This also applies the patterns for a node of release 0.8.0, which ignores them.
             guard query.matches(fields) else { continue }
-            last = event
+            lastEvent = event
             recordCount += 1
             if hideConsoleLookups == true, fields.isConsoleLookup {
-                hidden += 1
+                hiddenCount += 1
             } else if counts != nil {
                 counts?.add(fields, at: entry.record.time)
             } else {
@@ -168,17 +169,17 @@ package struct SearchAuditRecords: TrailAdminQuery {
                 byteCount += record.cloudTrailEvent.utf8.count
             }
         }
-        if hideConsoleLookups == true { page.hidden = hidden }
+        if hideConsoleLookups == true { page.hidden = hiddenCount }
         if let counts {
             page.intervals = counts.intervals
-            page.reached = last?.time
+            page.reached = lastEvent?.time
         }
     }
 
     /// Returns the number that each member will give its next record.
     private static func nextRecordNumbers(of client: AuditClient) async -> [UInt64: UInt64] {
         var positions: [UInt64: UInt64] = [:]
-        for member in client.activeMembers {
+        for member in client.activeNodes {
             let page = try? await client.search(AuditQuery(), on: member.id, from: .max, limit: 1)
             positions[member.id] = page?.next ?? member.anchor.head.count + 1
         }

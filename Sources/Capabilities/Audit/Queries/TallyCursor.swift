@@ -16,71 +16,77 @@ struct TallyCursor: TrailCursor {
     private(set) var hasSecret = false
     /// The trails that are not fully read yet.
     private var trails: [UInt64]
-    /// The next record number in the first of ``trails``.
+    /// The next record number in the first of ``trailKeys``.
     private var next: UInt64 = 1
 
     init(since: Int64, _ client: AuditClient) {
         self.since = since
-        trails = client.trails
+        trails = client.trailKeys
     }
 
     var nextToken: String? { secrets == nil && trails.isEmpty ? nil : token }
 
-    mutating func takeSecrets(of client: AuditClient, for viewer: Viewer, where isWanted: (SecretSummary) -> Bool)
+    mutating func nextSecretsPage(of client: AuditClient, for viewer: Viewer, where isIncluded: (SecretSummary) -> Bool)
         async throws -> [SecretSummary]
     {
-        guard let place = secrets else { return [] }
-        let page = try await client.secrets(from: place, for: viewer)
-        let wanted = page.secrets.filter(isWanted)
+        guard let listCursor = secrets else { return [] }
+        let page = try await client.secrets(from: listCursor, for: viewer)
+        let matchingSecrets = page.secrets.filter(isIncluded)
         secrets = page.next
-        hasSecret = hasSecret || !wanted.isEmpty
-        return wanted
+        hasSecret = hasSecret || !matchingSecrets.isEmpty
+        return matchingSecrets
     }
 
     /// Aggregates the next range of records. Adds a note to `gaps` if a node's trail does not reach back far enough.
-    mutating func takeTally(
-        _ subject: AuditTally.Subject, of query: AuditQuery, from client: AuditClient, for viewer: Viewer,
+    mutating func nextTally(
+        _ subject: AuditTally.Metric, of query: AuditQuery, from client: AuditClient, for viewer: Viewer,
         gaps: inout TrailGaps
     ) async -> AuditTally {
         var query = query
-        var sum = AuditTally()
+        var total = AuditTally()
         query.since = since
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         let deadline = ContinuousClock.now + Self.pageTimeLimit
-        while let id = trails.first, sum.readings.count + sum.calls.count < Self.rowsPerPage, .now < deadline {
+        while let trailKey = trails.first, total.readings.count + total.calls.count < Self.rowsPerPage, .now < deadline
+        {
             do {
-                if next == 1, let note = try await lateStartNote(of: id, subject, client) { gaps.notes.append(note) }
-                let part: AuditTally = try await client.send(id, .tally(subject, query, from: next))
-                sum.add(part)
-                if part.hasDamage == true { gaps.add(damageOn: part.origin ?? id) }
-                if let gap = part.gap {
+                if next == 1, let note = try await lateStartNote(of: trailKey, subject, client) {
+                    gaps.notes.append(note)
+                }
+                let partialTally: AuditTally = try await client.send(trailKey, .tally(subject, query, from: next))
+                total.add(partialTally)
+                if partialTally.hasDamage == true { gaps.add(damageOn: partialTally.origin ?? trailKey) }
+                if let gap = partialTally.gap {
                     if gap.isFailure {
                         gaps.add(failure: gap.text, of: gap.node, for: viewer)
                     } else {
                         gaps.add(note: gap.text, on: gap.node, for: viewer)
                     }
                 }
-                if let following = part.next {
-                    next = following
+                if let nextRecord = partialTally.next {
+                    next = nextRecord
                     continue
                 }
             } catch {
-                gaps.add(failure: "\(error)", of: id, for: viewer)
+                gaps.add(failure: "\(error)", of: trailKey, for: viewer)
             }
             trails = Array(trails.dropFirst())
             next = 1
         }
-        return sum
+        return total
     }
 
-    private func lateStartNote(of id: UInt64, _ subject: AuditTally.Subject, _ client: AuditClient) async throws
+    /// Returns a note if an active node's trail begins after `since`, so that earlier calls may be missing from the
+    /// tally.
+    private func lateStartNote(of trailKey: UInt64, _ subject: AuditTally.Metric, _ client: AuditClient) async throws
         -> String?
     {
-        guard client.activeMembers.contains(where: { $0.id == id }),
-            let oldest = try await client.search(AuditQuery(), on: id, from: 1, limit: 1).entries(of: id).first,
+        guard client.activeNodes.contains(where: { $0.id == trailKey }),
+            let oldest = try await client.search(AuditQuery(), on: trailKey, from: 1, limit: 1).entries(of: trailKey)
+                .first,
             oldest.head.count > 1 || subject == .readings, oldest.record.time > since
         else { return nil }
         return
-            "The trail of node \(id) begins at \(CloudTrailEvent(oldest, region: client.overview.region).time); earlier calls may be missing."
+            "The trail of node \(trailKey) begins at \(CloudTrailEvent(oldest, region: client.overview.region).time); earlier calls may be missing."
     }
 }

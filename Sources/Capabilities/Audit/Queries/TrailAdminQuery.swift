@@ -25,7 +25,7 @@ package struct TrailReader {
 
     package init(_ transport: QueryTransport, command: String) async throws {
         self.transport = transport
-        if case .node(let node) = transport {
+        if case .adminSocket(let node) = transport {
             client = try await AuditClient(socket: node, command: command)
         } else {
             client = nil
@@ -38,7 +38,7 @@ package struct TrailReader {
     }
 
     /// Prints a page's gaps to standard error, skipping those that were already reported.
-    mutating func report(_ gaps: TrailGaps) {
+    mutating func reportGaps(_ gaps: TrailGaps) {
         isIncomplete = isIncomplete || !gaps.missing.isEmpty
         let sentences = gaps.notes + gaps.missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
         for sentence in sentences where reportedMessages.insert(sentence).inserted {
@@ -50,7 +50,7 @@ package struct TrailReader {
     package func throwIfIncomplete() throws { if isIncomplete { throw AuditClient.incompleteExitCode } }
 
     /// Returns up to `count` matching records, newest first.
-    package mutating func newest(_ count: Int, of search: SearchAuditRecords) async throws -> [FoundRecord] {
+    package mutating func newestRecords(_ count: Int, of search: SearchAuditRecords) async throws -> [FoundRecord] {
         var search = search
         var records = [FoundRecord]()
         search.order = .newest
@@ -58,7 +58,7 @@ package struct TrailReader {
         search.limit = min(count, SearchAuditRecords.limitMax)
         repeat {
             let page = try await run(search)
-            report(page.gaps)
+            reportGaps(page.gaps)
             records += page.records
             search.nextToken = page.nextToken
         } while records.count < count && search.nextToken != nil
@@ -81,11 +81,11 @@ package struct TrailGaps: Codable, Sendable {
     /// A node's error text may reveal record counts of all accounts, so only viewers of the whole cluster get it.
     mutating func add(failure reason: String, of node: UInt64, for viewer: Viewer) {
         missing.append(
-            Missing(node: node, reason: viewer.seesCluster ? reason : "it does not answer, or keeps no audit trail"))
+            Missing(node: node, reason: viewer.canSeeCluster ? reason : "it does not answer, or keeps no audit trail"))
     }
 
     mutating func add(note: String, on node: UInt64, for viewer: Viewer) {
-        notes.append(viewer.seesCluster ? note : "Some records of node \(node) may be missing.")
+        notes.append(viewer.canSeeCluster ? note : "Some records of node \(node) may be missing.")
     }
 
     mutating func add(damageOn node: UInt64) {
@@ -115,7 +115,7 @@ extension TrailAdminQuery {
     package static var requiresQuorum: Bool { true }
 
     package func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
-        try await answer(for: viewer, from: try await AuditClient(inProcess: node, isContinued: nextToken != nil))
+        try await answer(for: viewer, from: try await AuditClient(inProcess: node, isLaterPage: nextToken != nil))
     }
 
     package func send(_ node: AdminClient) async throws -> Answer {

@@ -47,18 +47,18 @@ struct VerifyAuditTrail: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         let cursor = try nextToken.map(Cursor.init) ?? Cursor(askedAt: WallClock.now.millisecondsSince1970)
-        let shared = try node.services().state.component(SharedVerification.self)
+        let sharedVerification = try node.services().state.component(SharedVerification.self)
         let deadline = ContinuousClock.now + Self.pollTimeout
         while .now < deadline {
-            if let verdict = try shared.verdict(begunAfter: cursor.askedAt, for: viewer) {
-                return Answer(verdict: viewer.seesCluster ? verdict : verdict.withoutCounts)
+            if let verdict = try sharedVerification.verdict(startedAfter: cursor.askedAt, for: viewer) {
+                return Answer(verdict: viewer.canSeeCluster ? verdict : verdict.withoutCounts)
             }
             try await Task.sleep(for: .milliseconds(50))
         }
-        guard !viewer.seesCluster, let (began, verdict) = try shared.lastVerdictIfIdle() else {
+        guard !viewer.canSeeCluster, let (startedAt, verdict) = try sharedVerification.lastVerdictIfIdle() else {
             return Answer(nextToken: cursor.token)
         }
-        return Answer(verdict: verdict.withoutCounts, checkedAt: UTCTime(millisecondsSince1970: began).text)
+        return Answer(verdict: verdict.withoutCounts, checkedAt: UTCTime(millisecondsSince1970: startedAt).text)
     }
 
     func send(_ node: AdminClient) async throws -> Answer {
@@ -71,14 +71,14 @@ struct VerifyAuditTrail: AdminQuery {
 final class SharedVerification: Component {
     private struct Check {
         /// The start time, in milliseconds since 1970.
-        let began: Int64
-        let ended: ContinuousClock.Instant
+        let startedAt: Int64
+        let endedAt: ContinuousClock.Instant
         let duration: Swift.Duration
         let result: Result<TrailVerdict, any Error>
     }
 
-    /// The cooldown before an ordinary account may start another check, as a multiple of the last check's duration. The
-    /// cluster's account uses 1.
+    /// The cooldown before an ordinary account may start another check, as a multiple of the last check's duration. For
+    /// a viewer of the whole cluster, the multiple is 1.
     private static let cooldownFactor = 50
 
     private let node: NodeContext
@@ -91,32 +91,34 @@ final class SharedVerification: Component {
     /// Starts a check if one is needed, none is running and the cooldown has passed.
     ///
     /// - Returns: The verdict of a finished check that started after `time`; nil until there is one.
-    func verdict(begunAfter time: Int64, for viewer: Viewer) throws -> TrailVerdict? {
+    func verdict(startedAfter time: Int64, for viewer: Viewer) throws -> TrailVerdict? {
         try state.withLock { state in
             if let last = state.last {
-                if last.began > time { return try last.result.get() }
-                guard .now >= last.ended + last.duration * (viewer.seesCluster ? 1 : Self.cooldownFactor) else {
+                if last.startedAt > time { return try last.result.get() }
+                guard .now >= last.endedAt + last.duration * (viewer.canSeeCluster ? 1 : Self.cooldownFactor) else {
                     return nil
                 }
             }
             guard !state.isRunning, WallClock.now.millisecondsSince1970 > time else { return nil }
             state.isRunning = true
-            Task { await check() }
+            Task { await runCheck() }
             return nil
         }
     }
 
     func lastVerdictIfIdle() throws -> (began: Int64, verdict: TrailVerdict)? {
-        try state.withLock { $0.isRunning ? nil : $0.last }.map { ($0.began, try $0.result.get()) }
+        try state.withLock { $0.isRunning ? nil : $0.last }.map { ($0.startedAt, try $0.result.get()) }
     }
 
-    private func check() async {
-        let began = WallClock.now.millisecondsSince1970
+    private func runCheck() async {
+        let startedAt = WallClock.now.millisecondsSince1970
         let start = ContinuousClock.now
         let result: Result<TrailVerdict, any Error>
         do {
-            result = .success(try await TrailVerdict(try await AuditClient(inProcess: node, isContinued: false)))
+            result = .success(try await TrailVerdict(try await AuditClient(inProcess: node, isLaterPage: false)))
         } catch { result = .failure(error) }
-        state.withLock { $0 = (false, Check(began: began, ended: .now, duration: .now - start, result: result)) }
+        state.withLock {
+            $0 = (false, Check(startedAt: startedAt, endedAt: .now, duration: .now - start, result: result))
+        }
     }
 }

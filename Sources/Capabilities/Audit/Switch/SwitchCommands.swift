@@ -13,7 +13,7 @@ extension AuditCommands {
                   conclave audit on --data-dir /var/lib/conclave
                 """)
 
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() throws { try node.switchAudit(isOn: true) }
     }
@@ -28,13 +28,13 @@ extension AuditCommands {
                   conclave audit off --data-dir /var/lib/conclave
                 """)
 
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() throws { try node.switchAudit(isOn: false) }
     }
 }
 
-extension RunningNode {
+extension LocalNodeOptions {
     fileprivate func switchAudit(isOn: Bool) throws {
         _ = try sendRequest(SwitchRequest.set(isOn: isOn))
         let json = try sendRequest(SwitchRequest.wait)
@@ -48,24 +48,24 @@ extension RunningNode {
 
 extension SwitchReport {
     var text: String {
-        let head =
+        let headline =
             on
             ? "The audit trail is on." : "The audit trail is off. Its records stay, and can be searched and verified."
-        return ([head] + nodes.compactMap(remark)).map { $0 + "\n" }.joined()
+        return ([headline] + nodes.compactMap(remark)).map { $0 + "\n" }.joined()
     }
 
-    private func remark(on member: Member) -> String? {
-        switch member.state {
+    private func remark(on nodeReport: NodeReport) -> String? {
+        switch nodeReport.state {
         case .follows: nil
-        case .ownSetting where member.recording == on:
-            "Node \(member.node) has its own setting 'audit: \(on)', and does not follow this switch."
+        case .ownSetting where nodeReport.recording == on:
+            "Node \(nodeReport.node) has its own setting 'audit: \(on)', and does not follow this switch."
         case .ownSetting:
-            "Node \(member.node) \(on ? "records nothing" : "keeps recording"): its own setting 'audit: \(!on)' wins. "
+            "Node \(nodeReport.node) \(on ? "records nothing" : "keeps recording"): its own setting 'audit: \(!on)' wins. "
                 + "Remove that setting or CONCLAVE_AUDIT, and restart the node."
         case .unconfirmed where on:
-            "Node \(member.node) has not confirmed. Unless it has 'audit: false', it records every call that it answers."
+            "Node \(nodeReport.node) has not confirmed. Unless it has 'audit: false', it records every call that it answers."
         case .unconfirmed:
-            "Node \(member.node) has not confirmed. Unless it has 'audit: true', it stops recording when it has caught up."
+            "Node \(nodeReport.node) has not confirmed. Unless it has 'audit: true', it stops recording when it has caught up."
         }
     }
 }

@@ -26,7 +26,8 @@ enum SwitchRequest: AdminRequest {
 
 /// Reports how each node has responded to a change of the audit switch.
 struct SwitchReport: Codable, Sendable {
-    enum FollowState: String, Codable {
+    enum NodeSwitchState: String, Codable {
+        /// The node has applied the switch.
         case follows
         /// The node's own `audit` setting overrides the switch.
         case ownSetting = "own_setting"
@@ -34,57 +35,58 @@ struct SwitchReport: Codable, Sendable {
         case unconfirmed
     }
 
-    struct Member: Codable {
+    struct NodeReport: Codable {
         let node: UInt64
-        let state: FollowState
+        let state: NodeSwitchState
         /// Nil for a node that has not confirmed.
         let recording: Bool?
     }
 
     let on: Bool
-    let nodes: [Member]
+    let nodes: [NodeReport]
 }
 
 struct SwitchHandler: Sendable {
     let node: NodeContext
     /// Nil on a node without a trail.
-    let follower: SwitchFollower?
+    let switchMonitor: AuditSwitchMonitor?
 
-    func answer(_ request: SwitchRequest) async throws -> AdminHandler.Answer {
+    func answer(_ request: SwitchRequest) async throws -> AdminHandler.Response {
         switch request {
         case .set(let isOn):
-            try await set(isOn)
-            return AdminHandler.Answer()
-        case .wait: return AdminHandler.Answer(json: try await wait())
+            try await setSwitch(isOn)
+            return AdminHandler.Response()
+        case .wait: return AdminHandler.Response(json: try await waitForNodes())
         }
     }
 
-    private func set(_ isOn: Bool) async throws {
+    private func setSwitch(_ isOn: Bool) async throws {
         let author = "\(LocalCaller.current?.name ?? "an operator") on node \(node.member.node.id)"
-        let outcome = try await node.member.change(.switchAudit(SwitchAudit(isOn: isOn, by: author)))
+        let outcome = try await node.member.proposeAndWait(.setAuditSwitch(SetAuditSwitch(isOn: isOn, by: author)))
         if case .failed(let failure) = outcome {
             throw CommandFailure(description: "the audit trail was not switched: \(failure); try again")
         }
         // Wait until this node is recording, so that this request itself is audited.
-        if isOn, let recording = node.trail?.recording { await follower?.poll { recording.isOn } }
+        if isOn, let recording = node.trail?.recording { await switchMonitor?.poll { recording.isOn } }
     }
 
-    /// Waits for all nodes to confirm. A node that does not confirm "on" starts recording anyway once its lease
-    /// expires.
-    private func wait() async throws -> SwitchReport {
-        guard let position = try node.store.auditSwitch() else {
+    /// Waits for all nodes to confirm. A node that does not confirm "on" starts recording anyway once its lease on the
+    /// "off" state expires.
+    private func waitForNodes() async throws -> SwitchReport {
+        guard let auditSwitch = try node.store.auditSwitch() else {
             throw CommandFailure(description: "the audit trail was never switched")
         }
-        let deadline = ContinuousClock.now + .seconds(position.isOn ? RecordingState.leaseSeconds + 1 : 3)
-        follower?.triggerCheck()
+        let deadline = ContinuousClock.now + .seconds(auditSwitch.isOn ? RecordingState.leaseSeconds + 1 : 3)
+        switchMonitor?.triggerCheck()
         while true {
-            let statuses = try await node.member.refreshView().all
-            let members = try node.store.nodes().filter { $0.state == .active }.map { record in
-                SwitchReport.Member(record.id.raw, statuses.first { $0.id == record.id.raw }, following: position)
+            let statuses = try await node.member.refreshView().allStatuses
+            let nodeReports = try node.store.nodes().filter { $0.state == .active }.map { record in
+                SwitchReport.NodeReport(
+                    record.id.raw, statuses.first { $0.id == record.id.raw }, following: auditSwitch)
             }
-            let isConfirmed = !members.contains { $0.state == .unconfirmed }
-            if isConfirmed, position.isOn { try await waitForFindingToClear() }
-            if isConfirmed || .now > deadline { return SwitchReport(on: position.isOn, nodes: members) }
+            let isConfirmed = !nodeReports.contains { $0.state == .unconfirmed }
+            if isConfirmed, auditSwitch.isOn { try await waitForFindingToClear() }
+            if isConfirmed || .now > deadline { return SwitchReport(on: auditSwitch.isOn, nodes: nodeReports) }
             try await Task.sleep(for: .milliseconds(100))
         }
     }
@@ -101,9 +103,9 @@ struct SwitchHandler: Sendable {
     }
 }
 
-extension SwitchReport.Member {
-    fileprivate init(_ id: UInt64, _ status: NodeStatus?, following position: AuditSwitch) {
-        guard let status, status.auditSwitchIndex ?? .max >= position.index else {
+extension SwitchReport.NodeReport {
+    fileprivate init(_ id: UInt64, _ status: NodeStatus?, following auditSwitch: AuditSwitch) {
+        guard let status, status.auditSwitchIndex ?? .max >= auditSwitch.changedAtIndex else {
             self.init(node: id, state: .unconfirmed, recording: nil)
             return
         }

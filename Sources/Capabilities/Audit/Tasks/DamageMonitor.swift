@@ -4,9 +4,10 @@ internal import Processes
 internal import Raft
 internal import State
 
-/// Verifies a node's own files in the background, as `conclave audit verify` does: at startup and then once a day.
+/// Verifies the files of a node's own audit trail in the background, as `conclave audit verify` does: at startup and
+/// then once a day.
 struct DamageMonitor: Sendable {
-    private static let interval = Swift.Duration.seconds(86_400)
+    private static let checkInterval = Swift.Duration.seconds(86_400)
     /// After each step, the check sleeps for this multiple of the step's duration.
     private static let sleepFactor = 9
 
@@ -16,17 +17,18 @@ struct DamageMonitor: Sendable {
     let logger: Logger
 
     func run() async {
-        var endedAt = ContinuousClock.now
+        var lastCheckEndedAt = ContinuousClock.now
         var lastDuration = Swift.Duration.zero
         repeat {
             // Recheck known damage soon, since an operator may fix it by hand.
-            let pause = trail.damage.isKnown ? min(max(.seconds(5), lastDuration * 10), Self.interval) : Self.interval
-            guard trail.isInUse, trail.damage.isCheckWanted || .now - endedAt > pause else { continue }
+            let checkDelay =
+                trail.damage.isKnown ? min(max(.seconds(5), lastDuration * 10), Self.checkInterval) : Self.checkInterval
+            guard trail.isInUse, trail.damage.isCheckDue || .now - lastCheckEndedAt > checkDelay else { continue }
             let start = ContinuousClock.now
-            let isAwaited = trail.damage.isKnown && trail.damage.isCheckWanted
+            let isOperatorWaiting = trail.damage.isKnown && trail.damage.isCheckDue
             trail.damage.beginCheck()
             do {
-                trail.damage.endCheck(foundDamage: try await findsDamage(isThrottled: !isAwaited))
+                trail.damage.endCheck(foundDamage: try await checkForDamage(isThrottled: !isOperatorWaiting))
             } catch {
                 if Task.isCancelled { return }
                 if !trail.damage.isKnown {
@@ -34,21 +36,24 @@ struct DamageMonitor: Sendable {
                 }
                 trail.reportDamage()
             }
-            endedAt = .now
+            lastCheckEndedAt = .now
             lastDuration = .now - start
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
     /// - Parameter isThrottled: Whether to sleep between verification steps. False if an operator is waiting for the
     ///   damage warning to clear, such as after a repair.
-    private func findsDamage(isThrottled: Bool) async throws -> Bool {
-        var check = Verification(against: try store.auditAnchor(of: node).head)
+    private func checkForDamage(isThrottled: Bool) async throws -> Bool {
+        var verification = Verification(against: try store.auditAnchor(of: node).head)
         while true {
             let start = ContinuousClock.now
-            check = try await runBlocking { [check] in try trail.verify(check) }
-            if check.isDone { break }
+            verification = try await runBlocking { [verification] in try trail.verify(verification) }
+            if verification.isDone { break }
             if isThrottled { try await Task.sleep(for: (.now - start) * Self.sleepFactor) }
         }
-        return try !check.findings.isEmpty || !check.unresolvedLosses(store.auditAnchor(of: node).losses).isEmpty
+        // Besides damaged files, count records that the anchor (the chain head stored through Raft) covered but that
+        // the node no longer had at startup, unless an operator has accepted their loss.
+        return try !verification.findings.isEmpty
+            || !verification.unresolvedLosses(store.auditAnchor(of: node).losses).isEmpty
     }
 }

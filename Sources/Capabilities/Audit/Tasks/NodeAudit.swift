@@ -20,65 +20,68 @@ internal import Telemetry
 package final class NodeAudit: Sendable {
     private let trail: Trail
     package let recorder: CallRecorder
-    let follower: SwitchFollower
+    let switchMonitor: AuditSwitchMonitor
     let forwarders: [Forwarder]
 
-    private let member: ClusterMember
+    private let clusterMember: ClusterMember
     private let store: StateStore
     private let logger: Logger
     private let anchoredCount = Atomic<UInt64>(0)
+    /// The sizes of the trail's compressed (`packed`) and uncompressed files, for metrics.
     private let byteCounts = Mutex((packed: 0, unpacked: 0))
     private let tasks = Mutex<[Task<Void, Never>]>([])
     /// Wakes the task that anchors the trail's head.
     private let anchorWakeups = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
-    /// - Parameter opening: The audit records of how the node's keys were opened at startup.
+    /// - Parameter startupRecords: The audit records of how the node's keys were opened at startup.
     package init(
-        _ trail: Trail, _ settings: AuditSettings, opening: [AuditRecord], beside copier: TrailCopier,
+        _ trail: Trail, _ settings: AuditSettings, startupRecords: [AuditRecord], copier: TrailCopier,
         in directory: DataDirectory, logger: Logger
     ) async {
-        let member = copier.member
+        let clusterMember = copier.clusterMember
         let store = copier.store
         self.trail = trail
-        self.member = member
+        self.clusterMember = clusterMember
         self.store = store
         self.logger = logger
-        recorder = CallRecorder(trail, keeping: settings.retention, cluster: AuditHandler(copier: copier))
+        recorder = CallRecorder(trail, retention: settings.retention, clusterTrails: AuditHandler(copier: copier))
         forwarders = settings.sinks.map { Forwarder(to: $0, from: trail, in: directory) }
-        follower = SwitchFollower(
-            trail, settings, startupRecords: opening, member: member, store: store, logger: logger)
-        start { await self.runTicker() }
-        if trail.recording.isOn { await follower.start(after: nil) }
-        start { await self.follower.run() }
-        start { await DamageMonitor(trail: trail, node: member.node.id, store: store, logger: logger).run() }
-        start { await self.runAnchoring() }
-        start { await self.runHousekeeping(to: settings.retention) }
+        switchMonitor = AuditSwitchMonitor(
+            trail, settings, startupRecords: startupRecords, clusterMember: clusterMember, store: store, logger: logger)
+        startTask { await self.runTicker() }
+        if trail.recording.isOn { await switchMonitor.startRecording(after: nil) }
+        startTask { await self.switchMonitor.run() }
+        startTask { await DamageMonitor(trail: trail, node: clusterMember.node.id, store: store, logger: logger).run() }
+        startTask { await self.runAnchoring() }
+        startTask { await self.runHousekeeping(retention: settings.retention) }
         for forwarder in forwarders {
-            start {
-                await forwarder.run(node: self.member.node.id.raw, region: self.store.scope.region, logger: logger)
+            startTask {
+                await forwarder.run(
+                    node: self.clusterMember.node.id.raw, region: self.store.scope.region, logger: logger)
             }
         }
     }
 
-    private func start(_ job: @escaping @Sendable () async -> Void) {
+    private func startTask(_ job: @escaping @Sendable () async -> Void) {
         tasks.withLock { $0.append(Task { await job() }) }
     }
 
-    /// Call this before the node serves. Unless a majority soon confirms that the trail is off, the node records its
-    /// calls until one does.
-    package func awaitSwitchState() async {
-        await follower.poll { trail.recording.isOn || !trail.recording.isRecordingCalls }
+    /// Waits up to two seconds to learn whether the trail is on. Call this before the node serves. If no majority
+    /// confirms in that time that the trail is off, the node records its calls until one does.
+    package func waitForSwitchState() async {
+        await switchMonitor.poll { trail.recording.isOn || !trail.recording.isRecordingCalls }
     }
 
     /// Call this after the last API call and before the node closes. Waits up to half a second for the last head to be
     /// anchored, and up to five seconds for the last records to be archived.
     func close() async {
-        for counted in recorder.takeSummaries() { trail.recordEvent(counted) }
+        for summary in recorder.takeSummaries() { trail.recordEvent(summary) }
         if trail.recording.isOn { _ = try? await trail.recordEvent(AuditFields(.act, "StopLogging").with(.ok)).get() }
         anchorWakeups.continuation.yield()
         for forwarder in forwarders { forwarder.flushForShutdown() }
         func isUnanchored() -> Bool { anchoredCount.load(ordering: .relaxed) < trail.head.count }
-        for turn in 0..<500 where (turn < 50 && isUnanchored()) || forwarders.contains(where: \.hasPendingBatch) {
+        for iteration in 0..<500
+        where (iteration < 50 && isUnanchored()) || forwarders.contains(where: \.hasPendingBatch) {
             // Avoids Task.sleep, which never wakes under libfaketime; tests use that to move a node's clock.
             try? await MultiThreadedEventLoopGroup.singleton.any().scheduleTask(in: .milliseconds(10)) {}.futureResult
                 .get()
@@ -89,47 +92,51 @@ package final class NodeAudit: Sendable {
 
     /// Runs the once-a-second duties. It never waits for the disk or the cluster.
     private func runTicker() async {
-        var term: Term? = nil
+        var lastRecordedTerm: Term? = nil
         var refusingSeconds: Int = 0
         repeat {
             trail.checkForStall()
-            follower.triggerCheck()
-            for counted in recorder.takeSummaries() { trail.recordEvent(counted) }
-            let facts = member.node.board.facts
-            if trail.recording.isOn, let leader = facts.leader, facts.term != term {
-                term = facts.term
+            switchMonitor.triggerCheck()
+            for summary in recorder.takeSummaries() { trail.recordEvent(summary) }
+            let raftStatus = clusterMember.node.board.facts
+            if trail.recording.isOn, let leader = raftStatus.leader, raftStatus.term != lastRecordedTerm {
+                lastRecordedTerm = raftStatus.term
                 trail.recordEvent(
-                    AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(facts.term.raw)"]).with(.ok)
+                    AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(raftStatus.term.raw)"]).with(
+                        .ok)
                 )
                 .whenComplete { _ in self.anchorWakeups.continuation.yield() }
             } else {
                 anchorWakeups.continuation.yield()
             }
-            // Hand over only every ten seconds, since the other nodes may have the same problem.
+            // Hand over the leadership only every ten seconds, since the other nodes may be unable to write their
+            // trails too.
             refusingSeconds = trail.refusesCalls ? refusingSeconds + 1 : 0
-            if refusingSeconds % 10 == 1, facts.role == .leader, facts.membership.membership.voters.count > 1 {
+            if refusingSeconds % 10 == 1, raftStatus.role == .leader, raftStatus.membership.membership.voters.count > 1
+            {
                 logger.warning("this node hands the leadership over, because it cannot write its audit trail")
-                Task { await member.resignLeadership() }
+                Task { await clusterMember.resignLeadership() }
             }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
     private func runAnchoring() async {
-        var anchoring = Anchoring(trail, member, store)
+        var anchoring = Anchoring(trail, clusterMember, store)
         // This also runs while the trail is off, to anchor the last records and clear the last pending ones.
-        for await _ in anchorWakeups.stream where member.node.board.featureLevel >= .v0_5 && trail.isInUse {
+        for await _ in anchorWakeups.stream where clusterMember.node.board.featureLevel >= .v0_5 && trail.isInUse {
             do {
-                let (loss, hasMore) = try await anchoring.step()
-                anchoredCount.store(anchoring.anchored.count, ordering: .relaxed)
+                let (lostRecords, hasMore) = try await anchoring.synchronize()
+                anchoredCount.store(anchoring.lastAnchoredHead.count, ordering: .relaxed)
                 if hasMore { anchorWakeups.continuation.yield() }
-                guard let loss else { continue }
+                guard let lostRecords else { continue }
                 trail.reportDamage()
                 logger.error(
                     "records of the audit trail were changed or removed before this node started",
-                    metadata: ["records": "\(loss)"])
+                    metadata: ["records": "\(lostRecords)"])
                 trail.recordEvent(
                     AuditFields(
-                        .act, "AuditRecordsLost", ["from": "\(loss.lowerBound)", "through": "\(loss.upperBound)"]
+                        .act, "AuditRecordsLost",
+                        ["from": "\(lostRecords.lowerBound)", "through": "\(lostRecords.upperBound)"]
                     ).with(.failed))
             } catch {
                 // Debug level only: a cluster that accepts no writes is reported elsewhere, and a metric shows the
@@ -139,40 +146,43 @@ package final class NodeAudit: Sendable {
         }
     }
 
-    private func runHousekeeping(to retention: Retention) async {
+    private func runHousekeeping(retention: Retention) async {
         var wasFailing: Bool = false
-        var last: (count: UInt64, needed: UInt64, hour: Int64?)? = nil
+        var previousInputs: (count: UInt64, needed: UInt64, hour: Int64?)? = nil
         repeat {
             // Keep the anchored record, so that the next startup can find it.
-            let anchored = member.node.board.featureLevel >= .v0_5 ? anchoredCountInState : .max
-            let clock = member.node.clock
+            let anchoredRecord = clusterMember.node.board.featureLevel >= .v0_5 ? anchoredCountInState : .max
+            let clock = clusterMember.node.clock
             let hour: Int64? = clock.verdict == .confirmed ? WallClock.seconds / 3_600 : nil
-            // While the trail is off, its files are only measured, not packed or deleted.
+            // While the trail is off, its files are only measured, not compressed or deleted.
             let isOn = trail.recording.isOn
-            let now = (
-                count: trail.head.count, needed: isOn ? forwarders.map(\.next).reduce(anchored, min) : 0, hour: hour
+            // Skip the pass unless one of these has changed. `needed` is the first record that must be kept.
+            let inputs = (
+                count: trail.head.count, needed: isOn ? forwarders.map(\.nextRecord).reduce(anchoredRecord, min) : 0,
+                hour: hour
             )
-            if let last, last == now { continue }
+            if let previousInputs, previousInputs == inputs { continue }
             do {
                 try await runBlocking { [self] in
                     func isConfirmed(_ time: Int64) -> Bool {
                         clock.verdict(on: Timestamp(millisecondsSince1970: time)) == .confirmed
                     }
-                    // Pruning must still run if packing fails for lack of space.
-                    let packing = Result {
+                    // Pruning must still run if compression fails for lack of space.
+                    let compressionResult = Result {
                         if isOn {
-                            try trail.pack(with: try store.level() >= .v0_8 ? .zstd : .zlib, isConfirmed: isConfirmed)
+                            try trail.compressClosedFiles(
+                                with: try store.level() >= .v0_8 ? .zstd : .zlib, isTimeTrusted: isConfirmed)
                         }
                     }
                     let remainingByteCount = try trail.prune(
-                        to: retention, keepingFrom: now.needed, on: MultiThreadedEventLoopGroup.singleton.any(),
-                        isConfirmed: isConfirmed)
-                    let unpacked = try trail.unpackedByteCount()
-                    byteCounts.withLock { $0 = (remainingByteCount, unpacked) }
-                    try packing.get()
+                        to: retention, keepingFrom: inputs.needed, on: MultiThreadedEventLoopGroup.singleton.any(),
+                        isTimeTrusted: isConfirmed)
+                    let uncompressedByteCount = try trail.uncompressedByteCount()
+                    byteCounts.withLock { $0 = (remainingByteCount, uncompressedByteCount) }
+                    try compressionResult.get()
                 }
                 wasFailing = false
-                last = now
+                previousInputs = inputs
             } catch {
                 if !wasFailing {
                     logger.warning("the audit trail is using its reserved space", metadata: ["error": "\(error)"])
@@ -182,7 +192,7 @@ package final class NodeAudit: Sendable {
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
-    private var anchoredCountInState: UInt64 { (try? store.auditAnchor(of: member.node.id).head.count) ?? 0 }
+    private var anchoredCountInState: UInt64 { (try? store.auditAnchor(of: clusterMember.node.id).head.count) ?? 0 }
 
     func addMetrics(to page: inout MetricsPage) {
         let count = trail.head.count
@@ -195,21 +205,22 @@ package final class NodeAudit: Sendable {
             "conclave_audit_missed_records_total", .counter, "Records that could not be written.", trail.missedCount)
         page.add(
             "conclave_audit_counted_calls_total", .counter, "Refused calls beyond their share of the trail.",
-            recorder.countedCallCount)
-        let (packed, unpacked) = byteCounts.withLock { $0 }
+            recorder.summarizedCallCount)
+        let (compressedByteCount, uncompressedByteCount) = byteCounts.withLock { $0 }
         page.add(
-            "conclave_audit_bytes", .gauge, "Size of all files of the audit trail, with its reserve.", packed + unpacked
+            "conclave_audit_bytes", .gauge, "Size of all files of the audit trail, with its reserve.",
+            compressedByteCount + uncompressedByteCount
         )
         page.add(
             "conclave_audit_compressed_bytes", .gauge,
-            "Size of the trail's compressed files, which audit-keep-bytes limits.", packed)
+            "Size of the trail's compressed files, which audit-keep-bytes limits.", compressedByteCount)
         page.add(
             "conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.",
             count - min(count, anchoredCountInState))
         page.add(
             "conclave_audit_unforwarded_records", .gauge,
             "Records that the syslog server, the sink or the archive has not confirmed.",
-            forwarders.map { (labels: [("to", $0.sink.name)], value: count + 1 - min(count + 1, $0.next)) })
+            forwarders.map { (labels: [("to", $0.sink.name)], value: count + 1 - min(count + 1, $0.nextRecord)) })
     }
 }
 
@@ -219,9 +230,9 @@ extension Trail {
         logger: Logger
     ) throws {
         let key = keyring.trailKey(of: node)
-        let anchored = try store.auditAnchor(of: node).head.count
+        let anchoredCount = try store.auditAnchor(of: node).head.count
         try self.init(
-            path: directory.auditDirectory, key: key, anchored: anchored, failureMode: settings.failureMode,
+            path: directory.auditDirectory, key: key, anchoredCount: anchoredCount, failureMode: settings.failureMode,
             recording: try RecordingState(of: node, settings, store: store), logger: logger,
             clock: { WallClock.now.millisecondsSince1970 })
     }

@@ -9,15 +9,15 @@ internal import Telemetry
 
 /// Handles the requests that `conclave operator snapshot` sends to a running node. Thread-safe.
 struct BackupHandler: Sendable {
-    typealias Answer = AdminHandler.Answer
+    typealias Answer = AdminHandler.Response
 
-    let member: ClusterMember
+    let clusterMember: ClusterMember
     let snapshots: SharedSnapshots
 
     func answer(_ request: BackupRequest) async throws -> Answer {
         switch request {
         case .status:
-            try await member.catchUp()
+            try await clusterMember.catchUp()
             let record = try snapshots.store.backups()
             var status = BackupStatus(record)
             if record.schedule != nil {
@@ -25,27 +25,27 @@ struct BackupHandler: Sendable {
             }
             return Answer(json: status)
         case .schedule(let seconds, let count):
-            try await change(
-                .schedule(seconds > 0 ? BackupSchedule(intervalSeconds: seconds, keptCount: count) : nil),
+            try await propose(
+                .setSchedule(seconds > 0 ? BackupSchedule(intervalSeconds: seconds, keptCount: count) : nil),
                 at: WallClock.now)
             return Answer()
         case .drill:
-            try await member.catchUp()
+            try await clusterMember.catchUp()
             let now = WallClock.now
-            let proof: SharedSnapshots.Proof
+            let drillReport: SharedSnapshots.TestRestoreResult
             let record = try snapshots.store.backups()
-            do { proof = try await snapshots.testRestore(record) } catch {
+            do { drillReport = try await snapshots.testRestore(record) } catch {
                 // Record the failure cluster-wide only if the snapshot cannot be restored, not if this node merely
                 // cannot reach it.
-                if !(error is CancellationError), record.saves.doneAt != nil,
+                if !(error is CancellationError), record.saveProgress.lastSuccessAt != nil,
                     (try? await snapshots.check(record)) != nil
                 {
-                    try? await change(.failed(.proof, on: member.node.id, error), at: now)
+                    try? await propose(.failed(.drill, on: clusterMember.node.id, error), at: now)
                 }
                 return Answer(error: "\(error)")
             }
-            try await change(.done(.proof), at: now)
-            return Answer(json: proof)
+            try await propose(.succeeded(.drill), at: now)
+            return Answer(json: drillReport)
         case .seals: return Answer(json: try snapshots.store.rootSeals(of: snapshots.store.keyring))
         }
     }
@@ -55,7 +55,7 @@ struct BackupHandler: Sendable {
         case .propose(let encoded):
             var mutation = try Mutation(decoding: [UInt8](encoded).span.bytes, schema: snapshots.store.schema)
             mutation.origin = nil
-            let outcome = try await member.handle.submit(mutation)
+            let outcome = try await clusterMember.stateHandle.submit(mutation)
             AuditRecordBuilder.current?.add {
                 if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) }
             }
@@ -63,7 +63,7 @@ struct BackupHandler: Sendable {
         }
     }
 
-    private func change(_ command: BackupCommand, at time: Timestamp) async throws {
-        _ = try await member.handle.propose(.backups(command), at: time)
+    private func propose(_ command: BackupCommand, at time: Timestamp) async throws {
+        _ = try await clusterMember.stateHandle.propose(.backups(command), at: time)
     }
 }

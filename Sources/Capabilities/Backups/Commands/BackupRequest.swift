@@ -47,10 +47,11 @@ struct BackupStatus: Codable, Sendable {
     var intervalSeconds: UInt32?
     var keptCount: UInt32?
     var savedAt: Int64?
+    /// When the last successful drill (test restore) started.
     var provedAt: Int64?
     /// Why the last save failed; nil if it succeeded.
     var saveFailure: String?
-    /// Why the last test restore failed; nil if it succeeded.
+    /// Why the last drill failed; nil if it succeeded.
     var proofFailure: String?
     var saveFailedAt: Int64?
     var proofFailedAt: Int64?
@@ -61,11 +62,11 @@ struct BackupStatus: Codable, Sendable {
         func seconds(_ time: Timestamp?) -> Int64? { time.map { $0.millisecondsSince1970 / 1_000 } }
         intervalSeconds = record.schedule?.intervalSeconds
         keptCount = record.schedule?.keptCount
-        savedAt = seconds(record.saves.doneAt)
-        provedAt = seconds(record.proofs.doneAt)
-        saveFailure = record.saves.failure?.reason
-        proofFailure = record.proofs.failure?.reason
-        saveFailedAt = seconds(record.saves.failure?.at)
-        proofFailedAt = seconds(record.proofs.failure?.at)
+        savedAt = seconds(record.saveProgress.lastSuccessAt)
+        provedAt = seconds(record.drillProgress.lastSuccessAt)
+        saveFailure = record.saveProgress.failure?.reason
+        proofFailure = record.drillProgress.failure?.reason
+        saveFailedAt = seconds(record.saveProgress.failure?.at)
+        proofFailedAt = seconds(record.drillProgress.failure?.at)
     }
 }

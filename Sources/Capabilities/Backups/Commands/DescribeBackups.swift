@@ -11,7 +11,7 @@ struct DescribeBackups: AdminQuery {
     static let requiresQuorum = false
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> BackupStatus {
-        try viewer.requireCluster(
+        try viewer.requireClusterAccess(
             "Snapshots hold all accounts, so only callers of the cluster's account see their schedule.")
         return BackupStatus(try node.store.backups())
     }

@@ -31,94 +31,99 @@ extension SnapshotCommands {
         @Option(name: .customLong("as"), help: "Restore the secret under this name.")
         var newName: String?
         @OptionGroup var seal: SealOptions
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @OptionGroup(title: S3Options.title) var s3: S3Options
 
         func run() async throws {
             let directory = try DataDirectory(flag: node.dataDir)
             let keyFile = try directory.sealKeyFile(flag: seal.sealKeyFile)
             let keyring = try AdminClient(directory: directory).keyring(keyFile: keyFile)
-            let target = try newName.map { text throws(CommandFailure) in
+            let targetName = try newName.map { text throws(CommandFailure) in
                 guard let name = SecretName(text) else {
                     throw CommandFailure(description: "'\(text)' (--as) cannot be the name of a secret")
                 }
                 return name
             }
             let snapshot = try await SnapshotSource(text: file, s3: s3).fetch(
-                of: keyring.clusterID, into: directory.path, sparing: NodeData.reserveFreeByteCountDefault)
+                of: keyring.clusterID, into: directory.path, keepingFree: NodeData.reserveFreeByteCountDefault)
             defer { withExtendedLifetime(snapshot) {} }
-            let backup = try await open(snapshot.path, for: keyring, keyFile: keyFile)
+            let backup = try await openBackup(snapshot.path, for: keyring, keyFile: keyFile)
             let progress = ProgressLine("Reading the snapshot")
             defer { progress.end() }
             let store = try StateStore.scratch(
                 backup, in: directory.path, keepingFree: NodeData.reserveFreeByteCountDefault, schema: Main.schema
             ).store
-            let saved = try find(in: store, from: snapshot.address)
+            let savedSecret = try findSecret(in: store, from: snapshot.address)
             let status = try node.status().status
             // During a rotation the keyring has two sets of keys, and only the node knows which is in use.
-            if keyring.terms.count > 1, let keys = status.keys { keyring.use(term: keys.term) }
+            if keyring.terms.count > 1, let keys = status.keys { keyring.activate(term: keys.term) }
             let restoration = SecretRestoration(
-                secret: saved, name: target ?? saved.record.name, from: backup.keyring, keyring: keyring,
+                secret: savedSecret, name: targetName ?? savedSecret.record.name, from: backup.keyring,
+                keyring: keyring,
                 level: FeatureLevel(rawValue: status.level ?? 0)
             ) { mutation in
                 let answer = try node.sendRequest(RestoreRequest.propose(mutation: Data(mutation.encode())))
                 return try Outcome(decoding: answer.bytes, schema: store.schema)
             }
             progress.update("Writing the secret")
-            let (arn, count) = try restoration.run()
+            let (arn, restoredVersionCount) = try restoration.run()
             progress.end()
-            let lost = saved.record.versions.count - count
-            let remark = lost == 0 ? "" : "Left out \(lost) more, whose KMS key is deleted.\n"
+            let lostVersionCount = savedSecret.record.versions.count - restoredVersionCount
+            let remark = lostVersionCount == 0 ? "" : "Left out \(lostVersionCount) more, whose KMS key is deleted.\n"
             FileHandles.print(
                 node.format == .json
-                    ? JSONText.line(Restored(arn: arn.description, versions: count, lost: lost == 0 ? nil : lost))
-                    : "Restored '\(arn.name.rawValue)' with \(count) version\(count == 1 ? "" : "s"): \(arn)\n\(remark)"
+                    ? JSONText.line(
+                        RestoreResult(
+                            arn: arn.description, versions: restoredVersionCount,
+                            lost: lostVersionCount == 0 ? nil : lostVersionCount))
+                    : "Restored '\(arn.name.rawValue)' with \(restoredVersionCount) version\(restoredVersionCount == 1 ? "" : "s"): \(arn)\n\(remark)"
             )
         }
 
         /// Opens the snapshot with the given seal, with one of this node's seals, or else with the cluster's current
         /// keys.
-        private func open(_ path: String, for keyring: Keyring, keyFile: String) async throws -> Backup {
-            let sealed = try Backup.keyrings(path: path)
-            if let found = sealed.map(\.clusterID).first(where: { $0 != keyring.clusterID }) {
+        private func openBackup(_ path: String, for keyring: Keyring, keyFile: String) async throws -> Backup {
+            let sealedKeyrings = try Backup.keyrings(path: path)
+            if let otherClusterID = sealedKeyrings.map(\.clusterID).first(where: { $0 != keyring.clusterID }) {
                 throw CommandFailure(
                     description:
-                        "'\(file)' is of cluster \(found), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
+                        "'\(file)' is of cluster \(otherClusterID), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
                         + "and copy the secret from there")
             }
             if seal.isKeyFileOverridden {
-                return try Backup(path: path, seal: try await seal.key(for: sealed, keyFile: keyFile))
+                return try Backup(path: path, seal: try await seal.key(for: sealedKeyrings, keyFile: keyFile))
             }
             let key = await SealKeyProvider(keyFile: keyFile, clusterID: keyring.clusterID).key(
-                among: keyring.seals, opening: sealed)
-            return try Backup(path: path, seal: key, else: keyring)
+                among: keyring.seals, opening: sealedKeyrings)
+            return try Backup(path: path, seal: key, fallback: keyring)
         }
 
-        private func find(in store: StateStore, from file: String) throws -> WholeSecret {
-            let found: [WholeSecret]
+        private func findSecret(in store: StateStore, from file: String) throws -> WholeSecret {
+            let matches: [WholeSecret]
             switch SecretIdentifier(name, in: store.scope) {
-            case .name(let name): found = try store.wholeSecrets(named: name)
+            case .name(let name): matches = try store.wholeSecrets(named: name)
             case .arn(let arn):
-                found = try [store.wholeSecret(SecretKey(account: arn.account, name: arn.name))].compactMap { $0 }
+                matches = try [store.wholeSecret(SecretKey(account: arn.account, name: arn.name))].compactMap { $0 }
                     .filter { $0.arn == arn }
             case .partialARN(let account, let name):
-                found = try [store.wholeSecret(SecretKey(account: account, name: name))].compactMap { $0 }
-            case .elsewhere, .invalid: found = []
+                matches = try [store.wholeSecret(SecretKey(account: account, name: name))].compactMap { $0 }
+            case .elsewhere, .invalid: matches = []
             }
-            guard let secret = found.first else {
+            guard let secret = matches.first else {
                 throw CommandFailure(description: "'\(file)' has no secret '\(name)'")
             }
-            guard found.count == 1 else {
+            guard matches.count == 1 else {
                 throw CommandFailure(
-                    description: "'\(file)' has a secret '\(name)' in \(found.count) accounts; give the ARN of one: "
-                        + found.map(\.arn.description).joined(separator: ", "))
+                    description: "'\(file)' has a secret '\(name)' in \(matches.count) accounts; give the ARN of one: "
+                        + matches.map(\.arn.description).joined(separator: ", "))
             }
             return secret
         }
 
-        private struct Restored: Encodable {
+        private struct RestoreResult: Encodable {
             let arn: String
             let versions: Int
+            /// The number of versions left out because their KMS key is deleted; nil if there are none.
             let lost: Int?
         }
     }

@@ -11,18 +11,18 @@ internal import Telemetry
 
 /// The unsealed input of a restore: a snapshot or, for a salvage, also the data directory of a stopped node.
 struct RestoreSource {
-    private enum Content {
+    private enum SourceData {
         /// The ``LocalSnapshot`` keeps a downloaded file alive.
         case snapshot(Backup, LocalSnapshot)
         case directory(DataDirectory)
     }
 
     let keyring: Keyring
-    let key: SealKey
+    let sealKey: SealKey
     let region: String
     /// The result of verifying the snapshot; nil for a salvage.
     let report: SnapshotReport?
-    private let content: Content
+    private let sourceData: SourceData
 
     /// - Parameter target: The new data directory.
     init(
@@ -38,11 +38,11 @@ struct RestoreSource {
                     description: "'\(directory.path)' is a node's data directory; to read that, add --salvage")
             }
             try directory.lock()
-            key = try await seal.key(for: [try SealedKeyring(path: directory.keyringFile)], keyFile: sealKeyFile)
-            keyring = try Keyring.open(path: directory.keyringFile, seal: key)
+            sealKey = try await seal.key(for: [try SealedKeyring(path: directory.keyringFile)], keyFile: sealKeyFile)
+            keyring = try Keyring.open(path: directory.keyringFile, seal: sealKey)
             region = try directory.region()
             report = nil
-            content = .directory(directory)
+            sourceData = .directory(directory)
             return
         }
         if isSalvage, directory.path.hasSuffix("data.mdb") || access(directory.path + "/data.mdb", F_OK) == 0 {
@@ -54,18 +54,18 @@ struct RestoreSource {
         let snapshot = try await arguments.source.fetch(into: Self.downloadDirectory(beside: target))
         let backup: Backup
         if isSalvage {
-            (backup, key) = try await snapshot.opened(by: seal, sealKeyFile: sealKeyFile)
+            (backup, sealKey) = try await snapshot.opened(by: seal, sealKeyFile: sealKeyFile)
             region = try Salvage.scope(of: backup).region
             report = nil
         } else {
             let verified = try await snapshot.verified(by: seal, sealKeyFile: sealKeyFile, schema: schema)
             backup = verified.backup
-            key = verified.key
+            sealKey = verified.key
             region = verified.report.region
             report = verified.report
         }
         keyring = backup.keyring
-        content = .snapshot(backup, snapshot)
+        sourceData = .snapshot(backup, snapshot)
     }
 
     /// Returns the directory for a download: the data directory if it exists, otherwise its parent.
@@ -78,13 +78,13 @@ struct RestoreSource {
     /// Loads the state into an empty store.
     ///
     /// - Returns: The losses of a salvage; nil for a normal restore.
-    func fill(_ store: StateStore) throws -> [Salvage.Loss]? {
-        if report != nil, case .snapshot(let backup, _) = content {
+    func load(_ store: StateStore) throws -> [Salvage.Loss]? {
+        if report != nil, case .snapshot(let backup, _) = sourceData {
             try store.install(backup)
             return nil
         }
         let salvage = Salvage(into: store)
-        switch content {
+        switch sourceData {
         case .snapshot(let backup, _): try salvage.read(backup)
         case .directory(let directory):
             try salvage.read(stateDirectory: directory.stateDirectory)
@@ -92,7 +92,7 @@ struct RestoreSource {
                 let node = try NodeIdentity.read(from: directory.identityFile, keyring: keyring).node
                 try salvage.replayLog(try directory.nodeSettings(keyring: keyring, node: node))
             } catch {
-                salvage.report("the latest writes", "may be lost, because the log cannot be read: \(error)")
+                salvage.reportLoss("the latest writes", "may be lost, because the log cannot be read: \(error)")
             }
         }
         try salvage.finish()

@@ -16,7 +16,7 @@ struct SecretRestoration {
     let secret: WholeSecret
     let name: SecretName
     /// The snapshot's keys. The cluster may have rotated its keys since.
-    let oldKeys: Keyring
+    let snapshotKeyring: Keyring
     let keyring: Keyring
     /// The feature level of the running cluster.
     let level: FeatureLevel
@@ -25,34 +25,36 @@ struct SecretRestoration {
     private var account: AccountID { secret.record.account }
     /// Keeps the old ARN suffix if the name is unchanged, because policies and configurations may refer to the secret
     /// by ARN.
-    private let reference: SecretReference
+    private let secretReference: SecretReference
 
     init(
-        secret: WholeSecret, name: SecretName, from oldKeys: Keyring, keyring: Keyring, level: FeatureLevel,
+        secret: WholeSecret, name: SecretName, from snapshotKeyring: Keyring, keyring: Keyring, level: FeatureLevel,
         propose: @escaping (Mutation) throws -> Outcome
     ) {
         self.secret = secret
         self.name = name
-        self.oldKeys = oldKeys
+        self.snapshotKeyring = snapshotKeyring
         self.keyring = keyring
         self.level = level
         self.propose = propose
-        reference = SecretReference(name: name, suffix: name == secret.record.name ? secret.record.suffix : .random())
+        secretReference = SecretReference(
+            name: name, suffix: name == secret.record.name ? secret.record.suffix : .random())
     }
 
     func run() throws -> (arn: SecretARN, versionCount: Int) {
         let record = secret.record
-        try change(
+        try submit(
             .createSecret(
                 CreateSecret(
-                    secret: reference, description: record.description, tags: record.tags ?? [], type: record.type)))
+                    secret: secretReference, description: record.description, tags: record.tags ?? [], type: record.type
+                )))
         do {
-            if let policy = secret.policy { try change(.putResourcePolicy(reference, policy: policy)) }
+            if let policy = secret.policy { try submit(.putResourcePolicy(secretReference, policy: policy)) }
             let versions = try usableVersions()
             try write(versions)
             return (arn, versions.count)
         } catch {
-            do { try change(.deleteSecret(reference, .immediately)) } catch let second {
+            do { try submit(.deleteSecret(secretReference, .immediately)) } catch let second {
                 throw CommandFailure(
                     description:
                         "'\(name.rawValue)' was only partly restored: \(error); the rollback failed too: \(second). Delete it, then try again"
@@ -64,8 +66,8 @@ struct SecretRestoration {
 
     private var arn: SecretARN {
         SecretARN(
-            partition: secret.arn.partition, region: secret.arn.region, account: account, name: reference.name,
-            suffix: reference.suffix)
+            partition: secret.arn.partition, region: secret.arn.region, account: account, name: secretReference.name,
+            suffix: secretReference.suffix)
     }
 
     private struct Version {
@@ -73,7 +75,7 @@ struct SecretRestoration {
         let labels: [StagingLabel]
         let value: (kind: ValueKind, bytes: SecretBytes)
         /// The ARN of its KMS key; empty for the default key.
-        let key: String
+        let kmsKeyARN: String
         let author: String?
     }
 
@@ -81,16 +83,16 @@ struct SecretRestoration {
     private func usableVersions() throws -> [Version] {
         let scope = ARNScope(partition: arn.partition, region: arn.region)
         var versions: [Version] = []
-        try secret.open(with: oldKeys) { version, bytes in
+        try secret.forEachPlaintext(with: snapshotKeyring) { version, bytes in
             let key = secret.material(of: version.id).flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(
                 in: scope)
             versions.append(
                 Version(
-                    id: version.id, labels: version.labels, value: (version.kind, bytes), key: key ?? "",
+                    id: version.id, labels: version.labels, value: (version.kind, bytes), kmsKeyARN: key ?? "",
                     author: version.author))
         }
-        for key in Set(versions.map(\.key)) where !key.isEmpty {
-            do { try use(key: key) } catch is MissingKey { versions.removeAll { $0.key == key } }
+        for key in Set(versions.map(\.kmsKeyARN)) where !key.isEmpty {
+            do { try setKMSKey(key: key) } catch is MissingKey { versions.removeAll { $0.kmsKeyARN == key } }
         }
         if let current = secret.record.version(labelled: .current), !versions.contains(where: { $0.id == current.id }) {
             throw CommandFailure(
@@ -102,30 +104,32 @@ struct SecretRestoration {
     /// Writes each version under its original key, and finally sets the secret's own key.
     private func write(_ versions: [Version]) throws {
         let plan = VersionPlan(versions.map { $0.labels.map(\.rawValue) })
-        let needsKeys = secret.record.hasOwnKey || versions.contains { !$0.key.isEmpty }
+        let needsKeys = secret.record.hasOwnKey || versions.contains { !$0.kmsKeyARN.isEmpty }
         if !needsKeys, let name = secret.record.kmsKeyID {
-            try change(.updateSecret(UpdateSecret(secret: reference, kmsKeyID: name)))
+            try submit(.updateSecret(UpdateSecret(secret: secretReference, kmsKeyID: name)))
         }
         let cipher = ValueCipher(keyring) { [level] in level }
         for write in plan.writes {
-            let old = versions[write.place]
+            let savedVersion = versions[write.place]
             let now = WallClock.now
-            if needsKeys { try use(key: old.key) }
+            if needsKeys { try setKMSKey(key: savedVersion.kmsKeyARN) }
             let version = cipher.newVersion(
-                old.id, old.value, of: arn, at: now, under: secret.material(of: old.id), by: old.author)
-            try change(
+                savedVersion.id, savedVersion.value, of: arn, at: now, under: secret.material(of: savedVersion.id),
+                by: savedVersion.author)
+            try submit(
                 .putSecretValue(
-                    PutSecretValue(secret: reference, version: version, stages: write.labels.map { StagingLabel($0) })),
+                    PutSecretValue(
+                        secret: secretReference, version: version, stages: write.labels.map { StagingLabel($0) })),
                 at: now)
         }
-        if needsKeys { try use(key: secret.record.kmsKeyID ?? "") }
-        if let borrower = plan.removePreviousFrom {
+        if needsKeys { try setKMSKey(key: secret.record.kmsKeyID ?? "") }
+        if let removeFromIndex = plan.removePreviousFrom {
             let label = StagingLabel(VersionPlan.previousLabel)
-            let id = versions[borrower].id
-            let lender = plan.restorePreviousTo.map { versions[$0].id }
-            try change(
+            let id = versions[removeFromIndex].id
+            let moveToID = plan.restorePreviousTo.map { versions[$0].id }
+            try submit(
                 .updateSecretVersionStage(
-                    UpdateSecretVersionStage(secret: reference, stage: label, moveTo: lender, removeFrom: id)))
+                    UpdateSecretVersionStage(secret: secretReference, stage: label, moveTo: moveToID, removeFrom: id)))
         }
     }
 
@@ -137,13 +141,13 @@ struct SecretRestoration {
         }
     }
 
-    private func use(key: String) throws {
-        try change(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: reference, kmsKeyID: key))))
+    private func setKMSKey(key: String) throws {
+        try submit(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: secretReference, kmsKeyID: key))))
     }
 
-    private func change(_ command: Command, at time: Timestamp = WallClock.now) throws {
-        // The node sets the real level. It may run the previous release, which cannot decode a level newer than its
-        // own.
+    private func submit(_ command: Command, at time: Timestamp = WallClock.now) throws {
+        // Send the oldest level; the node replaces it with the real one. The node may run the previous release, which
+        // cannot decode a level newer than its own.
         let mutation = Mutation(
             account: account, at: time, keyTerm: keyring.currentTerm, level: .v0_1, command: command)
         let outcome = try propose(mutation)

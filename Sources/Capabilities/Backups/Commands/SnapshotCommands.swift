@@ -38,17 +38,17 @@ struct SnapshotArguments: ParsableArguments {
 extension LocalSnapshot {
     /// Unseals the keys in the snapshot file.
     func opened(by seal: SealOptions, sealKeyFile: String) async throws -> (backup: Backup, key: SealKey) {
-        let sealed = try Backup.keyrings(path: path)
-        let key = try await seal.key(for: sealed, keyFile: sealKeyFile)
+        let sealedKeyrings = try Backup.keyrings(path: path)
+        let key = try await seal.key(for: sealedKeyrings, keyFile: sealKeyFile)
         do {
             return (try Backup(path: path, seal: key), key)
         } catch KeyringError.wrongSeal {
-            let given = seal.isKeyFileOverridden ? "that seal" : "the key in '\(sealKeyFile)'"
-            let names = Set(sealed.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
-            let wanted =
-                names == SealLabel.first.name
+            let givenSealText = seal.isKeyFileOverridden ? "that seal" : "the key in '\(sealKeyFile)'"
+            let names = Set(sealedKeyrings.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
+            let requiredSealText =
+                names == SealLabel.initial.name
                 ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
-            throw CommandFailure(description: "\(given) does not open '\(address)'; give \(wanted)")
+            throw CommandFailure(description: "\(givenSealText) does not open '\(address)'; give \(requiredSealText)")
         } catch KeyringError.notAuthentic {
             throw CommandFailure(description: "the keys in '\(address)' were altered; use another copy")
         }
@@ -95,7 +95,7 @@ struct SnapshotReport: Encodable {
         sha256 = summary.contentHash.hex
     }
 
-    var sentence: String {
+    var summaryText: String {
         func count(_ number: UInt64, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
         return
             "'\(file)': \(count(secrets, "secret")) with \(count(versions, "value")) of cluster \(clusterId), region \(region), up to log entry \(index); "
@@ -103,7 +103,7 @@ struct SnapshotReport: Encodable {
     }
 
     func text(_ format: OutputFormat, _ prefix: String) -> String {
-        format == .json ? JSONText.line(self) : "\(prefix) \(sentence)\n"
+        format == .json ? JSONText.line(self) : "\(prefix) \(summaryText)\n"
     }
 }
 
@@ -162,10 +162,11 @@ extension SnapshotCommands {
                     progress.end()
                     FileHandles.print(report.text(format, "Saved and checked:"))
                 case .stream(let output):
-                    let image = try client.open(ClusterRequest.snapshot(isLocal: isLocal))
+                    let snapshotSocket = try client.beginRequest(ClusterRequest.snapshot(isLocal: isLocal))
                     let report = SnapshotReport(
                         try Backup.send(
-                            image: image.descriptor, to: output, keyring: keyring, seals: seals, schema: Main.schema),
+                            snapshot: snapshotSocket.descriptor, to: output, keyring: keyring, seals: seals,
+                            schema: Main.schema),
                         file: file)
                     progress.end()
                     // Report on standard error, because the snapshot may have gone to standard output.
@@ -193,7 +194,7 @@ extension SnapshotCommands {
         @OptionGroup var seal: SealOptions
 
         func run() async throws {
-            let path = try DataDirectory.givenSealKeyFile(flag: seal.sealKeyFile)
+            let path = try DataDirectory.explicitSealKeyFile(flag: seal.sealKeyFile)
             guard path != nil || seal.isKeyFileOverridden else {
                 throw CommandFailure(
                     description: "no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")

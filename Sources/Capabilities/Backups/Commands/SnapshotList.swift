@@ -33,14 +33,17 @@ struct ListSnapshots: AdminQuery {
     var nextToken: String?
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
-        try viewer.requireCluster("Snapshots hold all accounts, so only callers of the cluster's account list them.")
-        guard let store = node.prepared(BackupSettings.self).store else { return Answer(directory: nil) }
-        let rest = try await Self.all(in: store, of: node.store.keyring.clusterID).filter { entry in
+        try viewer.requireClusterAccess(
+            "Snapshots hold all accounts, so only callers of the cluster's account list them.")
+        guard let store = node.dependency(BackupSettings.self).store else { return Answer(directory: nil) }
+        let remainingSnapshots = try await Self.allSnapshots(in: store, of: node.store.keyring.clusterID).filter {
+            entry in
             nextToken.map { entry.sortKey < $0 } ?? true
         }
-        let page = Array(rest.prefix(Self.snapshotsPerPage))
+        let page = Array(remainingSnapshots.prefix(Self.snapshotsPerPage))
         return Answer(
-            directory: store.address, snapshots: page, nextToken: rest.count > page.count ? page.last?.sortKey : nil)
+            directory: store.address, snapshots: page,
+            nextToken: remainingSnapshots.count > page.count ? page.last?.sortKey : nil)
     }
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
@@ -48,7 +51,7 @@ struct ListSnapshots: AdminQuery {
     /// Lists the snapshots in the store, newest first.
     ///
     /// - Parameter cluster: A cluster ID, or nil to include all clusters.
-    static func all(in store: any SnapshotStore, of cluster: String?) async throws -> [Snapshot] {
+    static func allSnapshots(in store: any SnapshotStore, of cluster: String?) async throws -> [Snapshot] {
         try await store.list(SnapshotName.commonPrefix(cluster: cluster))
             .compactMap { name, byteCount in
                 SnapshotName.time(in: name).map { Snapshot(file: name, savedAt: $0, bytes: byteCount) }
@@ -75,37 +78,37 @@ extension SnapshotCommands {
         @OptionGroup(title: S3Options.title) var s3: S3Options
 
         func run() async throws {
-            let all = if let address { try await list(address) } else { try await askNode() }
-            FileHandles.print(options.format == .json ? JSONText.line(all) : text(all))
+            let listing = if let address { try await list(address) } else { try await listFromNode() }
+            FileHandles.print(options.format == .json ? JSONText.line(listing) : text(listing))
         }
 
         private func list(_ address: String) async throws -> ListSnapshots.Answer {
             let folder = S3Folder(
-                try RawSetting(text: address, origin: "the address").parse(S3Address.parse), try s3.read())
-            let store = S3Store(folder: folder, scratchDirectory: ".", spareByteCount: 0)
+                try RawSetting(text: address, origin: "the address").parse(S3Address.parse), try s3.makeSettings())
+            let store = S3Store(folder: folder, scratchDirectory: ".", reserveFreeByteCount: 0)
             return ListSnapshots.Answer(
-                directory: store.address, snapshots: try await ListSnapshots.all(in: store, of: nil))
+                directory: store.address, snapshots: try await ListSnapshots.allSnapshots(in: store, of: nil))
         }
 
-        private func askNode() async throws -> ListSnapshots.Answer {
+        private func listFromNode() async throws -> ListSnapshots.Answer {
             let transport = try options.connect()
-            var all = try await transport.send(ListSnapshots())
-            while let token = all.nextToken {
+            var listing = try await transport.send(ListSnapshots())
+            while let token = listing.nextToken {
                 let page = try await transport.send(ListSnapshots(nextToken: token))
-                all.snapshots += page.snapshots
-                all.nextToken = page.nextToken
+                listing.snapshots += page.snapshots
+                listing.nextToken = page.nextToken
             }
-            return all
+            return listing
         }
 
-        private func text(_ all: ListSnapshots.Answer) -> String {
-            guard let directory = all.directory else {
+        private func text(_ listing: ListSnapshots.Answer) -> String {
+            guard let directory = listing.directory else {
                 return "The node has no snapshot-directory and no snapshot-url, so it saves no scheduled snapshots.\n"
             }
-            guard !all.snapshots.isEmpty else {
+            guard !listing.snapshots.isEmpty else {
                 return "'\(directory)' has no scheduled snapshot\(address == nil ? " of this cluster" : "").\n"
             }
-            let rows = all.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)".asOneLine] }
+            let rows = listing.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)".asOneLine] }
             return TextTable.text(["SAVED", "BYTES", "FILE"], rows)
         }
     }

@@ -64,28 +64,29 @@ extension SnapshotCommands {
         func run() async throws {
             let directory = try DataDirectory(flag: dataDir)
             // A data directory that is being salvaged may contain its own seal key.
-            let old = DataDirectory(path: arguments.file)
-            let isKeyInOld =
-                old.hasNode && access(directory.defaultSealKeyFile, F_OK) != 0
-                && access(old.defaultSealKeyFile, F_OK) == 0
-            let sealPath = try (isKeyInOld ? old : directory).sealKeyFile(flag: seal.sealKeyFile)
-            let node = try firstNode.read()
+            let sourceDirectory = DataDirectory(path: arguments.file)
+            let isKeyInSource =
+                sourceDirectory.hasNode && access(directory.defaultSealKeyFile, F_OK) != 0
+                && access(sourceDirectory.defaultSealKeyFile, F_OK) == 0
+            let sealPath = try (isKeyInSource ? sourceDirectory : directory).sealKeyFile(flag: seal.sealKeyFile)
+            let node = try firstNode.parse()
             // Never overwrite existing files: they may be more valuable than the snapshot.
-            if let other = directory.entryNames(besides: sealPath).min() {
+            if let existingEntry = directory.entryNames(excluding: sealPath).min() {
                 throw CommandFailure(
-                    description: "'\(directory.path)' is not empty (it has '\(other)'); restore into a new directory")
+                    description:
+                        "'\(directory.path)' is not empty (it has '\(existingEntry)'); restore into a new directory")
             }
             let source = try await RestoreSource(
                 arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path, Main.schema)
-            let creation = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
-            let (restored, regions): (Restored, [String])
+            let directorySetup = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
+            let (restored, regions): (RestoreResult, [String])
             do {
-                (restored, regions) = try await restore(source, as: node, to: directory, undo: creation.undo)
+                (restored, regions) = try await restore(source, as: node, to: directory, undo: directorySetup.undo)
                 // The keyring file marks a directory as a node's, so it is written last.
                 try source.keyring.write(
-                    to: directory.keyringFile, restoredWith: source.key, isFirst: !seal.isKeyFileOverridden)
+                    to: directory.keyringFile, restoredWith: source.sealKey, isInitialSeal: !seal.isKeyFileOverridden)
             } catch {
-                creation.undo()
+                directorySetup.undo()
                 guard let damage = error as? StateDamage else { throw error }
                 let remedy =
                     isSalvage
@@ -94,21 +95,22 @@ extension SnapshotCommands {
                     description: "'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
             }
             guard arguments.format == .text else { return FileHandles.print(JSONText.line(restored)) }
-            let start = directory.startCommand(sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
-            let opening =
-                seal.shares.isGiven
+            let startCommand = directory.startCommand(
+                sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
+            let openHint =
+                seal.shares.hasShareSource
                 ? "Then open it with: conclave operator open --shares --data-dir '\(directory.path)'\n" : ""
-            let notes =
-                opening + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
-                + Self.note(on: regions)
-            let summary = source.report.map { "Restored \($0.sentence)\n" } ?? restored.salvageText
+            let notices =
+                openHint + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
+                + Self.pausedRegionsNotice(on: regions)
+            let summary = source.report.map { "Restored \($0.summaryText)\n" } ?? restored.salvageText
             FileHandles.print(
-                summary + "This is node \(restored.node), and the only one. Start it with: \(start)\n" + notes)
+                summary + "This is node \(restored.node), and the only one. Start it with: \(startCommand)\n" + notices)
         }
 
         /// Explains that replication is paused: the original cluster may still be running and replicating to the other
         /// regions.
-        private static func note(on regions: [String]) -> String {
+        private static func pausedRegionsNotice(on regions: [String]) -> String {
             guard !regions.isEmpty else { return "" }
             return """
                 Replicas in other regions (\(regions.joined(separator: ", "))) get nothing from this cluster. When it takes the place of the one that was \
@@ -121,13 +123,13 @@ extension SnapshotCommands {
         private func restore(
             _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory,
             undo: @escaping @Sendable () -> Void
-        ) async throws -> (Restored, [String]) {
+        ) async throws -> (RestoreResult, [String]) {
             let progress = ProgressLine(isSalvage ? "Salvaging" : "Restoring the snapshot")
             defer { progress.end() }
             let keyring = source.keyring
             let region = source.region
             let store = try directory.openStore(keyring: keyring, region: region, schema: Main.schema)
-            let losses = try source.fill(store)
+            let losses = try source.load(store)
             progress.update("Making the first node")
             try store.separateFromOriginal()
             guard let id = try store.clusterRecord()?.nextNodeID else {
@@ -135,29 +137,29 @@ extension SnapshotCommands {
             }
             let data = try NodeData(directory: directory, store: store, node: id, reserveFreeByteCount: 0)
             let key = try PrivateKey.generateP256()
-            try await Refounding(data, undo: undo).begin(as: try node.record(key: key), at: WallClock.now)
+            try await Refounding(data, undo: undo).begin(as: try node.registryEntry(key: key), at: WallClock.now)
             guard let cluster = try store.clusterRecord() else {
                 preconditionFailure("the cluster record vanished during the restore")
             }
             try NodeIdentity(first: id, key: key, of: cluster, keyring: keyring, now: WallClock.seconds)
                 .write(to: directory.identityFile, keyring: keyring)
             try TextFile.write(region + "\n", to: directory.regionFile)
-            try TextFile.write(cluster.trustedPEM, to: directory.authorityCertificateFile)
+            try TextFile.write(cluster.trustedPEM, to: directory.caFile)
             try CertificateNames.write(node.certificateNames, to: directory)
-            let restored = Restored(
+            let restored = RestoreResult(
                 clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secretCount()),
-                caFile: directory.authorityCertificateFile, lost: losses)
+                caFile: directory.caFile, lost: losses)
             return (restored, try store.regions().map(\.region.name))
         }
 
-        private struct Restored: Encodable {
+        private struct RestoreResult: Encodable {
             let clusterId: String
             let region: String
             let node: UInt64
             let secrets: UInt64
             let caFile: String
             let rotationsPaused = true
-            /// Nil without `--salvage`.
+            /// What the salvage could not recover; nil without `--salvage`.
             let lost: [Salvage.Loss]?
 
             var salvageText: String {

@@ -17,7 +17,7 @@ extension SnapshotCommands {
                 Example:
                   conclave operator snapshot schedule --every 6h --keep 14 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Option(name: .customLong("every"), help: "Time between two snapshots, like 30m, 6h or 1d.")
         var interval: String?
         @Option(
@@ -63,14 +63,14 @@ extension SnapshotCommands {
                 Example:
                   conclave operator snapshot drill --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             let progress = ProgressLine("Restoring the newest snapshot as a drill")
             defer { progress.end() }
             let answer = try node.sendRequest(BackupRequest.drill)
             progress.end()
-            let proof = try answer.decoded(SharedSnapshots.Proof.self)
+            let proof = try answer.decoded(SharedSnapshots.TestRestoreResult.self)
             FileHandles.print(
                 node.format == .json
                     ? answer.text + "\n"
@@ -104,18 +104,18 @@ extension BackupStatus {
         func time(_ seconds: Int64?) -> String {
             seconds.map { "\(UTCTime(millisecondsSince1970: $0 * 1_000).text.prefix(16)) UTC" } ?? "never"
         }
-        func failure(_ what: String, _ reason: String?, at seconds: Int64?) -> String {
-            reason.map { "\n    The next \(what) failed\(seconds.map { " at \(time($0))" } ?? ""): \($0)" } ?? ""
+        func failure(_ jobName: String, _ reason: String?, at seconds: Int64?) -> String {
+            reason.map { "\n    The next \(jobName) failed\(seconds.map { " at \(time($0))" } ?? ""): \($0)" } ?? ""
         }
         let interval = DurationText.text(Int64(intervalSeconds))
         let problem =
             saveFailure != nil
             ? "Snapshots are failing." : nodeProblem != nil ? "This node cannot save snapshots." : nil
-        let head =
+        let headline =
             problem.map { "\($0) The schedule asks for one every \(interval), and keeps the newest \(keptCount)." }
             ?? "A snapshot is saved every \(interval), and the newest \(keptCount) are kept."
         return """
-            \(head)
+            \(headline)
             Last saved:     \(time(savedAt))\(failure("one", saveFailure, at: saveFailedAt))
             Last restored:  \(time(provedAt))\(failure("proof", proofFailure, at: proofFailedAt))
             \(nodeProblem.map { "This node could not save a snapshot as the leader: \($0)\n" } ?? "")

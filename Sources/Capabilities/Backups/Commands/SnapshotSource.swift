@@ -14,34 +14,38 @@ struct SnapshotSource {
     /// - Parameter cluster: For a prefix, the cluster whose newest snapshot is used. If nil, the prefix must hold
     ///   snapshots of only one cluster.
     /// - Parameter directory: Where a download is stored, in an unlinked temporary file.
-    /// - Parameter spareByteCount: The disk space that a download must leave free there.
-    func fetch(of cluster: String? = nil, into directory: String, sparing spareByteCount: Int = 0) async throws
+    /// - Parameter reserveByteCount: The disk space that a download must leave free there.
+    func fetch(of cluster: String? = nil, into directory: String, keepingFree reserveByteCount: Int = 0) async throws
         -> LocalSnapshot
     {
-        guard S3Address.isMeant(by: text) else { return LocalSnapshot(address: text, path: try Self.path(text)) }
+        guard S3Address.hasScheme(by: text) else {
+            return LocalSnapshot(address: text, path: try Self.regularFilePath(text))
+        }
         let address = try RawSetting(text: text, origin: "the snapshot").parse(S3Address.parse)
         let object = text.hasSuffix("/") ? nil : address.object
         let store = S3Store(
-            folder: S3Folder(object?.folder ?? address, try s3.read()), scratchDirectory: directory,
-            spareByteCount: spareByteCount)
+            folder: S3Folder(object?.folder ?? address, try s3.makeSettings()), scratchDirectory: directory,
+            reserveFreeByteCount: reserveByteCount)
         let progress = ProgressLine("Downloading the snapshot")
         defer { progress.end() }
-        guard let name = object?.name else { return try await store.fetch(try await newest(in: store, of: cluster)) }
-        guard try await store.has(name) else {
+        guard let name = object?.name else {
+            return try await store.fetch(try await newestSnapshotName(in: store, of: cluster))
+        }
+        guard try await store.contains(name) else {
             throw CommandFailure(
                 description: "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
         }
         return try await store.fetch(name)
     }
 
-    private func newest(in store: S3Store, of cluster: String?) async throws -> String {
-        let all = try await ListSnapshots.all(in: store, of: cluster)
-        guard let newest = all.first else {
+    private func newestSnapshotName(in store: S3Store, of cluster: String?) async throws -> String {
+        let snapshots = try await ListSnapshots.allSnapshots(in: store, of: cluster)
+        guard let newest = snapshots.first else {
             throw CommandFailure(
                 description:
                     "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
         }
-        guard SnapshotName.isSuccessor(newest.file, of: all.map(\.file)) else {
+        guard SnapshotName.isSuccessor(newest.file, of: snapshots.map(\.file)) else {
             throw CommandFailure(
                 description: "'\(text)' has snapshots of several clusters, or of a cluster and its restored copy; "
                     + "name one that 'conclave operator snapshot list' shows for this address")
@@ -50,7 +54,7 @@ struct SnapshotSource {
     }
 
     /// Resolves symbolic links, and checks that the path is a regular file.
-    private static func path(_ file: String) throws(CommandFailure) -> String {
+    private static func regularFilePath(_ file: String) throws(CommandFailure) -> String {
         var status = stat()
         guard file != "-", stat(file, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure(

@@ -13,21 +13,21 @@ enum SnapshotTarget: Equatable {
     /// - Parameter name: The operator's argument; `-` means standard output.
     /// - Throws: ``CommandFailure`` if a snapshot cannot be written there.
     init(_ name: String) throws(CommandFailure) {
-        guard !S3Address.isMeant(by: name) else {
+        guard !S3Address.hasScheme(by: name) else {
             throw CommandFailure(
                 description:
                     "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that"
             )
         }
         var status = stat()
-        var output = stat()
+        var stdoutStatus = stat()
         let exists = stat(name, &status) == 0
         // `/dev/stdout` may be a file that the shell opened. In that case write to the open file instead of replacing
         // it.
-        let isOutput =
-            exists && fstat(STDOUT_FILENO, &output) == 0 && status.st_dev == output.st_dev
-            && status.st_ino == output.st_ino
-        if name == "-" || isOutput {
+        let isStandardOutput =
+            exists && fstat(STDOUT_FILENO, &stdoutStatus) == 0 && status.st_dev == stdoutStatus.st_dev
+            && status.st_ino == stdoutStatus.st_ino
+        if name == "-" || isStandardOutput {
             guard isatty(STDOUT_FILENO) == 0 else {
                 throw CommandFailure(
                     description:
@@ -67,10 +67,11 @@ enum SnapshotTarget: Equatable {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
-        var start = [UInt8](repeating: 0, count: 32)
-        guard read(descriptor, &start, start.count) > 0 else { return false }
+        var header = [UInt8](repeating: 0, count: 32)
+        guard read(descriptor, &header, header.count) > 0 else { return false }
         // An identity file starts with the four-byte length of its format name.
-        return start.starts(with: "conclave-keyring".utf8) || start.dropFirst(4).starts(with: "conclave-identity".utf8)
+        return header.starts(with: "conclave-keyring".utf8)
+            || header.dropFirst(4).starts(with: "conclave-identity".utf8)
     }
 
     /// Resolves all symbolic links. Returns nil and sets `errno` if the path does not exist.

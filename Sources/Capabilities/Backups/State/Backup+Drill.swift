@@ -5,11 +5,11 @@ internal import State
 
 /// The counts from a drill (a test restore).
 package struct DrillResult: Equatable, Sendable {
-    package var secrets = 0
+    package var secretCount = 0
     /// The number of values that were decrypted.
-    package var values = 0
+    package var valueCount = 0
     /// The number of values that could not be decrypted because their KMS keys were deleted.
-    package var lostValues = 0
+    package var lostValueCount = 0
 }
 
 /// Thrown when the restored state differs from the saved one.
@@ -21,34 +21,38 @@ extension Backup {
     /// Restores the whole cluster into a scratch state, compares all rows with those of the file, and opens every
     /// sealed row and every value.
     ///
-    /// - Parameters: The same as for ``StateStore/scratch(_:in:sparing:schema:)``.
+    /// - Parameter directory: Where the scratch state is created.
+    /// - Parameter reserveByteCount: The disk space that the scratch state must leave free there.
     /// - Throws: ``DrillFailure``, or any error of a restore.
-    func drill(in directory: String, sparing spareByteCount: Int, schema: Schema) throws -> DrillResult {
-        let (store, saved) = try StateStore.scratch(self, in: directory, keepingFree: spareByteCount, schema: schema)
-        var file = RowsHasher()
-        _ = try readRows { file.update(table: $0, key: $1, value: $2) }
-        guard try store.rowsHash(of: saved.tables.map(\.name)) == file.finalize() else {
+    func drill(in directory: String, keepingFree reserveByteCount: Int, schema: Schema) throws -> DrillResult {
+        let (store, savedSummary) = try StateStore.scratch(
+            self, in: directory, keepingFree: reserveByteCount, schema: schema)
+        var fileHasher = RowsHasher()
+        _ = try readRows { fileHasher.update(table: $0, key: $1, value: $2) }
+        guard try store.rowsHash(of: savedSummary.tables.map(\.name)) == fileHasher.finalize() else {
             throw DrillFailure(
                 description:
                     "what was restored of '\(path)' differs from what is in it; keep the file, and save a new one")
         }
-        let secrets: TableCheck?
-        do { secrets = try store.checkRows()["secrets"] } catch let damage as StateDamage {
+        let secretsCheck: TableCheck?
+        do { secretsCheck = try store.checkRows()["secrets"] } catch let damage as StateDamage {
             throw DrillFailure(
                 description:
                     "'\(path)' holds a damaged state: \(damage.cause); run 'conclave cluster verify', and save a new one"
             )
         }
         let result =
-            secrets.map { DrillResult(secrets: $0.rowCount, values: $0.valueCount, lostValues: $0.lostValueCount) }
+            secretsCheck.map {
+                DrillResult(secretCount: $0.rowCount, valueCount: $0.valueCount, lostValueCount: $0.destroyedValueCount)
+            }
             ?? DrillResult()
         let counts = ["secrets", "values"].map { name in
-            saved.tables.first { $0.name == name }.map { Int($0.rowCount) } ?? 0
+            savedSummary.tables.first { $0.name == name }.map { Int($0.rowCount) } ?? 0
         }
-        guard counts == [result.secrets, result.values + result.lostValues] else {
+        guard counts == [result.secretCount, result.valueCount + result.lostValueCount] else {
             throw DrillFailure(
                 description:
-                    "'\(path)' has \(counts[0]) secrets with \(counts[1]) values, and a restore \(result.secrets) with \(result.values)"
+                    "'\(path)' has \(counts[0]) secrets with \(counts[1]) values, and a restore \(result.secretCount) with \(result.valueCount)"
             )
         }
         return result

@@ -11,8 +11,8 @@ extension BackupRecord {
         writer.write(Self.format)
         writer.write(optional: schedule) { $0.write($1) }
         writer.write(optional: scheduledAt) { $0.write($1) }
-        writer.write(saves)
-        writer.write(proofs)
+        writer.write(saveProgress)
+        writer.write(drillProgress)
         writer.write(list: seals) {
             $0.write($1.node.raw)
             $0.write($1.seal)
@@ -26,8 +26,8 @@ extension BackupRecord {
             var record = BackupRecord()
             record.schedule = try reader.optional { reader throws(DecodingFailure) in try reader.backupSchedule() }
             record.scheduledAt = try reader.optional { reader throws(DecodingFailure) in try reader.timestamp() }
-            record.saves = try reader.backupProgress()
-            record.proofs = try reader.backupProgress()
+            record.saveProgress = try reader.backupProgress()
+            record.drillProgress = try reader.backupProgress()
             record.seals = try reader.list(max: StateLimits.nodeSealsMax) { reader throws(DecodingFailure) in
                 NodeSeal(node: NodeID(try reader.number()), seal: try reader.rootSeal())
             }
@@ -38,27 +38,27 @@ extension BackupRecord {
 
 /// The first byte of an encoded backup command. Numbers are never reused.
 private enum BackupCommandTag: UInt8 {
-    case schedule = 1
-    case done = 2
+    case setSchedule = 1
+    case succeeded = 2
     case failed = 3
-    case seal = 4
+    case registerSeal = 4
 }
 
 extension ByteWriter {
     mutating func write(_ command: BackupCommand) {
         switch command {
-        case .schedule(let schedule):
-            write(BackupCommandTag.schedule.rawValue)
+        case .setSchedule(let schedule):
+            write(BackupCommandTag.setSchedule.rawValue)
             write(optional: schedule) { $0.write($1) }
-        case .done(let work):
-            write(BackupCommandTag.done.rawValue)
+        case .succeeded(let work):
+            write(BackupCommandTag.succeeded.rawValue)
             write(work.rawValue)
         case .failed(let work, let reason):
             write(BackupCommandTag.failed.rawValue)
             write(work.rawValue)
             write(reason)
-        case .seal(let node, let seal):
-            write(BackupCommandTag.seal.rawValue)
+        case .registerSeal(let node, let seal):
+            write(BackupCommandTag.registerSeal.rawValue)
             write(node.raw)
             write(seal)
         }
@@ -70,7 +70,7 @@ extension ByteWriter {
     }
 
     fileprivate mutating func write(_ progress: BackupRecord.Progress) {
-        write(optional: progress.doneAt) { $0.write($1) }
+        write(optional: progress.lastSuccessAt) { $0.write($1) }
         write(optional: progress.failure) {
             $0.write($1.at)
             $0.write($1.reason)
@@ -87,10 +87,11 @@ extension ByteReader {
     mutating func backupCommand() throws(DecodingFailure) -> BackupCommand {
         guard let tag = BackupCommandTag(rawValue: try number()) else { throw .unknownValue }
         switch tag {
-        case .schedule: return .schedule(try optional { reader throws(DecodingFailure) in try reader.backupSchedule() })
-        case .done: return .done(try backupWork())
+        case .setSchedule:
+            return .setSchedule(try optional { reader throws(DecodingFailure) in try reader.backupSchedule() })
+        case .succeeded: return .succeeded(try backupWork())
         case .failed: return .failed(try backupWork(), try text(max: StateLimits.backupFailureBytesMax))
-        case .seal: return .seal(NodeID(try number()), try rootSeal())
+        case .registerSeal: return .registerSeal(NodeID(try number()), try rootSeal())
         }
     }
 
@@ -98,14 +99,14 @@ extension ByteReader {
         BackupSchedule(intervalSeconds: try number(), keptCount: try number())
     }
 
-    fileprivate mutating func backupWork() throws(DecodingFailure) -> BackupWork {
-        guard let work = BackupWork(rawValue: try number()) else { throw .unknownValue }
+    fileprivate mutating func backupWork() throws(DecodingFailure) -> BackupJob {
+        guard let work = BackupJob(rawValue: try number()) else { throw .unknownValue }
         return work
     }
 
     fileprivate mutating func backupProgress() throws(DecodingFailure) -> BackupRecord.Progress {
         BackupRecord.Progress(
-            doneAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
+            lastSuccessAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
             failure: try optional { reader throws(DecodingFailure) in
                 .init(at: try reader.timestamp(), reason: try reader.text(max: StateLimits.backupFailureBytesMax))
             })

@@ -22,7 +22,7 @@ extension BackupCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .schedule, .done, .failed, .seal: .v0_5
+        case .setSchedule, .succeeded, .failed, .registerSeal: .v0_5
         }
     }
 
@@ -40,17 +40,17 @@ extension BackupCommand: StateCommand {
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
-        case .schedule: break
-        case .done(let work): transition.recordSystemEvent(work.action)
+        case .setSchedule: break
+        case .succeeded(let work): transition.recordSystemEvent(work.action)
         case .failed(let work, let reason): transition.recordSystemEvent(work.action, error: reason)
-        case .seal(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
+        case .registerSeal(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
         }
     }
 
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
-extension BackupWork {
+extension BackupJob {
     /// The action name in the audit trail.
     fileprivate var action: String { self == .save ? "ScheduledSnapshot" : "SnapshotProof" }
 }

@@ -14,27 +14,27 @@ package struct BackupSchedule: Equatable, Sendable {
 }
 
 /// The jobs that the cluster runs automatically while it has a schedule.
-package enum BackupWork: UInt8, Sendable {
+package enum BackupJob: UInt8, Sendable {
     /// Saves a snapshot, and reads it back.
     case save = 1
-    /// Restores the newest snapshot as a test.
-    case proof = 2
+    /// Restores the newest snapshot as a test. Metrics, audit actions and JSON members call this a proof.
+    case drill = 2
 }
 
 /// A command that changes the ``BackupRecord``. Times come from the mutation's `at`.
 package enum BackupCommand: Equatable, Sendable {
     /// Sets the schedule; nil turns it off.
-    case schedule(BackupSchedule?)
-    case done(BackupWork)
+    case setSchedule(BackupSchedule?)
+    case succeeded(BackupJob)
     /// Records a failure, with its reason as a sentence.
-    case failed(BackupWork, String)
+    case failed(BackupJob, String)
     /// Registers the root key as wrapped by this node's seal. Snapshots include it, so that any node's seal can open
     /// them.
-    case seal(NodeID, RootSeal)
+    case registerSeal(NodeID, RootSeal)
 
-    static func failed(_ work: BackupWork, on node: NodeID, _ error: any Error) -> Self {
+    static func failed(_ job: BackupJob, on node: NodeID, _ error: any Error) -> Self {
         .failed(
-            work,
+            job,
             String(decoding: "node \(node): \(error)".utf8.prefix(StateLimits.backupFailureBytesMax - 8), as: UTF8.self)
         )
     }
@@ -42,7 +42,7 @@ package enum BackupCommand: Equatable, Sendable {
 
 /// The replicated backup state, which lets a new leader continue where the previous one stopped.
 package struct BackupRecord: Equatable, Sendable {
-    /// The status of one kind of ``BackupWork``.
+    /// The status of one kind of ``BackupJob``.
     package struct Progress: Equatable, Sendable {
         package struct Failure: Equatable, Sendable {
             package var at: Timestamp
@@ -50,7 +50,7 @@ package struct BackupRecord: Equatable, Sendable {
         }
 
         /// The start time of the last successful run.
-        package var doneAt: Timestamp?
+        package var lastSuccessAt: Timestamp?
         /// The failure of the last attempt; nil if it succeeded.
         package var failure: Failure?
     }
@@ -68,48 +68,48 @@ package struct BackupRecord: Equatable, Sendable {
     package var schedule: BackupSchedule?
     /// When the current or most recent schedule started. It is part of that schedule's snapshot names.
     package var scheduledAt: Timestamp?
-    /// The status of ``BackupWork/save``. Its `doneAt` is part of the newest snapshot's name.
-    package var saves = Progress()
-    package var proofs = Progress()
+    /// The status of ``BackupJob/save``. Its `lastSuccessAt` is part of the newest snapshot's name.
+    package var saveProgress = Progress()
+    package var drillProgress = Progress()
     /// Sorted by ascending node ID.
     package var seals: [NodeSeal] = []
 
     package init() {}
 
-    package mutating func change(by command: BackupCommand, at time: Timestamp) {
+    package mutating func apply(by command: BackupCommand, at time: Timestamp) {
         switch command {
-        case .schedule(let schedule):
+        case .setSchedule(let schedule):
             if self.schedule == nil, schedule != nil {
                 // Snapshots are named after their schedule's start, so those of earlier schedules are kept but no
                 // longer counted.
                 scheduledAt = time
-                saves = Progress()
-                proofs = Progress()
+                saveProgress = Progress()
+                drillProgress = Progress()
             }
             self.schedule = schedule
             // Clear failures to retry immediately: an operator who sets the schedule again has fixed the cause and is
             // waiting.
-            saves.failure = nil
-            proofs.failure = nil
-        case .done(let work): self[work] = Progress(doneAt: time)
+            saveProgress.failure = nil
+            drillProgress.failure = nil
+        case .succeeded(let work): self[work] = Progress(lastSuccessAt: time)
         case .failed(let work, let reason): self[work].failure = .init(at: time, reason: reason)
-        case .seal(let node, let seal):
+        case .registerSeal(let node, let seal):
             seals.removeAll { $0.node == node }
             seals.insert(NodeSeal(node: node, seal: seal), at: seals.firstIndex { $0.node > node } ?? seals.endIndex)
         }
     }
 
-    package subscript(work: BackupWork) -> Progress {
+    package subscript(job: BackupJob) -> Progress {
         get {
-            switch work {
-            case .save: saves
-            case .proof: proofs
+            switch job {
+            case .save: saveProgress
+            case .drill: drillProgress
             }
         }
         set {
-            switch work {
-            case .save: saves = newValue
-            case .proof: proofs = newValue
+            switch job {
+            case .save: saveProgress = newValue
+            case .drill: drillProgress = newValue
             }
         }
     }

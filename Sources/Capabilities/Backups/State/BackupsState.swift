@@ -26,6 +26,6 @@ private struct BackupsObserver: SealObserver {
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) {}
 
     func sealsWereReported(by node: NodeID, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
-        try transition.forgetRootSeal(of: node, in: &txn)
+        try transition.removeRootSeal(of: node, in: &txn)
     }
 }

@@ -13,10 +13,12 @@ extension StateStore {
     /// Returns the root key as wrapped by each node's seals. A snapshot includes these, so that any of the seals can
     /// open it.
     package func rootSeals(of keyring: Keyring) throws -> [RootSeal] {
-        let wrapped = try environment.read { txn in try backups(in: txn).seals(of: try activeNodes(in: txn)).map(\.seal)
+        let nodeSeals = try environment.read { txn in
+            try backups(in: txn).seals(of: try activeNodes(in: txn)).map(\.seal)
         }
-        let all = try seals().all
-        return Set(all).isSubset(of: keyring.seals) ? wrapped : wrapped + [keyring.rootSeal(under: all)]
+        let clusterSeals = try seals().allSeals
+        return Set(clusterSeals).isSubset(of: keyring.seals)
+            ? nodeSeals : nodeSeals + [keyring.rootSeal(under: clusterSeals)]
     }
 
     fileprivate func backups(in txn: borrowing some Transaction & ~Copyable) throws -> BackupRecord {
@@ -33,26 +35,29 @@ extension StateStore {
     ///
     /// - Parameter path: The backup file, which appears only once it is complete.
     /// - Parameter directory: The directory for the temporary local file.
-    /// - Parameter seal: See ``BackupWriter/finish(seal:schema:)``.
-    /// - Parameter spareByteCount: The disk space that must stay free in `directory`, since a node refuses writes when
+    /// - Parameter seal: The seal key with which to open the backup when verifying it; nil to use the cluster's keys.
+    /// - Parameter reserveFreeByteCount: The disk space that must stay free in `directory`, since a node refuses writes when
     ///   its disk is nearly full.
     /// - Throws: ``InsufficientScratchSpace``, or any error of ``writeSnapshot(to:isCancelled:attachment:)`` and
     ///   ``BackupWriter``.
-    package func saveBackup(to path: String, through directory: String, seal: SealKey?, sparing spareByteCount: Int)
+    package func saveBackup(
+        to path: String, scratchDirectory directory: String, seal: SealKey?, keepingFree spareByteCount: Int
+    )
         throws -> SnapshotSummary
     {
         let statistics = try environment.statistics()
         let copyCount = path.hasPrefix("\(directory)/") ? 2 : 1
         try InsufficientScratchSpace.check(
             directory, for: copyCount * (statistics.usedBytes - statistics.freeBytes), keepingFree: spareByteCount)
-        let draft = "\(directory)/scheduled"
-        defer { unlink(draft) }
-        // Copy the keyring before writing the image, since a key rotation may drop keys that the image still needs.
+        let scratchPath = "\(directory)/scheduled"
+        defer { unlink(scratchPath) }
+        // Copy the keyring before writing the snapshot, since a key rotation may drop keys that the snapshot still
+        // needs.
         let keyring = keyring.copy()
-        try writeSnapshot(to: draft) { _ in [] }
-        let image = try SnapshotInput(path: draft)
+        try writeSnapshot(to: scratchPath) { _ in [] }
+        let snapshot = try SnapshotInput(path: scratchPath)
         let writer = try BackupWriter(path: path, keyring: keyring, seals: try rootSeals(of: keyring))
-        while case let piece = try image.read(1 << 20), !piece.isEmpty { try writer.write(piece) }
+        while case let chunk = try snapshot.read(1 << 20), !chunk.isEmpty { try writer.write(chunk) }
         return try writer.finish(seal: seal, schema: schema)
     }
 }
@@ -64,15 +69,15 @@ extension BackupRecord {
 extension Transition {
     mutating func execute(_ command: BackupCommand, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try store.backups(in: txn)
-        record.change(by: command, at: mutation.at)
+        record.apply(by: command, at: mutation.at)
         record.seals = record.seals(of: try store.activeNodes(in: txn))
         try seal(tables.cluster, key: StateKeys.backups.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
         return .done
     }
 
-    /// Drops a node's entry once the ``SealRecord`` has its seals. Otherwise the entry would preserve a root key after
-    /// its rotation.
-    mutating func forgetRootSeal(of node: NodeID, in txn: inout WriteTransaction) throws {
+    /// Removes a node's wrapped root key from the ``BackupRecord`` once the ``SealRecord`` has that node's seals.
+    /// Otherwise the entry would preserve a root key after its rotation.
+    mutating func removeRootSeal(of node: NodeID, in txn: inout WriteTransaction) throws {
         var record = try store.backups(in: txn)
         guard !record.seals.isEmpty else { return }
         record.seals = record.seals(of: try store.activeNodes(in: txn).filter { $0 != node })

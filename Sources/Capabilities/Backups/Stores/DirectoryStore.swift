@@ -11,7 +11,7 @@ struct DirectoryStore: SnapshotStore {
     let probeInterval = Swift.Duration.seconds(4)
 
     func checkReachable() async throws {
-        try await SharedDirectory.check {
+        try await SharedDirectory.runWithTimeout {
             // The trailing dot makes the check fail if the path is not a directory.
             guard access("\(address)/.", R_OK | W_OK | X_OK) == 0 else {
                 let advice =
@@ -28,13 +28,13 @@ struct DirectoryStore: SnapshotStore {
         }
     }
 
-    func has(_ name: String) async throws -> Bool {
+    func contains(_ name: String) async throws -> Bool {
         try await checkReachable()
-        return try await SharedDirectory.check { access(address(of: name), F_OK) == 0 }
+        return try await SharedDirectory.runWithTimeout { access(address(of: name), F_OK) == 0 }
     }
 
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
-        try await SharedDirectory.check {
+        try await SharedDirectory.runWithTimeout {
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: address) else {
                 throw CommandFailure(
                     description:
@@ -52,13 +52,13 @@ struct DirectoryStore: SnapshotStore {
     func save(_ name: String, write: @escaping @Sendable (String) throws -> SnapshotSummary) async throws
         -> SnapshotSummary
     {
-        try await SharedDirectory.work { try write(address(of: name)) }
+        try await SharedDirectory.runSerially { try write(address(of: name)) }
     }
 
     func fetch(_ name: String) -> LocalSnapshot { LocalSnapshot(address: address(of: name), path: address(of: name)) }
 
     func delete(_ name: String) async throws {
-        try await SharedDirectory.work { try DurableFile.remove(address(of: name)) }
+        try await SharedDirectory.runSerially { try DurableFile.remove(address(of: name)) }
     }
 
     /// Does nothing: a partial file left by a crash is listed like any other, and is pruned with the snapshots of the

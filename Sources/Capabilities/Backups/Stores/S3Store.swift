@@ -15,16 +15,16 @@ final class S3Store: SnapshotStore {
 
     private let folder: S3Folder
     private let scratchDirectory: String
-    private let spareByteCount: Int
+    private let reserveFreeByteCount: Int
     /// Objects that differ from what was uploaded and have not been deleted yet.
     private let corruptObjects = Mutex<Set<String>>([])
 
     /// - Parameter scratchDirectory: Where uploads and downloads are staged.
-    /// - Parameter spareByteCount: The disk space that a download must leave free there.
-    init(folder: S3Folder, scratchDirectory: String, spareByteCount: Int) {
+    /// - Parameter reserveFreeByteCount: The disk space that a download must leave free there.
+    init(folder: S3Folder, scratchDirectory: String, reserveFreeByteCount: Int) {
         self.folder = folder
         self.scratchDirectory = scratchDirectory
-        self.spareByteCount = spareByteCount
+        self.reserveFreeByteCount = reserveFreeByteCount
     }
 
     var address: String { folder.address.description }
@@ -33,7 +33,7 @@ final class S3Store: SnapshotStore {
     let probeInterval = Swift.Duration.seconds(10)
 
     func checkReachable() async throws { try await probe { try await self.folder.checkConnection() } }
-    func has(_ name: String) async throws -> Bool { try await probe { try await self.folder.contains(name) } }
+    func contains(_ name: String) async throws -> Bool { try await probe { try await self.folder.contains(name) } }
 
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
         try await checkReachable()
@@ -43,9 +43,9 @@ final class S3Store: SnapshotStore {
     func save(_ name: String, write: @escaping @Sendable (String) throws -> SnapshotSummary) async throws
         -> SnapshotSummary
     {
-        let (summary, file) = try await SharedDirectory.work { [scratchDirectory] in
+        let (summary, file) = try await SharedDirectory.runSerially { [scratchDirectory] in
             let path = "\(scratchDirectory)/upload"
-            return (try write(path), try UnlinkedFile(taking: path))
+            return (try write(path), try UnlinkedFile(unlinking: path))
         }
         try await withErrorContext("upload '\(address(of: name))'") {
             try await folder.upload(name, byteCount: Int(summary.fileByteCount)) { range in
@@ -94,18 +94,18 @@ final class S3Store: SnapshotStore {
 
     func fetch(_ name: String) async throws -> LocalSnapshot {
         let file = try await runBlocking { try UnlinkedFile(in: self.scratchDirectory) }
-        var isFirst = true
+        var isFirstPart = true
         try await withErrorContext("download '\(address(of: name))'") {
             try await folder.download(name) { part, byteCount in
-                try await runBlocking { [self, isFirst] in
+                try await runBlocking { [self, isFirstPart] in
                     // The size comes from the store, so cap it to keep the sum with the reserve from overflowing.
-                    if isFirst {
+                    if isFirstPart {
                         try InsufficientScratchSpace.check(
-                            scratchDirectory, for: min(byteCount, 1 << 60), keepingFree: spareByteCount)
+                            scratchDirectory, for: min(byteCount, 1 << 60), keepingFree: reserveFreeByteCount)
                     }
                     try file.append(part)
                 }
-                isFirst = false
+                isFirstPart = false
             }
         }
         return LocalSnapshot(address: address(of: name), path: file.path, file: file)

@@ -12,7 +12,7 @@ protocol SnapshotStore: Sendable {
     /// Probes the store, and throws if it cannot be used or does not answer.
     func checkReachable() async throws
     /// Probes the store like ``checkReachable()``, and returns whether it has this snapshot.
-    func has(_ name: String) async throws -> Bool
+    func contains(_ name: String) async throws -> Bool
     /// Lists the files whose names have this prefix, in any order.
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)]
 

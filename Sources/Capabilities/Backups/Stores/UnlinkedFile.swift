@@ -7,7 +7,7 @@ internal import Glibc
 final class UnlinkedFile: Sendable {
     private let descriptor: CInt
     /// The path to show in errors.
-    private let origin: String
+    private let displayPath: String
 
     /// A path through which the file can be reopened.
     var path: String { "/proc/self/fd/\(descriptor)" }
@@ -16,34 +16,37 @@ final class UnlinkedFile: Sendable {
     init(in directory: String) throws(FileFailure) {
         var name = Array("\(directory)/download-XXXXXX".utf8CString)
         descriptor = mkstemp(&name)
-        origin = directory
+        displayPath = directory
         guard descriptor >= 0 else { throw FileFailure(operation: .write, path: directory, errno: errno) }
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         unlink(name)
     }
 
     /// Opens an existing file and unlinks it.
-    init(taking path: String) throws(FileFailure) {
+    init(unlinking path: String) throws(FileFailure) {
         descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        origin = path
+        displayPath = path
         guard descriptor >= 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
         unlink(path)
     }
 
     deinit { if descriptor >= 0 { close(descriptor) } }
 
-    func append(_ bytes: SecretBytes) throws(FileFailure) { try writeAll(bytes.bytes, to: descriptor, named: origin) }
+    func append(_ bytes: SecretBytes) throws(FileFailure) {
+        try writeAll(bytes.bytes, to: descriptor, named: displayPath)
+    }
 
     func read(_ range: Range<Int>) throws -> [UInt8] {
-        try [UInt8](unsafeUninitializedCapacity: range.count) { buffer, done in
-            while done < range.count {
+        try [UInt8](unsafeUninitializedCapacity: range.count) { buffer, filledCount in
+            while filledCount < range.count {
                 let count = pread(
-                    descriptor, buffer.baseAddress?.advanced(by: done), range.count - done, range.lowerBound + done)
+                    descriptor, buffer.baseAddress?.advanced(by: filledCount), range.count - filledCount,
+                    range.lowerBound + filledCount)
                 if count < 0 && errno == EINTR { continue }
                 guard count > 0 else {
-                    throw FileFailure(operation: .read, path: origin, errno: count < 0 ? errno : EIO)
+                    throw FileFailure(operation: .read, path: displayPath, errno: count < 0 ? errno : EIO)
                 }
-                done += count
+                filledCount += count
             }
         }
     }

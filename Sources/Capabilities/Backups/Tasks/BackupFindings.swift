@@ -7,13 +7,14 @@ extension BackupRecord {
     /// equals the schedule's interval.
     private static let graceSecondsRange: ClosedRange<Int64> = 10...3_600
     /// The age at which the daily test restore counts as overdue.
-    private static let proofAgeSecondsMax = SnapshotPlan.proofSeconds * 3 / 2
+    private static let testRestoreAgeSecondsMax = SnapshotPlan.testRestoreIntervalSeconds * 3 / 2
 
     /// Returns the findings about scheduled snapshots.
     ///
-    /// - Parameter hasDirectory: Whether this node has the setting `snapshot-directory` or `snapshot-url`.
-    func findings(at now: Timestamp, hasDirectory: Bool) -> [Finding] {
-        let isDirectoryMissing = !hasDirectory || saves.failure?.reason.contains(SharedSnapshots.noDirectory) == true
+    /// - Parameter hasSnapshotStore: Whether this node has the setting `snapshot-directory` or `snapshot-url`.
+    func findings(at now: Timestamp, hasSnapshotStore: Bool) -> [Finding] {
+        let isDirectoryMissing =
+            !hasSnapshotStore || saveProgress.failure?.reason.contains(SharedSnapshots.noDirectoryMessage) == true
         let setupAdvice = isDirectoryMissing ? SharedSnapshots.directoryAdvice : ""
         guard let schedule, let scheduledAt else {
             return [
@@ -26,41 +27,43 @@ extension BackupRecord {
         }
         let interval = Int64(schedule.intervalSeconds)
         let graceSeconds = min(max(interval, Self.graceSecondsRange.lowerBound), Self.graceSecondsRange.upperBound)
-        let saveDue = saves.doneAt?.adding(milliseconds: interval * 1_000) ?? scheduledAt
+        let saveDueAt = saveProgress.lastSuccessAt?.adding(milliseconds: interval * 1_000) ?? scheduledAt
         // Setting the schedule again ends the backoff after a failure.
-        let retry =
+        let retryAdvice =
             setupAdvice
             + "conclave operator snapshot schedule --every \(DurationText.text(interval)) --data-dir DIRECTORY"
         let (severity, neverSavedNote): (Finding.Severity, String) =
-            saves.doneAt == nil ? (.critical, " This schedule has never saved one.") : (.warning, "")
+            saveProgress.lastSuccessAt == nil ? (.critical, " This schedule has never saved one.") : (.warning, "")
         var findings: [Finding] = []
-        if let failure = saves.failure {
+        if let failure = saveProgress.failure {
             let text = "The last snapshot failed on \(failure.reason).\(neverSavedNote) Fix the cause, then retry."
             findings.append(
-                Finding("backup-failing", severity, text: text, advice: retry, since: min(saveDue, failure.at)))
-        } else if saveDue.adding(milliseconds: graceSeconds * 1_000) < now {
+                Finding("backup-failing", severity, text: text, advice: retryAdvice, since: min(saveDueAt, failure.at)))
+        } else if saveDueAt.adding(milliseconds: graceSeconds * 1_000) < now {
             findings.append(
                 Finding(
                     "backup-overdue", severity,
                     text:
                         "A snapshot is overdue.\(neverSavedNote) The leader saves it, and needs a majority, a correct clock and a store that answers.",
-                    advice: setupAdvice + "conclave operator snapshot schedule --data-dir DIRECTORY", since: saveDue))
+                    advice: setupAdvice + "conclave operator snapshot schedule --data-dir DIRECTORY", since: saveDueAt))
         }
-        guard saves.doneAt != nil else { return findings }
-        let drill = "conclave operator snapshot drill --data-dir DIRECTORY"
-        let proofDue =
-            proofs.doneAt?.adding(milliseconds: Self.proofAgeSecondsMax * 1_000)
+        guard saveProgress.lastSuccessAt != nil else { return findings }
+        let drillCommand = "conclave operator snapshot drill --data-dir DIRECTORY"
+        let testRestoreDueAt =
+            drillProgress.lastSuccessAt?.adding(milliseconds: Self.testRestoreAgeSecondsMax * 1_000)
             ?? scheduledAt.adding(milliseconds: 2 * graceSeconds * 1_000)
-        if let failure = proofs.failure {
+        if let failure = drillProgress.failure {
             let text =
                 "The test restore of the newest snapshot failed on \(failure.reason). Fix the cause, then try again."
-            findings.append(Finding("backup-unproved", .warning, text: text, advice: drill))
-        } else if proofDue < now {
+            findings.append(Finding("backup-unproved", .warning, text: text, advice: drillCommand))
+        } else if testRestoreDueAt < now {
             let text =
-                "No snapshot has been restored as a test \(proofs.doneAt == nil ? "yet" : "for more than a day and a half")."
+                "No snapshot has been restored as a test \(drillProgress.lastSuccessAt == nil ? "yet" : "for more than a day and a half")."
             // The grace period covers a late first snapshot, since the first test restore can only follow it.
             findings.append(
-                Finding("backup-unproved", .warning, text: text, advice: drill, since: proofDue, grace: .seconds(10)))
+                Finding(
+                    "backup-unproved", .warning, text: text, advice: drillCommand, since: testRestoreDueAt,
+                    grace: .seconds(10)))
         }
         return findings
     }

@@ -17,15 +17,15 @@ struct RootSealTask: Sendable {
     /// Runs until it is cancelled or the cluster reaches level `v0_6`.
     func run() async {
         while level < .v0_6 {
-            var pause = Swift.Duration.milliseconds(250)
+            var delay = Swift.Duration.milliseconds(250)
             do {
-                if try await registerSeal() { pause = .seconds(1) }
+                if try await registerSeal() { delay = .seconds(1) }
             } catch {
                 // Debug level only: a cluster that accepts no writes is reported elsewhere.
                 node.logger.debug("the seals are not up to date", metadata: ["error": "\(error)"])
-                pause = .seconds(2)
+                delay = .seconds(2)
             }
-            guard (try? await Task.sleep(for: pause)) != nil else { return }
+            guard (try? await Task.sleep(for: delay)) != nil else { return }
         }
     }
 
@@ -33,11 +33,12 @@ struct RootSealTask: Sendable {
     private func registerSeal() async throws -> Bool {
         let id = node.member.node.id
         let store = node.store
-        let notice = BackupRecord.NodeSeal(node: id, seal: store.keyring.rootSeal)
-        guard level == .v0_5, try store.seals().own[id] == nil, try !store.backups().seals.contains(notice) else {
+        let nodeSeal = BackupRecord.NodeSeal(node: id, seal: store.keyring.rootSeal)
+        guard level == .v0_5, try store.seals().ownSealsByNode[id] == nil, try !store.backups().seals.contains(nodeSeal)
+        else {
             return false
         }
-        _ = try await node.member.change(.backups(.seal(id, notice.seal)))
+        _ = try await node.member.proposeAndWait(.backups(.registerSeal(id, nodeSeal.seal)))
         return true
     }
 }

@@ -4,10 +4,10 @@ internal import NIOPosix
 
 /// Runs file operations for a network directory on dedicated threads, so that a hung mount blocks nothing else.
 enum SharedDirectory {
-    /// How long a check waits before it reports that the directory does not answer.
+    /// How long ``runWithTimeout(_:)`` waits before it reports that the directory does not answer.
     private static let timeout = TimeAmount.seconds(10)
-    private static let checkThread = makeThread()
-    private static let workThread = makeThread()
+    private static let shortOperationThread = makeThread()
+    private static let longOperationThread = makeThread()
 
     private static func makeThread() -> NIOThreadPool {
         let pool = NIOThreadPool(numberOfThreads: 1)
@@ -18,7 +18,8 @@ enum SharedDirectory {
     /// Runs a short operation with a timeout.
     ///
     /// - Throws: ``CommandFailure`` on timeout, or any error of `body`.
-    static func check<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
+    static func runWithTimeout<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result
+    {
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = eventLoop.makePromise(of: Result.self)
         let timer = eventLoop.scheduleTask(in: timeout) {
@@ -26,12 +27,12 @@ enum SharedDirectory {
                 CommandFailure(description: "the snapshot-directory does not answer; is the machine that has it up?"))
         }
         defer { timer.cancel() }
-        return try await run(on: checkThread, promise, body)
+        return try await run(on: shortOperationThread, promise, body)
     }
 
     /// Runs long operations one at a time. If the task is cancelled, this returns early while the operation continues.
-    static func work<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
-        try await run(on: workThread, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
+    static func runSerially<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
+        try await run(on: longOperationThread, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
     }
 
     private static func run<Result: Sendable>(

@@ -10,15 +10,16 @@ internal import Synchronization
 /// Manages the scheduled snapshots in the store that the nodes of a cluster share. Thread-safe.
 final class SharedSnapshots: Sendable {
     /// The result of a test restore.
-    struct Proof: Codable, Sendable {
+    struct TestRestoreResult: Codable, Sendable {
         var file: String
         var secrets: Int
         var values: Int
     }
 
-    /// The cluster stores a failure as text, and other nodes match on these words.
-    static let noDirectory = "this node has no snapshot-directory"
-    /// The advice that a finding puts before its command if a node lacks the setting.
+    /// Part of the error text of a node without a snapshot store. The cluster records a failure only as text, so other
+    /// nodes recognize this cause by these words.
+    static let noDirectoryMessage = "this node has no snapshot-directory"
+    /// Setup instructions that the backup findings put before their suggested command if a node has no snapshot store.
     static let directoryAdvice =
         "Set snapshot-directory or snapshot-url to the same place on every node, and restart each node "
         + "(with the Helm chart, only set backups.s3.url or backups.existingClaim). Then: "
@@ -36,23 +37,23 @@ final class SharedSnapshots: Sendable {
     }
 
     /// Returns the naming scheme of the current or most recent schedule; nil if there has never been one.
-    private func names(_ backups: BackupRecord) -> SnapshotName? {
+    private func namingScheme(_ backups: BackupRecord) -> SnapshotName? {
         backups.scheduledAt.map { SnapshotName(cluster: store.keyring.clusterID, scheduledAt: $0) }
     }
 
     /// The name of the snapshot that the cluster saved last; nil before the first.
-    private func newest(_ backups: BackupRecord) -> String? {
-        backups.saves.doneAt.flatMap { names(backups)?.text(at: $0) }
+    private func newestSnapshotName(_ backups: BackupRecord) -> String? {
+        backups.saveProgress.lastSuccessAt.flatMap { namingScheme(backups)?.fileName(at: $0) }
     }
 
     private func requireSnapshotStore() throws -> any SnapshotStore {
-        guard let place = settings.store else {
+        guard let snapshotStore = settings.store else {
             throw CommandFailure(
                 description:
-                    "\(Self.noDirectory) and no snapshot-url; name the same place in the configuration of every node, and restart it"
+                    "\(Self.noDirectoryMessage) and no snapshot-url; name the same place in the configuration of every node, and restart it"
             )
         }
-        return place
+        return snapshotStore
     }
 
     /// Checks that this node could save a snapshot as the leader, and that it sees the newest one.
@@ -65,11 +66,11 @@ final class SharedSnapshots: Sendable {
     /// - Returns: An error to report if the store answers but lacks the newest snapshot; otherwise nil.
     private func probeNewest(_ backups: BackupRecord) async throws -> CommandFailure? {
         let snapshotStore = try requireSnapshotStore()
-        guard let name = newest(backups) else {
+        guard let name = newestSnapshotName(backups) else {
             try await snapshotStore.checkReachable()
             return nil
         }
-        if try await snapshotStore.has(name) { return nil }
+        if try await snapshotStore.contains(name) { return nil }
         return CommandFailure(
             description:
                 "the newest snapshot is not here, '\(snapshotStore.address(of: name))'; \(snapshotStore.missingSnapshotHint)"
@@ -81,45 +82,50 @@ final class SharedSnapshots: Sendable {
         do {
             // A snapshot in the wrong place is better than none.
             if let missing = try await probeNewest(backups) { logger.warning("\(missing)") }
-        } catch let unreadable as CommandFailure {
+        } catch let probeFailure as CommandFailure {
             // The last snapshot may be unreadable in a store that works, for example because its key is disabled.
-            guard (try? await requireSnapshotStore().checkReachable()) != nil else { throw unreadable }
-            logger.warning("\(unreadable)")
+            guard (try? await requireSnapshotStore().checkReachable()) != nil else { throw probeFailure }
+            logger.warning("\(probeFailure)")
         }
-        guard let schedule = backups.schedule, let names = names(backups) else {
+        guard let schedule = backups.schedule, let names = namingScheme(backups) else {
             throw CommandFailure(description: "the schedule of snapshots has ended")
         }
         let snapshotStore = try requireSnapshotStore()
-        let name = names.text(at: time)
-        let count = Int(schedule.keptCount)
+        let name = names.fileName(at: time)
+        let retentionCount = Int(schedule.keptCount)
         // Discard only older uploads: a node that has lost the leadership must not abort the next leader's upload.
-        let unfinished = await cleanUp {
-            try await snapshotStore.discardUnfinished(names.prefix) { names.isOwn($0) && $0 < name }
+        let discardFailure = await cleanUp {
+            try await snapshotStore.discardUnfinished(names.prefix) { names.isInSchedule($0) && $0 < name }
         }
         // Prune before saving too, since the operator may have lowered the count because the disk is full. Leftovers of
         // a failed attempt do not count as kept.
-        if let last = newest(backups) {
-            _ = await cleanUp { try await deleteOld(names, in: snapshotStore, keeping: count, upTo: min(last, name)) }
+        if let previousName = newestSnapshotName(backups) {
+            _ = await cleanUp {
+                try await deleteOldSnapshots(
+                    names, in: snapshotStore, keeping: retentionCount, upTo: min(previousName, name))
+            }
         }
         try Task.checkCancellation()
         let summary = try await snapshotStore.save(name) { [store, settings] path in
             try store.saveBackup(
-                to: path, through: DataDirectory(path: settings.dataDirectory).snapshotDirectory,
-                seal: store.keyring.seals.map(\.label) == [.first] ? try SealKey(keyFile: settings.sealKeyFile) : nil,
-                sparing: settings.reserveFreeByteCount)
+                to: path, scratchDirectory: DataDirectory(path: settings.dataDirectory).snapshotDirectory,
+                seal: store.keyring.seals.map(\.label) == [.initial] ? try SealKey(keyFile: settings.sealKeyFile) : nil,
+                keepingFree: settings.reserveFreeByteCount)
         }
-        let old = await cleanUp { try await deleteOld(names, in: snapshotStore, keeping: count, upTo: name) }
-        pruningFailure.withLock { $0 = (old ?? unfinished).map { (time, $0) } }
+        let pruneFailure = await cleanUp {
+            try await deleteOldSnapshots(names, in: snapshotStore, keeping: retentionCount, upTo: name)
+        }
+        pruningFailure.withLock { $0 = (pruneFailure ?? discardFailure).map { (time, $0) } }
         return SnapshotReport(summary, file: snapshotStore.address(of: name))
     }
 
-    private func deleteOld(
-        _ names: SnapshotName, in snapshotStore: any SnapshotStore, keeping count: Int, upTo newest: String
+    private func deleteOldSnapshots(
+        _ scheme: SnapshotName, in snapshotStore: any SnapshotStore, keeping count: Int, upTo newest: String
     ) async throws {
         var failures: [CommandFailure] = []
         let deadline = ContinuousClock.now + .seconds(10)
-        for name in names.obsolete(
-            of: try await snapshotStore.list(names.prefix).map(\.name), keeping: count, upTo: newest)
+        for name in scheme.obsoleteFiles(
+            of: try await snapshotStore.list(scheme.prefix).map(\.name), keeping: count, upTo: newest)
         {
             do {
                 try await snapshotStore.delete(name)
@@ -148,7 +154,7 @@ final class SharedSnapshots: Sendable {
     /// Reports a failed cleanup, but only on the node that saved the newest snapshot.
     func pruningFindings(_ backups: BackupRecord) -> [Finding] {
         guard let schedule = backups.schedule, let (time, reason) = pruningFailure.withLock({ $0 }),
-            time == backups.saves.doneAt
+            time == backups.saveProgress.lastSuccessAt
         else { return [] }
         return [
             Finding(
@@ -160,11 +166,11 @@ final class SharedSnapshots: Sendable {
     }
 
     /// Restores the newest snapshot into scratch space in this node's data directory, and checks that it is complete.
-    func testRestore(_ backups: BackupRecord) async throws -> Proof {
+    func testRestore(_ backups: BackupRecord) async throws -> TestRestoreResult {
         try await check(backups)
-        guard let name = newest(backups) else {
+        guard let name = newestSnapshotName(backups) else {
             let cause =
-                switch (backups.schedule, backups.saves.failure) {
+                switch (backups.schedule, backups.saveProgress.failure) {
                 case (nil, _): "schedule snapshots with 'conclave operator snapshot schedule --every 6h'"
                 case (_, let failure?): "the last try failed: \(failure.reason)"
                 case (_, nil): "try again when the first one is saved"
@@ -173,16 +179,16 @@ final class SharedSnapshots: Sendable {
         }
         let snapshot = try await requireSnapshotStore().fetch(name)
         do {
-            let sealed = try await SharedDirectory.work { try Backup.keyrings(path: snapshot.path) }
+            let sealedKeyrings = try await SharedDirectory.runSerially { try Backup.keyrings(path: snapshot.path) }
             let key = await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: store.keyring.clusterID).key(
-                among: store.keyring.seals, opening: sealed)
-            return try await SharedDirectory.work { [store, settings] in
+                among: store.keyring.seals, opening: sealedKeyrings)
+            return try await SharedDirectory.runSerially { [store, settings] in
                 // Open it with a seal, as a real restore does. A node that joined later, or has only shares, falls back
                 // to the cluster's keys.
-                let backup = try Backup(path: snapshot.path, seal: key, else: store.keyring)
+                let backup = try Backup(path: snapshot.path, seal: key, fallback: store.keyring)
                 let result = try backup.drill(
-                    in: settings.dataDirectory, sparing: settings.reserveFreeByteCount, schema: store.schema)
-                return Proof(file: snapshot.address, secrets: result.secrets, values: result.values)
+                    in: settings.dataDirectory, keepingFree: settings.reserveFreeByteCount, schema: store.schema)
+                return TestRestoreResult(file: snapshot.address, secrets: result.secretCount, values: result.valueCount)
             }
         } catch let error as SnapshotError {
             throw CommandFailure(description: "'\(snapshot.address)' cannot be restored: \(error)")

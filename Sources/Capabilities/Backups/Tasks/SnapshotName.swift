@@ -21,24 +21,26 @@ struct SnapshotName {
     /// Returns the name prefix for all schedules of a cluster, or for all clusters if `cluster` is nil.
     static func commonPrefix(cluster: String?) -> String { "conclave-" + (cluster.map { "\($0.prefix(8))-" } ?? "") }
 
-    /// Whether `newest` supersedes all of these snapshots: they belong to one cluster, and no earlier schedule saved
-    /// one after its schedule started. Otherwise it may come from a restored copy that ran alongside the original.
+    /// Whether `newest` supersedes all of `names`: they belong to one cluster, and no earlier schedule saved a snapshot
+    /// after the schedule of `newest` started. If not, `newest` may come from a restored copy that ran alongside the
+    /// original.
     static func isSuccessor(_ newest: String, of names: [String]) -> Bool {
-        func origin(_ name: String) -> (cluster: Substring?, scheduledAt: Int64) {
+        func parseSchedule(_ name: String) -> (cluster: Substring?, scheduledAt: Int64) {
             let parts = name.split(separator: "-").dropFirst()
             return (
                 parts.first, parts.dropFirst().first.flatMap { UInt32($0, radix: 16) }.map { Int64($0) * 1_000 } ?? 0
             )
         }
-        let own = origin(newest)
-        let start = UTCTime(millisecondsSince1970: own.scheduledAt).text.prefix(19) + "Z"
+        let newestSchedule = parseSchedule(newest)
+        let scheduleStart = UTCTime(millisecondsSince1970: newestSchedule.scheduledAt).text.prefix(19) + "Z"
         return names.allSatisfy { name in
-            origin(name).cluster == own.cluster
-                && (origin(name).scheduledAt >= own.scheduledAt || time(in: name) ?? "" <= start)
+            parseSchedule(name).cluster == newestSchedule.cluster
+                && (parseSchedule(name).scheduledAt >= newestSchedule.scheduledAt
+                    || time(in: name) ?? "" <= scheduleStart)
         }
     }
 
-    func text(at time: Timestamp) -> String {
+    func fileName(at time: Timestamp) -> String {
         let time = UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix { $0 != "." }
         return prefix + time.filter { $0 != ":" && $0 != "-" } + "Z" + Self.suffix
     }
@@ -48,12 +50,12 @@ struct SnapshotName {
     /// - Parameter names: All file names in the directory.
     /// - Parameter newest: The newest snapshot that counts. A later name comes from a wrong clock, and must not
     ///   displace a good snapshot.
-    func obsolete(of names: [String], keeping count: Int, upTo newest: String) -> [String] {
-        let kept = names.filter { isOwn($0) && $0 <= newest }.sorted().suffix(count)
+    func obsoleteFiles(of names: [String], keeping count: Int, upTo newest: String) -> [String] {
+        let kept = names.filter { isInSchedule($0) && $0 <= newest }.sorted().suffix(count)
         guard let oldest = kept.first else { return [] }
         return names.filter { name in
             let file = DurableFile.targetName(ofTemporary: name) ?? name
-            return isOwn(file) && file < oldest
+            return isInSchedule(file) && file < oldest
         }
     }
 
@@ -70,7 +72,8 @@ struct SnapshotName {
         String(text.map { $0.isASCII && $0.isNumber ? "0" : $0 }) == "00000000T000000Z"
     }
 
-    func isOwn(_ name: String) -> Bool {
+    /// Whether `name` is the name of a complete snapshot of this schedule.
+    func isInSchedule(_ name: String) -> Bool {
         guard name.hasPrefix(prefix), name.hasSuffix(Self.suffix) else { return false }
         return Self.isTime(name.dropFirst(prefix.count).dropLast(Self.suffix.count))
     }

@@ -4,28 +4,28 @@ internal import State
 /// previous one stopped.
 enum SnapshotPlan {
     /// The interval between test restores. It is long because a restore reads and writes the whole state.
-    static let proofSeconds: Int64 = 86_400
+    static let testRestoreIntervalSeconds: Int64 = 86_400
 
     /// The delay after a failure, in seconds. A test restore waits longer, since a bad snapshot stays bad until there
     /// is a newer one.
-    private static func retryDelaySeconds(for work: BackupWork) -> Int64 { work == .save ? 300 : 3_600 }
+    private static func retryDelaySeconds(for work: BackupJob) -> Int64 { work == .save ? 300 : 3_600 }
 
     /// - Parameter leadingSince: When this node became the leader. Earlier failures are retried immediately, since this
     ///   node or its settings may not have the fault.
     /// - Returns: Nil if no job is due.
-    static func next(_ backups: BackupRecord, at now: Timestamp, leadingSince: Timestamp) -> BackupWork? {
+    static func nextJob(_ backups: BackupRecord, at now: Timestamp, leadingSince: Timestamp) -> BackupJob? {
         guard let schedule = backups.schedule else { return nil }
-        func isDue(_ work: BackupWork, every seconds: Int64) -> Bool {
+        func isDue(_ work: BackupJob, every seconds: Int64) -> Bool {
             let failedAt = backups[work].failure.flatMap { $0.at >= leadingSince ? $0.at : nil }
-            return isPast(seconds, since: backups[work].doneAt, at: now)
-                && isPast(retryDelaySeconds(for: work), since: failedAt, at: now)
+            return hasElapsed(seconds, since: backups[work].lastSuccessAt, at: now)
+                && hasElapsed(retryDelaySeconds(for: work), since: failedAt, at: now)
         }
         // The test restore has priority: if a snapshot takes as long as its interval, the next save is always due.
-        if backups.saves.doneAt != nil, isDue(.proof, every: proofSeconds) { return .proof }
+        if backups.saveProgress.lastSuccessAt != nil, isDue(.drill, every: testRestoreIntervalSeconds) { return .drill }
         return isDue(.save, every: Int64(schedule.intervalSeconds)) ? .save : nil
     }
 
-    private static func isPast(_ seconds: Int64, since time: Timestamp?, at now: Timestamp) -> Bool {
+    private static func hasElapsed(_ seconds: Int64, since time: Timestamp?, at now: Timestamp) -> Bool {
         // Use the absolute difference, since a time in the future comes from a wrong clock.
         time.map { abs(now.millisecondsSince1970 - $0.millisecondsSince1970) >= seconds * 1_000 } ?? true
     }

@@ -15,7 +15,7 @@ final class SnapshotStoreMonitor: Sendable {
     /// The data directory, quoted for the shell. A relative path becomes a placeholder, since the operator's working
     /// directory may differ.
     private let dataDirectory: String
-    private let problem = Mutex<String?>(nil)
+    private let lastProbeError = Mutex<String?>(nil)
 
     init(_ snapshots: SharedSnapshots, on node: NodeID, dataDirectory path: String) {
         self.snapshots = snapshots
@@ -28,21 +28,21 @@ final class SnapshotStoreMonitor: Sendable {
         var delay: Swift.Duration
         repeat {
             delay = Self.defaultInterval
-            var found: String?
+            var probeError: String?
             if let backups = try? snapshots.store.backups(), backups.schedule != nil {
                 do {
                     try await snapshots.check(backups)
                     delay = snapshots.settings.store?.probeInterval ?? delay
-                } catch { found = "\(error)" }
+                } catch { probeError = "\(error)" }
             }
-            problem.withLock { [found] in $0 = found }
+            lastProbeError.withLock { [probeError] in $0 = probeError }
         } while (try? await Task.sleep(for: delay)) != nil
     }
 
     var findings: [Finding] {
-        guard let problem = problem.withLock({ $0 }) else { return [] }
+        guard let problem = lastProbeError.withLock({ $0 }) else { return [] }
         let setupAdvice = snapshots.settings.store == nil ? SharedSnapshots.directoryAdvice : ""
-        // The finding has a grace period, because a single probe may miss a snapshot that a newer one has just
+        // Report only after a grace period, because a single probe may miss a snapshot that a newer one has just
         // replaced.
         return [
             Finding(

@@ -5,7 +5,8 @@ internal import Telemetry
 
 internal import struct Raft.NodeID
 
-/// Saves and test-restores the scheduled snapshots while this node is the leader. See ``SnapshotPlan``.
+/// Saves and test-restores the scheduled snapshots while this node is the leader. ``SnapshotPlan`` decides which job is
+/// due.
 struct SnapshotTask: LeaderTask {
     /// The delay between checks of the schedule.
     private static let pollInterval = Swift.Duration.seconds(1)
@@ -23,7 +24,7 @@ struct SnapshotTask: LeaderTask {
             leadingSince = min(leadingSince, now)
             // Require a confirmed clock, because a snapshot is named by its time and displaces an older one.
             guard clock.verdict(on: now) == .confirmed, let backups = try? snapshots.store.backups(),
-                let work = SnapshotPlan.next(backups, at: now, leadingSince: leadingSince)
+                let work = SnapshotPlan.nextJob(backups, at: now, leadingSince: leadingSince)
             else {
                 await state.sleep(Self.pollInterval)
                 continue
@@ -39,7 +40,7 @@ struct SnapshotTask: LeaderTask {
     }
 
     /// - Returns: The command that records the result; nil if this node is no longer the leader.
-    private func perform(_ work: BackupWork, _ backups: BackupRecord, at now: Timestamp) async -> BackupCommand? {
+    private func perform(_ work: BackupJob, _ backups: BackupRecord, at now: Timestamp) async -> BackupCommand? {
         do {
             switch work {
             case .save:
@@ -47,13 +48,13 @@ struct SnapshotTask: LeaderTask {
                 logger.notice(
                     "saved a snapshot and read it back",
                     metadata: ["file": "\(report.file)", "secrets": "\(report.secrets)", "bytes": "\(report.bytes)"])
-            case .proof:
-                let proof = try await snapshots.testRestore(backups)
+            case .drill:
+                let result = try await snapshots.testRestore(backups)
                 logger.notice(
                     "restored the newest snapshot as a test",
-                    metadata: ["file": "\(proof.file)", "secrets": "\(proof.secrets)", "values": "\(proof.values)"])
+                    metadata: ["file": "\(result.file)", "secrets": "\(result.secrets)", "values": "\(result.values)"])
             }
-            return .done(work)
+            return .succeeded(work)
         } catch is CancellationError {
             return nil
         } catch {

@@ -5,8 +5,8 @@ extension Service {
     /// The console's part of the service `conclave`, which holds the operations that AWS has no equivalent for.
     static let conclaveCluster = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [DescribeCluster.self],
-        writes: .afterBarrier,
-        recorded: RecordedParameters(""), secretMembers: [], components: [ClusterDescriber.self])
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [ClusterDescriber.self])
 }
 
 /// Produces the answer for ``DescribeCluster``. Each node has one instance.

@@ -71,7 +71,7 @@ struct AccessCommands: AsyncParsableCommand {
                 requestId: requestId)
             var reader = try await TrailReader(transport, command: "explain")
             var refusals = [PastRefusal]()
-            for record in try await reader.newest(requestId == nil ? 5 : 1, of: search) {
+            for record in try await reader.newestRecords(requestId == nil ? 5 : 1, of: search) {
                 refusals.append(try await PastRefusal(record, using: transport, context: context))
             }
             let text =

@@ -1,7 +1,7 @@
 package import AuditRecords
 internal import Operator
 
-/// The answer's body is an ``AccessAnswer``.
+/// Lets the command line send an ``AccessQuery`` as an admin request. The response body is an ``AccessAnswer``.
 extension AccessQuery: AdminRequest {
     package static var envelope: String? { "explainAccess" }
     package var timeoutSeconds: Int { 60 }

@@ -23,18 +23,18 @@ struct PastRefusal: Encodable {
             let arn, principalId, userName: String?
             let sessionContext: Session?
         }
-        struct Additions: Decodable { let denied: [String]? }
+        struct AdditionalEventData: Decodable { let denied: [String]? }
 
         let requestID: String
         let userIdentity: Identity
         let userAgent, errorMessage: String?
-        let additionalEventData: Additions
+        let additionalEventData: AdditionalEventData
     }
 
     init(_ record: FoundRecord, using transport: QueryTransport, context: [String: [String]]) async throws {
         let event = try JSONDecoder().decode(Event.self, from: Data(record.cloudTrailEvent.utf8))
-        let denied = event.additionalEventData.denied?.first
-        let batchMessage = denied.map {
+        let deniedSecret = event.additionalEventData.denied?.first
+        let batchMessage = deniedSecret.map {
             "In a batch, not authorized to perform: secretsmanager:GetSecretValue on resource: \($0)"
         }
         requestId = event.requestID
@@ -42,31 +42,31 @@ struct PastRefusal: Encodable {
         message = event.errorMessage ?? batchMessage ?? ""
         // A call may need several permissions; AWS's error message names the missing one.
         let words = message.split(separator: " ").map(String.init)
-        func word(after mark: String) -> String? { words.drop { $0 != mark }.dropFirst().first }
-        let named = word(after: "resource:").flatMap { $0.hasPrefix("arn:") ? $0 : nil }
+        func word(after marker: String) -> String? { words.drop { $0 != marker }.dropFirst().first }
+        let resourceInMessage = word(after: "resource:").flatMap { $0.hasPrefix("arn:") ? $0 : nil }
         var context = context
         let session = event.userIdentity.sessionContext
         let isSignIn = record.service == "signin"
-        let facts = [
+        let recordedContext = [
             ("aws:SourceIp", record.address), ("aws:UserAgent", event.userAgent),
             ("aws:SourceIdentity", session?.sourceIdentity),
             ("aws:MultiFactorAuthPresent", session?.attributes?["mfaAuthenticated"]),
         ]
-        for (key, value) in facts {
+        for (key, value) in recordedContext {
             context[key] = context[key] ?? value.map { [$0] }
         }
         let query = ExplainAccess(
             principal: (isSignIn ? event.userIdentity.userName : event.userIdentity.arn) ?? event.userIdentity
                 .principalId ?? "",
             action: isSignIn ? "SignIn" : word(after: "perform:") ?? "\(record.service ?? ""):\(record.action)",
-            resource: named ?? record.secrets.first ?? record.resources.first ?? "*", context: context)
+            resource: resourceInMessage ?? record.secrets.first ?? record.resources.first ?? "*", context: context)
         do { answer = try await transport.explain(query) } catch { problem = "\(error)" }
     }
 
     var text: String {
-        let now =
+        let currentDecision =
             answer.map { "With the current policies:\n" + AccessReport($0).text }
             ?? "It cannot be decided again: \(problem?.asOneLine ?? "").\n"
-        return "Request \(requestId), \(time)\n\(message.asOneLine)\n\n\(now)"
+        return "Request \(requestId), \(time)\n\(message.asOneLine)\n\n\(currentDecision)"
     }
 }

@@ -1,7 +1,7 @@
 /// A pattern with the wildcards of policies. A policy variable can have any value, so it counts as `*`.
 struct Glob {
-    private static let any = UInt8(ascii: "*")
-    private static let one = UInt8(ascii: "?")
+    private static let anySequence = UInt8(ascii: "*")
+    private static let anyCharacter = UInt8(ascii: "?")
 
     private var bytes: [UInt8] = []
     private(set) var variables: [String] = []
@@ -9,7 +9,7 @@ struct Glob {
     init(_ text: String) {
         var rest = text[...]
         while let start = rest.firstRange(of: "${"), let end = rest[start.upperBound...].firstIndex(of: "}") {
-            bytes += Array(rest[..<start.lowerBound].utf8) + [Self.any]
+            bytes += Array(rest[..<start.lowerBound].utf8) + [Self.anySequence]
             variables.append(String(rest[start.upperBound..<end]))
             rest = rest[end...].dropFirst()
         }
@@ -18,7 +18,9 @@ struct Glob {
 
     /// A sample string that matches the pattern.
     var example: String {
-        String(decoding: bytes.map { $0 == Self.any || $0 == Self.one ? UInt8(ascii: "x") : $0 }, as: UTF8.self)
+        String(
+            decoding: bytes.map { $0 == Self.anySequence || $0 == Self.anyCharacter ? UInt8(ascii: "x") : $0 },
+            as: UTF8.self)
     }
 
     /// Whether some string matches both patterns.
@@ -28,12 +30,14 @@ struct Glob {
         for i in 0...bytes.count {
             var next = [Bool](repeating: false, count: reached.count)
             for j in reached.indices where reached[j] {
-                let mine = i < bytes.count ? bytes[i] : nil
-                let theirs = j < other.bytes.count ? other.bytes[j] : nil
-                if mine == Self.any || theirs == Self.any {
+                let byte = i < bytes.count ? bytes[i] : nil
+                let otherByte = j < other.bytes.count ? other.bytes[j] : nil
+                if byte == Self.anySequence || otherByte == Self.anySequence {
                     next[j] = true
-                    if theirs != nil { reached[j + 1] = true }
-                } else if let mine, let theirs, mine == theirs || mine == Self.one || theirs == Self.one {
+                    if otherByte != nil { reached[j + 1] = true }
+                } else if let byte, let otherByte,
+                    byte == otherByte || byte == Self.anyCharacter || otherByte == Self.anyCharacter
+                {
                     next[j + 1] = true
                 }
             }

@@ -2,7 +2,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 
-/// Both commands use the public API, with the caller's own permissions.
+/// The commands `grant` and `revoke`. Both use the public API, with the caller's own permissions.
 extension AccessCommands {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -20,14 +20,14 @@ extension AccessCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let (grantee, grant) = try await target.read(options)
+            let (grantee, grant) = try await target.resolve(options)
             if onlyPrints { return FileHandles.print(grant.document + "\n") }
             let arn = try await grantee.arn()
             let changed = try await grantee.add(grant)
-            let right = "\(grant.access == .read ? "read" : "read and write") \(grant.pattern.text)"
-            options.show(
+            let permissionText = "\(grant.access == .read ? "read" : "read and write") \(grant.pattern.text)"
+            options.printResult(
                 Change(principal: arn, policyName: grant.policyName, changed: changed),
-                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(right)\n"
+                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(permissionText)\n"
             )
         }
     }
@@ -46,7 +46,7 @@ extension AccessCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let (grantee, grant) = try await target.read(options)
+            let (grantee, grant) = try await target.resolve(options)
             let arn = try await grantee.arn()
             let changed = try await grantee.remove(grant)
             let remaining = await RemainingAccess(of: grantee, arn: arn, after: grant)
@@ -59,7 +59,7 @@ extension AccessCommands {
                 lines.append("No other statement allows \(grantee.displayName) to read \(grant.pattern.text)")
             }
             lines += remaining.unchecked.map { "Not checked: " + $0 }
-            options.show(
+            options.printResult(
                 Change(
                     principal: arn, policyName: grant.policyName, changed: changed,
                     stillAllowedBy: remaining.statements, unchecked: remaining.unchecked),
@@ -109,7 +109,7 @@ struct SecretGrantOptions: ParsableArguments {
         }
     }
 
-    func read(_ options: ClientOptions) async throws -> (Grantee, SecretGrant) {
+    func resolve(_ options: ClientOptions) async throws -> (Grantee, SecretGrant) {
         let kind: Grantee.Kind = !role.isEmpty ? .role : !user.isEmpty ? .user : .group
         let access: SecretGrant.Access = read.isEmpty ? .write : .read
         let pattern = try RawSetting(text: (read + write)[0].asOneLine, origin: "--\(access)").parse(SecretPattern.init)
@@ -120,14 +120,14 @@ struct SecretGrantOptions: ParsableArguments {
             )
         }
         let client = try await options.connect()
-        let caller = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
+        let callerARNFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
             String.init)
-        guard caller.count > 4 else {
+        guard callerARNFields.count > 4 else {
             throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
         }
         return (
             Grantee(kind: kind, name: (role + user + group)[0], client: client),
-            SecretGrant(access: access, pattern: pattern, partition: caller[1], account: caller[4])
+            SecretGrant(access: access, pattern: pattern, partition: callerARNFields[1], account: callerARNFields[4])
         )
     }
 }

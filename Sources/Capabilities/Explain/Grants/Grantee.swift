@@ -21,7 +21,7 @@ struct Grantee {
     func arn() async throws -> String {
         // Filter by kind, because GetGroup also returns the members' ARNs.
         guard
-            let arn = try await callWithName("Get\(kind.rawValue)", ignoring: "NoSuchEntity")?.texts("Arn").first(
+            let arn = try await callForGrantee("Get\(kind.rawValue)", ignoring: "NoSuchEntity")?.texts("Arn").first(
                 where: isOfSameKind)
         else {
             let command = kind == .role ? "conclave sign-in grant" : "aws iam create-\(kind.rawValue.lowercased())"
@@ -38,17 +38,18 @@ struct Grantee {
     // MARK: Reading
 
     func inlinePolicyNames() async throws -> [String] {
-        try await callWithName("List\(kind.rawValue)Policies", Self.maxPageSize)?.texts("member") ?? []
+        try await callForGrantee("List\(kind.rawValue)Policies", Self.maxPageSize)?.texts("member") ?? []
     }
 
     func inlinePolicy(_ policy: String) async throws -> String? {
-        Self.decoded(
-            try await callWithName("Get\(kind.rawValue)Policy", ["PolicyName": policy], ignoring: "NoSuchEntity")?.text(
-                "PolicyDocument"))
+        Self.percentDecoded(
+            try await callForGrantee("Get\(kind.rawValue)Policy", ["PolicyName": policy], ignoring: "NoSuchEntity")?
+                .text(
+                    "PolicyDocument"))
     }
 
     func attachedPolicyARNs() async throws -> [String] {
-        try await callWithName("ListAttached\(kind.rawValue)Policies", Self.maxPageSize)?.texts("PolicyArn") ?? []
+        try await callForGrantee("ListAttached\(kind.rawValue)Policies", Self.maxPageSize)?.texts("PolicyArn") ?? []
     }
 
     func managedPolicy(_ arn: String) async throws -> String? {
@@ -56,19 +57,19 @@ struct Grantee {
             let version = try await iam("GetPolicy", ["PolicyArn": arn], ignoring: "NoSuchEntity")?.text(
                 "DefaultVersionId")
         else { return nil }
-        return Self.decoded(
+        return Self.percentDecoded(
             try await iam("GetPolicyVersion", ["PolicyArn": arn, "VersionId": version], ignoring: "NoSuchEntity")?.text(
                 "Document"))
     }
 
     func groups() async throws -> [Grantee] {
         guard kind == .user else { return [] }
-        return try await callWithName("ListGroupsForUser", Self.maxPageSize)?.texts("GroupName").map {
+        return try await callForGrantee("ListGroupsForUser", Self.maxPageSize)?.texts("GroupName").map {
             Grantee(kind: .group, name: $0, client: client)
         } ?? []
     }
 
-    private static func decoded(_ document: String?) -> String? {
+    private static func percentDecoded(_ document: String?) -> String? {
         document.map { String(decoding: $0.percentDecoded, as: UTF8.self) }
     }
 
@@ -81,11 +82,14 @@ struct Grantee {
     func add(_ grant: SecretGrant) async throws -> Bool {
         if try await inlinePolicy(grant.policyName) == grant.document { return false }
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
-        let policy = ["PolicyName": grant.policyName, "PolicyDocument": grant.document]
-        if !isAttached, try await callWithName("Put\(kind.rawValue)Policy", policy, ignoring: "LimitExceeded") != nil {
+        let policyParameters = ["PolicyName": grant.policyName, "PolicyDocument": grant.document]
+        if !isAttached,
+            try await callForGrantee("Put\(kind.rawValue)Policy", policyParameters, ignoring: "LimitExceeded") != nil
+        {
             return true
         }
-        let isNew = isAttached ? false : try await iam("CreatePolicy", policy, ignoring: "EntityAlreadyExists") != nil
+        let isNew =
+            isAttached ? false : try await iam("CreatePolicy", policyParameters, ignoring: "EntityAlreadyExists") != nil
         guard try await managedPolicy(grant.managedARN) == grant.document else {
             throw CommandFailure(
                 description:
@@ -93,7 +97,7 @@ struct Grantee {
             )
         }
         if isAttached { return false }
-        if try await callWithName(
+        if try await callForGrantee(
             "Attach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "LimitExceeded") != nil
         {
             return true
@@ -109,35 +113,38 @@ struct Grantee {
     func remove(_ grant: SecretGrant) async throws -> Bool {
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
         let wasInline =
-            try await callWithName(
+            try await callForGrantee(
                 "Delete\(kind.rawValue)Policy", ["PolicyName": grant.policyName], ignoring: "NoSuchEntity") != nil
         guard isAttached else { return wasInline }
-        try await callWithName(
+        try await callForGrantee(
             "Detach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "NoSuchEntity")
         await deleteIfUnused(grant)
         return true
     }
 
-    /// IAM refuses the deletion while anybody else has the grant. A leftover unattached policy allows nothing, so
-    /// errors are ignored.
+    /// Deletes the grant's managed policy. IAM refuses this while the policy is attached to another identity. A
+    /// leftover unattached policy allows nothing, so errors are ignored.
     private func deleteIfUnused(_ grant: SecretGrant) async {
         _ = try? await client.iam("DeletePolicy", ["PolicyArn": grant.managedARN])
     }
 
     // MARK: Calls
 
+    /// Calls IAM with the grantee's name added as `RoleName`, `UserName` or `GroupName`.
     @discardableResult
-    private func callWithName(_ action: String, _ form: [String: String] = [:], ignoring expected: String = "")
+    private func callForGrantee(_ action: String, _ form: [String: String] = [:], ignoring ignoredCode: String = "")
         async throws -> XMLAnswer?
     {
-        try await iam(action, form.merging(["\(kind.rawValue)Name": name]) { own, _ in own }, ignoring: expected)
+        try await iam(action, form.merging(["\(kind.rawValue)Name": name]) { own, _ in own }, ignoring: ignoredCode)
     }
 
-    /// - Returns: Nil if the call fails with the expected error code.
-    private func iam(_ action: String, _ form: [String: String], ignoring expected: String) async throws -> XMLAnswer? {
+    /// - Returns: Nil if the call fails with the error code `ignoredCode`.
+    private func iam(_ action: String, _ form: [String: String], ignoring ignoredCode: String) async throws
+        -> XMLAnswer?
+    {
         do { return try await Self.retrying { try await client.iam(action, form) } } catch let failure as ClientFailure
         {
-            guard failure.code == expected else { throw failure }
+            guard failure.code == ignoredCode else { throw failure }
             return nil
         }
     }

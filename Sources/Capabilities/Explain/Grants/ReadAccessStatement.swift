@@ -5,11 +5,11 @@ internal import JSON
 struct ReadAccessStatement {
     /// The statement's one-based position in its policy.
     let number: Int
-    private let members: JSONValue
+    private let json: JSONValue
 
     static func all(in document: String) -> [ReadAccessStatement] {
         let policy = try? JSONReader.read(document.utf8.span.bytes)
-        return values(policy?["Statement"]).enumerated().map { ReadAccessStatement(number: $0 + 1, members: $1) }
+        return values(policy?["Statement"]).enumerated().map { ReadAccessStatement(number: $0 + 1, json: $1) }
             .filter(\.allowsReading)
     }
 
@@ -17,29 +17,29 @@ struct ReadAccessStatement {
         if case .array(let values)? = value { values } else { value.map { [$0] } ?? [] }
     }
 
-    private func texts(_ name: String) -> [String]? { members[name].map { Self.values($0).compactMap(\.text) } }
+    private func texts(_ name: String) -> [String]? { json[name].map { Self.values($0).compactMap(\.text) } }
 
     private var allowsReading: Bool {
-        func namesReading(_ action: String) -> Bool {
+        func matchesGetSecretValue(_ action: String) -> Bool {
             Glob(action.lowercased()).overlaps(Glob("secretsmanager:getsecretvalue"))
         }
-        guard members["Effect"]?.text == "Allow" else { return false }
-        return texts("Action")?.contains(where: namesReading) ?? !(texts("NotAction") ?? []).contains(
-            where: namesReading)
+        guard json["Effect"]?.text == "Allow" else { return false }
+        return texts("Action")?.contains(where: matchesGetSecretValue) ?? !(texts("NotAction") ?? []).contains(
+            where: matchesGetSecretValue)
     }
 
-    var hasConditions: Bool { members["Condition"] != nil }
+    var hasConditions: Bool { json["Condition"] != nil }
 
     /// Whether the statement covers any secret that the ARN pattern matches. With `NotResource` it does, unless that
     /// lists this exact ARN.
-    func covers(_ secrets: String) -> Bool {
+    func covers(_ arnPattern: String) -> Bool {
         func fields(_ arn: String) -> [String] {
             arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map(String.init)
         }
-        guard let resources = texts("Resource") else { return texts("NotResource")?.contains(secrets) != true }
+        guard let resources = texts("Resource") else { return texts("NotResource")?.contains(arnPattern) != true }
         // Fields that a short ARN omits match everything.
         return resources.contains { resource in
-            zip(fields(resource), fields(secrets)).enumerated().allSatisfy { index, pair in
+            zip(fields(resource), fields(arnPattern)).enumerated().allSatisfy { index, pair in
                 Glob(index < 5 ? pair.0.lowercased() : pair.0).overlaps(Glob(pair.1))
             }
         }
@@ -47,14 +47,14 @@ struct ReadAccessStatement {
 
     /// Whether this statement of a secret's policy names the user or role, one of the role's sessions, or everybody.
     /// Naming the account grants nothing by itself.
-    func names(_ arn: String) -> Bool {
-        guard let principal = members["Principal"] else { return true }
+    func namesPrincipal(_ arn: String) -> Bool {
+        guard let principal = json["Principal"] else { return true }
         let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
-        let sessions =
+        let sessionARNInfix =
             arn.contains(":role/")
             ? ":\(fields.dropLast().last ?? ""):assumed-role/\(arn.split(separator: "/").last ?? "")/" : nil
         return Self.values(principal["AWS"] ?? principal).compactMap(\.text).contains { name in
-            name == "*" || name == arn || sessions.map { name.contains($0) } == true
+            name == "*" || name == arn || sessionARNInfix.map { name.contains($0) } == true
         }
     }
 }

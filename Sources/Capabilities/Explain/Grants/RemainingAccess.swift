@@ -13,7 +13,9 @@ struct RemainingAccess {
 
     init(of grantee: Grantee, arn: String, after grant: SecretGrant) async {
         do {
-            for holder in [grantee] + (try await grantee.groups()) { try await searchPolicies(of: holder, grant) }
+            for policyOwner in [grantee] + (try await grantee.groups()) {
+                try await searchPolicies(of: policyOwner, grant)
+            }
         } catch { unchecked.append("the other policies of \(grantee.displayName): \(error)") }
         // A secret's policy cannot name a group.
         guard grantee.kind != .group else { return }
@@ -22,15 +24,17 @@ struct RemainingAccess {
         }
     }
 
-    private mutating func searchPolicies(of holder: Grantee, _ grant: SecretGrant) async throws {
-        for name in try await holder.inlinePolicyNames() {
-            collectStatements(try await holder.inlinePolicy(name), "the policy \(name) of \(holder.displayName)") {
+    private mutating func searchPolicies(of policyOwner: Grantee, _ grant: SecretGrant) async throws {
+        for name in try await policyOwner.inlinePolicyNames() {
+            collectStatements(
+                try await policyOwner.inlinePolicy(name), "the policy \(name) of \(policyOwner.displayName)"
+            ) {
                 $0.covers(grant.secretsARN)
             }
         }
-        for arn in try await holder.attachedPolicyARNs() {
+        for arn in try await policyOwner.attachedPolicyARNs() {
             collectStatements(
-                try await holder.managedPolicy(arn), "the policy \(arn), attached to \(holder.displayName)"
+                try await policyOwner.managedPolicy(arn), "the policy \(arn), attached to \(policyOwner.displayName)"
             ) { $0.covers(grant.secretsARN) }
         }
     }
@@ -39,34 +43,36 @@ struct RemainingAccess {
         async throws
     {
         var token = String?.none
-        var count = 0
+        var secretCount = 0
         repeat {
             let page = try await Grantee.retrying {
-                try await client.secretsManager("ListSecrets") { Self.list(grant.pattern, after: token, &$0) }
+                try await client.secretsManager("ListSecrets") {
+                    Self.writeListRequest(grant.pattern, after: token, &$0)
+                }
             }
             for secret in page.list("SecretList") {
                 guard let name = secret["Name"]?.text, let arn = secret["ARN"]?.text,
                     Glob(grant.pattern.text).overlaps(Glob(name))
                 else { continue }
-                count += 1
-                guard count <= Self.secretsMax else {
+                secretCount += 1
+                guard secretCount <= Self.secretsMax else {
                     throw CommandFailure(description: "only the first \(Self.secretsMax) were read")
                 }
                 let answer = try await Grantee.retrying {
                     try await client.secretsManager("GetResourcePolicy") { $0.member("SecretId", arn) }
                 }
                 collectStatements(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") {
-                    $0.names(principal) && $0.covers(arn)
+                    $0.namesPrincipal(principal) && $0.covers(arn)
                 }
             }
             token = page["NextToken"]?.text
         } while token != nil
     }
 
-    private static func list(_ pattern: SecretPattern, after token: String?, _ json: inout JSONWriter) {
+    private static func writeListRequest(_ pattern: SecretPattern, after token: String?, _ json: inout JSONWriter) {
         // Small enough that a page fits into a response, however long the descriptions and tags are.
         json.member("MaxResults", 25)
-        json.member("NextToken", ifAny: token)
+        json.member("NextToken", ifPresent: token)
         // In a filter, `!` negates.
         let prefix = String(pattern.prefix.prefix { $0 != "!" })
         guard !prefix.isEmpty else { return }

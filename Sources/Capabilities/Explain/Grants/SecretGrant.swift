@@ -21,9 +21,9 @@ struct SecretGrant {
 
     /// The digest distinguishes patterns that differ only in case, or in characters that a policy name cannot contain.
     var policyName: String {
-        let words = pattern.text.split { !$0.isLetter && !$0.isNumber }.joined(separator: "-").prefix(64)
+        let slug = pattern.text.split { !$0.isLetter && !$0.isNumber }.joined(separator: "-").prefix(64)
         return [
-            "conclave", access.rawValue, String(words),
+            "conclave", access.rawValue, String(slug),
             String(SHA256.hash(pattern.text.utf8.span.bytes).hex.prefix(16)),
         ]
         .filter { !$0.isEmpty }.joined(separator: "-")
@@ -62,8 +62,8 @@ struct SecretGrant {
         func allow(_ actions: [String], if conditions: KeyValuePairs<String, [String: String]> = [:]) -> Statement {
             Statement(actions: actions.map { "secretsmanager:" + $0 }, resource: secretsARN, conditions: conditions)
         }
-        let reading = ["GetSecretValue", "DescribeSecret", "ListSecretVersionIds"]
-        let keys = Statement(
+        let readActions = ["GetSecretValue", "DescribeSecret", "ListSecretVersionIds"]
+        let kmsStatement = Statement(
             actions: ["kms:Decrypt"] + (access == .write ? ["kms:GenerateDataKey"] : []),
             resource: "arn:\(partition):kms:*:\(account):key/*",
             conditions: [
@@ -71,9 +71,9 @@ struct SecretGrant {
                     "kms:ViaService": "secretsmanager.*.amazonaws.com", "kms:EncryptionContext:SecretARN": secretsARN,
                 ]
             ])
-        guard access == .write else { return [allow(reading), keys] }
+        guard access == .write else { return [allow(readActions), kmsStatement] }
         return [
-            allow(reading + ["PutSecretValue", "UpdateSecretVersionStage", "RestoreSecret"]),
+            allow(readActions + ["PutSecretValue", "UpdateSecretVersionStage", "RestoreSecret"]),
             // A new secret has no suffix yet, so `app/db-??????` alone would also match the name `app/db-backup`.
             allow(["CreateSecret"], if: ["StringLike": ["secretsmanager:Name": pattern.text]]),
             // Forbid switching the KMS key, which would bypass the key's policy, and forced deletion, since recreating
@@ -84,7 +84,7 @@ struct SecretGrant {
                     "Null": ["secretsmanager:KmsKeyId": "true"],
                     "BoolIfExists": ["secretsmanager:ForceDeleteWithoutRecovery": "false"],
                 ]),
-            keys,
+            kmsStatement,
         ]
     }
 }

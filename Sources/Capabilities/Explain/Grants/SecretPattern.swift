@@ -6,7 +6,7 @@ internal import Secrets
 struct SecretPattern {
     /// Only variables that identify the caller are allowed. With one that a request can set, the grantee could choose
     /// which secrets it reaches.
-    private static let variables = ["aws:username", "aws:userid", "aws:SourceIdentity"]
+    private static let allowedVariables = ["aws:username", "aws:userid", "aws:SourceIdentity"]
     private static let byteCountMax = 512
 
     let text: String
@@ -28,16 +28,17 @@ struct SecretPattern {
         }
         for variable in Glob(text).variables where !Self.describesCaller(variable) {
             throw InvalidValue(
-                "has an unsupported variable; use \(Self.variables.joined(separator: ", ")) or aws:PrincipalTag/KEY")
+                "has an unsupported variable; use \(Self.allowedVariables.joined(separator: ", ")) or aws:PrincipalTag/KEY"
+            )
         }
         self.text = text
     }
 
     private static func describesCaller(_ variable: String) -> Bool {
         let key = variable.lowercased()
-        let tags = "aws:principaltag/"
-        return variables.contains { $0.lowercased() == key }
-            || (key.hasPrefix(tags) && SecretName(String(key.dropFirst(tags.count))) != nil)
+        let tagPrefix = "aws:principaltag/"
+        return allowedVariables.contains { $0.lowercased() == key }
+            || (key.hasPrefix(tagPrefix) && SecretName(String(key.dropFirst(tagPrefix.count))) != nil)
     }
 
     /// The last field of the secrets' ARNs. The suffix has exactly six characters, so no wildcard in the name can match

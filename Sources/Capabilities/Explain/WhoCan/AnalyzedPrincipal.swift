@@ -24,13 +24,13 @@ struct AnalyzedPrincipal: RequestOrigin {
 
     struct Role {
         let name: ResourceName
-        let trust: Policy
-        let facts: IAMResourceAttributes
+        let trustPolicy: Policy
+        let attributes: IAMResourceAttributes
     }
 
     let name: Name
     let principal: Principal
-    let rights: CallerRights
+    let permissions: CallerPermissions
     let now: Timestamp
     let region: String
     /// Set for a principal of the analyzed account. Nil for a placeholder principal, such as one in another account,
@@ -47,7 +47,7 @@ struct AnalyzedPrincipal: RequestOrigin {
 
     /// Whether the key's value is unknown here, or varies between this principal's calls regardless of their input.
     func isUndetermined(_ key: ConditionKey) -> Bool {
-        let isAnybody = [.account, .public].contains(name.kind)
+        let isWildcardPrincipal = [.account, .public].contains(name.kind)
         let hasSessions = name.kind == .role || localCaller == nil || name.kind == .session
         switch key {
         case .known(.currentTime), .known(.epochTime), .known(.sourceIP), .known(.userAgent), .known(.referer):
@@ -55,10 +55,10 @@ struct AnalyzedPrincipal: RequestOrigin {
         // Users, too, can call with temporary credentials.
         case .known(.tokenIssueTime), .known(.multiFactorAuthPresent): return true
         case .known(.userID), .known(.sourceIdentity), .known(.federatedProvider): return hasSessions
-        case .known(.principalARN), .known(.principalType), .known(.userName): return isAnybody
+        case .known(.principalARN), .known(.principalType), .known(.userName): return isWildcardPrincipal
         case .known(.principalAccount), .other("kms:calleraccount"): return name.kind == .public
         case .principalTag: return localCaller == nil || allowsSessionTags
-        case .other: return hasSessions && key.isKeptInSessions
+        case .other: return hasSessions && key.isWebIdentitySessionClaim
         case .known, .requestTag, .resourceTag: return false
         }
     }
@@ -68,12 +68,12 @@ struct AnalyzedPrincipal: RequestOrigin {
         AccessReasons(
             evaluation,
             StatementLocator(
-                caller: localCaller?.displayName ?? name.text, sources: localCaller?.sources ?? [],
-                resourcePolicy: resourcePolicy))
+                callerName: localCaller?.displayName ?? name.text, sources: localCaller?.policySources ?? [],
+                resourcePolicyLabel: resourcePolicy))
     }
 
     /// The condition on all access from another account: that account must allow it too.
     var crossAccountCondition: AccessReasons {
-        AccessReasons(onlyIf: localCaller == nil ? ["the caller's own account allows it"] : [])
+        AccessReasons(requiredConditions: localCaller == nil ? ["the caller's own account allows it"] : [])
     }
 }

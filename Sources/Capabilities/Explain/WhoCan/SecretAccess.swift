@@ -6,7 +6,7 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
         case root, user, role
         /// A session that a policy names by its own ARN.
         case session
-        /// Another account, which can delegate the right to its own users and roles.
+        /// Another account, which can delegate the permission to its own users and roles.
         case account
         /// A user, role or session of another account that a policy names.
         case external
@@ -69,8 +69,8 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
 extension SecretAccess.Entry {
     init(_ name: AnalyzedPrincipal.Name, grants: [SecretAccess.Grant]) {
         func certainty(of access: SecretAccess.Access) -> SecretAccess.Certainty {
-            let found = grants.filter { $0.access == access }
-            return found.isEmpty ? .no : found.contains(where: \.onlyIf.isEmpty) ? .yes : .conditional
+            let matchingGrants = grants.filter { $0.access == access }
+            return matchingGrants.isEmpty ? .no : matchingGrants.contains(where: \.onlyIf.isEmpty) ? .yes : .conditional
         }
         self.init(
             principal: name.text, type: name.kind, read: certainty(of: .read), change: certainty(of: .change),

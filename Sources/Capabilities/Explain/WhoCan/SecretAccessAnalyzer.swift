@@ -16,13 +16,14 @@ struct SecretAccessAnalyzer {
         let version: VersionID
     }
 
-    let facts: SecretFacts
-    let directory: PrincipalDirectory
+    let secretAttributes: ParsedSecretAttributes
+    let accountPrincipals: AccountPrincipals
     private let record: SecretRecord
     private let onlyAccount: AccountID?
     private let actions: [QueriedAction]
     /// The keys of the existing versions, starting with that of the current version.
     private var readKeys: [VersionKey] = []
+    /// The key that would encrypt a new version.
     private let writeKey: VersionKey
 
     /// - Parameter onlyAccount: For a key outside this account, the answer reveals only what a real call would. Nil for
@@ -30,30 +31,30 @@ struct SecretAccessAnalyzer {
     /// - Returns: Nil if the secret no longer exists.
     init?(of address: SecretAddress, _ services: Services, within onlyAccount: AccountID?) throws {
         let store = services.state.store
-        guard let stored = try store.protection(of: address),
+        guard let storedAttributes = try store.accessAttributes(of: address),
             let record = try store.record(at: address, withDeprecated: true),
             let account = try services.identities.account(record.account)
         else { return nil }
-        facts = services.identities.facts(of: stored)
-        directory = PrincipalDirectory(services: services, account: account)
+        secretAttributes = services.identities.attributes(of: storedAttributes)
+        accountPrincipals = AccountPrincipals(services: services, account: account)
         self.record = record
         self.onlyAccount = onlyAccount
-        let names = services.offered.flatMap { service in
+        let actionNames = services.offeredServices.flatMap { service in
             service.operations.filter {
                 $0 is any SecretIDOperation.Type
-                    && ($0 is GetSecretValue.Type || !$0.isReadOnly && !$0.isRecordedAsRead)
+                    && ($0 is GetSecretValue.Type || !$0.isReadOnly && !$0.isAuditedAsRead)
             }
             .map { "\(service.name):\($0.action)" }
         }
-        actions = try Set(names).sorted().map { try QueriedAction($0, on: "*", among: services.offered) }
+        actions = try Set(actionNames).sorted().map { try QueriedAction($0, on: "*", among: services.offeredServices) }
         func versionKey(_ name: KeyName?, _ version: VersionID) throws -> VersionKey {
             VersionKey(name: name, key: try name.flatMap { try services.keys.key($0) }, version: version)
         }
         writeKey = try versionKey(
             record.hasOwnKey ? try KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope) : nil, .random()
         )
-        let current = record.version(labelled: .current)
-        for version in (current.map { [$0] } ?? []) + record.versions {
+        let currentVersion = record.version(labelled: .current)
+        for version in (currentVersion.map { [$0] } ?? []) + record.versions {
             let name = try store.keyID(of: version).map(KeyName.key)
             if !readKeys.contains(where: { $0.name == name }) { readKeys.append(try versionKey(name, version.id)) }
         }
@@ -64,13 +65,13 @@ struct SecretAccessAnalyzer {
         var notes =
             record.deletion == nil
             ? [] : ["The secret is scheduled for deletion: nobody can read it before somebody restores it."]
-        if directory.account.identities.isDisabled {
+        if accountPrincipals.account.identities.isDisabled {
             notes.append("The account \(record.account) is disabled, so nobody of it can call.")
         }
         for versionKey in readKeys + [writeKey] {
-            guard let name = versionKey.name, versionKey.key.map(isVisible) ?? true else { continue }
+            guard let name = versionKey.name, versionKey.key.map(mayRevealKey) ?? true else { continue }
             let failure: KeyFailure? =
-                if let key = versionKey.key { key.failure } else { name.notFound(in: directory.services.scope) }
+                if let key = versionKey.key { key.failure } else { name.notFound(in: accountPrincipals.services.scope) }
             if let note = failure.map({ "Nobody can use a KMS key of the secret: \($0)" }), !notes.contains(note) {
                 notes.append(note)
             }
@@ -80,111 +81,121 @@ struct SecretAccessAnalyzer {
 
     /// Returns all principals that may have access, in the order of the answer.
     func candidates() throws -> [AnalyzedPrincipal.Name] {
-        var named = facts.policy?.namedPrincipals ?? []
-        // Include the principals that the keys name: the secret's policy may admit a whole account, and the key only
-        // some of its members.
-        for key in named.isEmpty ? [] : (readKeys + [writeKey]).compactMap(\.key).filter(isVisible) {
-            named.formUnion(key.policy.namedPrincipals)
-            for grantee in Set(try directory.services.state.store.grants(on: key.id).map(\.grantee)) {
-                named.formUnion((try? Policy(allowing: grantee))?.namedPrincipals ?? [])
+        var namedPrincipals = secretAttributes.policy?.namedPrincipals ?? []
+        // Include the principals that the keys name: the secret's policy may allow a whole account, and the key only
+        // some of its users and roles.
+        for key in namedPrincipals.isEmpty ? [] : (readKeys + [writeKey]).compactMap(\.key).filter(mayRevealKey) {
+            namedPrincipals.formUnion(key.policy.namedPrincipals)
+            for grantee in Set(try accountPrincipals.services.state.store.grants(on: key.id).map(\.grantee)) {
+                namedPrincipals.formUnion((try? Policy(allowing: grantee))?.namedPrincipals ?? [])
             }
         }
-        let names = Set([directory.root] + directory.members + (try named.compactMap(directory.name)))
+        let names = Set(
+            [accountPrincipals.root] + accountPrincipals.usersAndRoles
+                + (try namedPrincipals.compactMap(accountPrincipals.name)))
         return names.map { ($0.sortKey, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
     }
 
     /// - Returns: Nil if the principal can neither read nor change the secret.
-    func entry(for party: AnalyzedPrincipal) throws -> SecretAccess.Entry? {
+    func entry(for principal: AnalyzedPrincipal) throws -> SecretAccess.Entry? {
         var grants: [SecretAccess.Grant] = []
         for action in actions {
-            guard let reasons = try reasons(for: action, of: party) else { continue }
+            guard let reasons = try reasons(for: action, of: principal) else { continue }
             let access = action.readsValue ? SecretAccess.Access.read : .change
-            if let same = grants.firstIndex(where: {
-                $0.access == access && $0.statements == reasons.statements && $0.onlyIf == reasons.onlyIf
+            if let matchingIndex = grants.firstIndex(where: {
+                $0.access == access && $0.statements == reasons.statements && $0.onlyIf == reasons.requiredConditions
             }) {
-                grants[same].actions.append(action.action.name)
+                grants[matchingIndex].actions.append(action.action.name)
             } else {
                 let grant = SecretAccess.Grant(
                     access: access, actions: [action.action.name], statements: reasons.statements,
-                    onlyIf: reasons.onlyIf)
+                    onlyIf: reasons.requiredConditions)
                 grants.insert(grant, at: access == .read ? 0 : grants.count)
             }
         }
-        return grants.isEmpty ? nil : SecretAccess.Entry(party.name, grants: grants)
+        return grants.isEmpty ? nil : SecretAccess.Entry(principal.name, grants: grants)
     }
 
     /// - Returns: Nil if no call of that action is allowed.
-    private func reasons(for action: QueriedAction, of party: AnalyzedPrincipal) throws -> AccessReasons? {
-        if Authorizer.isLockoutExemption(action.action, of: party.principal, facts.name) { return AccessReasons() }
-        var all = party.crossAccountCondition
-        for needed in [action.action] + (action.additionalAction.map { [Action($0)] } ?? []) {
-            let evaluation = conditionalAccess(of: needed, by: party)
-            guard evaluation.isPossible else { return nil }
-            all.add(party.reasons(evaluation, resourcePolicy: QueriedResource.secretPolicyLabel))
+    private func reasons(for action: QueriedAction, of principal: AnalyzedPrincipal) throws -> AccessReasons? {
+        if Authorizer.isLockoutExemption(action.action, of: principal.principal, secretAttributes.name) {
+            return AccessReasons()
         }
-        if let counterpart = action.awsCounterpart, conditionalAccess(of: counterpart, by: party).isForbidden {
+        var allReasons = principal.crossAccountCondition
+        for requiredAction in [action.action] + (action.additionalAction.map { [Action($0)] } ?? []) {
+            let evaluation = conditionalAccess(of: requiredAction, by: principal)
+            guard evaluation.isPossible else { return nil }
+            allReasons.add(principal.reasons(evaluation, resourcePolicy: QueriedResource.secretPolicyLabel))
+        }
+        if let counterpart = action.awsCounterpart, conditionalAccess(of: counterpart, by: principal).isAlwaysDenied {
             return nil
         }
-        guard action.needsValue else { return all }
-        for (number, versionKey) in (action.readsValue ? readKeys : [writeKey]).enumerated() {
+        guard action.needsValue else { return allReasons }
+        for (index, versionKey) in (action.readsValue ? readKeys : [writeKey]).enumerated() {
             guard
-                let byKey = try reasons(
-                    for: action.readsValue ? [.decrypt] : [.generateDataKey, .decrypt], on: versionKey, of: party)
+                let keyReasons = try reasons(
+                    for: action.readsValue ? [.decrypt] : [.generateDataKey, .decrypt], on: versionKey, of: principal)
             else { continue }
-            if number > 0 {
-                all.onlyIf.append(
+            if index > 0 {
+                allReasons.requiredConditions.append(
                     "the call asks for a version under another KMS key than the current one, such as \(versionKey.version)"
                 )
             }
-            all.add(byKey)
-            return all
+            allReasons.add(keyReasons)
+            return allReasons
         }
         return nil
     }
 
-    private func conditionalAccess(of action: Action, by party: AnalyzedPrincipal) -> ConditionalAccess {
-        let request = RequestFacts(call: party, rights: party.rights, resource: facts) { _ in nil }
-        return party.rights.policies.conditionalAccess(
-            of: AccessRequest(caller: party.rights.caller, action: action, resource: facts.name),
-            resourcePolicy: facts.policy,
-            isUnknown: { party.isUndetermined($0) || $0.isCallerChosen(inCallOf: action) }, context: request.value)
+    private func conditionalAccess(of action: Action, by principal: AnalyzedPrincipal) -> ConditionalAccess {
+        let requestAttributes = RequestAttributes(
+            call: principal, permissions: principal.permissions, resource: secretAttributes
+        ) { _ in nil }
+        return principal.permissions.policies.conditionalAccess(
+            of: AccessRequest(caller: principal.permissions.caller, action: action, resource: secretAttributes.name),
+            resourcePolicy: secretAttributes.policy,
+            isUnknown: { principal.isUndetermined($0) || $0.isSetByCaller(inCallOf: action) },
+            context: requestAttributes.value)
     }
 
-    private func reasons(for uses: [Action], on versionKey: VersionKey, of party: AnalyzedPrincipal) throws
+    private func reasons(for keyActions: [Action], on versionKey: VersionKey, of principal: AnalyzedPrincipal) throws
         -> AccessReasons?
     {
         guard let name = versionKey.name else {
-            return party.rights.basis.account == record.account || record.sharesDefaultKey ? AccessReasons() : nil
+            return principal.permissions.basis.account == record.account || record.sharesDefaultKey
+                ? AccessReasons() : nil
         }
         guard let key = versionKey.key else { return nil }
-        let hidden = AccessReasons(onlyIf: ["the key \(key.arn) allows it; the key's account can see its policy"])
-        guard isVisible(key) || party.localCaller != nil else { return hidden }
+        let redactedReasons = AccessReasons(requiredConditions: [
+            "the key \(key.arn) allows it; the key's account can see its policy"
+        ])
+        guard mayRevealKey(key) || principal.localCaller != nil else { return redactedReasons }
         guard key.failure == nil else { return nil }
         let check = KeyCheck(
-            party, party.rights, key,
+            principal, principal.permissions, key,
             KeyUse(
-                secret: directory.services.state.store.arn(of: record), version: versionKey.version,
+                secret: accountPrincipals.services.state.store.arn(of: record), version: versionKey.version,
                 alias: name.aliasName))
-        var all = AccessReasons()
-        for use in uses {
-            let (evaluation, grant) = try check.conditionalAccess(of: use) {
-                party.isUndetermined($0) || $0 == .other(KeyUse.contextPrefix + "secretversionid")
+        var allReasons = AccessReasons()
+        for keyAction in keyActions {
+            let (evaluation, grant) = try check.conditionalAccess(of: keyAction) {
+                principal.isUndetermined($0) || $0 == .other(KeyUse.contextPrefix + "secretversionid")
             }
             guard evaluation.isPossible else { return nil }
-            guard isVisible(key) else {
-                if !evaluation.isCertain { all.add(hidden) }
+            guard mayRevealKey(key) else {
+                if !evaluation.isCertain { allReasons.add(redactedReasons) }
                 continue
             }
-            var reasons = party.reasons(evaluation, resourcePolicy: "the policy of the key \(key.arn)")
+            var reasons = principal.reasons(evaluation, resourcePolicy: "the policy of the key \(key.arn)")
             if let grant {
                 reasons.statements = [SecretAccess.Statement(place: "the grant \(grant.id) on the key \(key.arn)")]
             }
-            all.add(reasons)
+            allReasons.add(reasons)
         }
-        return all
+        return allReasons
     }
 
-    private func isVisible(_ key: LoadedKey) -> Bool { onlyAccount == nil || key.id.account == onlyAccount }
+    private func mayRevealKey(_ key: LoadedKey) -> Bool { onlyAccount == nil || key.id.account == onlyAccount }
 }
 
 extension SecretRecord {
@@ -195,7 +206,7 @@ extension SecretRecord {
 
 extension ConditionKey {
     /// Whether the caller chooses this key's value through the input of a call on a secret.
-    fileprivate func isCallerChosen(inCallOf action: Action) -> Bool {
+    fileprivate func isSetByCaller(inCallOf action: Action) -> Bool {
         switch self {
         case .requestTag, .known(.tagKeys): action.name.hasSuffix("agResource")
         case .known(.versionID), .known(.versionStage): true

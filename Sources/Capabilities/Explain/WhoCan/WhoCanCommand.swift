@@ -19,16 +19,16 @@ extension AccessCommands {
 
         func run() async throws {
             let transport = try options.connect()
-            var all = try await transport.send(ListSecretAccess(secret: secret))
-            while let token = all.nextToken {
+            var result = try await transport.send(ListSecretAccess(secret: secret))
+            while let token = result.nextToken {
                 let page = try await transport.send(ListSecretAccess(secret: secret, nextToken: token))
-                guard page.secret == all.secret else {
+                guard page.secret == result.secret else {
                     throw CommandFailure(description: "the secret was replaced meanwhile; run the command again")
                 }
-                all.principals += page.principals
-                all.nextToken = page.nextToken
+                result.principals += page.principals
+                result.nextToken = page.nextToken
             }
-            FileHandles.print(options.format == .json ? JSONText.line(all) : all.text)
+            FileHandles.print(options.format == .json ? JSONText.line(result) : result.text)
         }
     }
 }

@@ -20,7 +20,7 @@ enum CreateAccessKey: IAMOperation {
 
         func write(to xml: inout XMLWriter) {
             xml.element("AccessKey") {
-                $0.key(key)
+                $0.accessKeyMetadata(key)
                 $0.element("SecretAccessKey", secret.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
             }
         }
@@ -31,12 +31,13 @@ enum CreateAccessKey: IAMOperation {
         let id = AccessKeyID.make(
             prefix: .longTerm, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let secret = AccessKey.random(account: account, generation: 0).secret
-        let wrapped = call.services.state.store.keyring.wrapCredential(secret, accessKeyID: id, account: account)
-        call.record(issued: id)
+        let wrappedSecret = call.services.state.store.keyring.wrapCredential(secret, accessKeyID: id, account: account)
+        call.record(issuedKey: id)
         return try call.changeIdentities { iam throws(IdentityFailure) in
             Output(
                 key: try iam.createAccessKey(
-                    of: try call.user(input.request.userName), id: id, wrappedSecret: wrapped, at: call.second),
+                    of: try call.targetUser(input.request.userName), id: id, wrappedSecret: wrappedSecret,
+                    at: call.epochSeconds),
                 secret: secret)
         }
     }
@@ -45,7 +46,7 @@ enum CreateAccessKey: IAMOperation {
 enum ListAccessKeys: IAMRead {
     static let name = "ListAccessKeys"
 
-    struct Request: UserNaming {
+    struct Request: UserTargetedRequest {
         let userName: String?
         let page: PageMembers
 
@@ -59,15 +60,16 @@ enum ListAccessKeys: IAMRead {
         -> PageOutput<AccessKeyMetadata>
     {
         PageOutput(
-            "AccessKeyMetadata", try iam.accessKeys(of: try call.user(request.userName), try request.page.request())
-        ) { $1.key($0) }
+            "AccessKeyMetadata",
+            try iam.accessKeys(of: try call.targetUser(request.userName), try request.page.pageRequest())
+        ) { $1.accessKeyMetadata($0) }
     }
 }
 
 enum UpdateAccessKey: IAMChange {
     static let name = "UpdateAccessKey"
 
-    struct Request: UserNaming {
+    struct Request: UserTargetedRequest {
         let id: String
         let isActive: Bool
         let userName: String?
@@ -82,7 +84,7 @@ enum UpdateAccessKey: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
     {
-        try iam.setAccessKey(request.id, of: try call.user(request.userName), active: request.isActive)
+        try iam.updateAccessKey(request.id, of: try call.targetUser(request.userName), active: request.isActive)
         return NoResult()
     }
 }
@@ -90,7 +92,7 @@ enum UpdateAccessKey: IAMChange {
 enum DeleteAccessKey: IAMChange {
     static let name = "DeleteAccessKey"
 
-    struct Request: UserNaming {
+    struct Request: UserTargetedRequest {
         let id: String
         let userName: String?
 
@@ -103,7 +105,7 @@ enum DeleteAccessKey: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
     {
-        try iam.deleteAccessKey(request.id, of: try call.user(request.userName))
+        try iam.deleteAccessKey(request.id, of: try call.targetUser(request.userName))
         return NoResult()
     }
 }
@@ -121,36 +123,36 @@ enum GetAccessKeyLastUsed: IAMOperation {
 
     struct Output: XMLOutput {
         let userName: String
-        let use: LastUse?
+        let lastUse: LastUse?
 
         func write(to xml: inout XMLWriter) {
             xml.element("UserName", userName)
             xml.element("AccessKeyLastUsed") {
-                if let use { $0.element("LastUsedDate", secondsSince1970: use.at) }
-                $0.element("Region", use?.region ?? "N/A")
-                $0.element("ServiceName", use?.service ?? "N/A")
+                if let lastUse { $0.element("LastUsedDate", secondsSince1970: lastUse.at) }
+                $0.element("Region", lastUse?.region ?? "N/A")
+                $0.element("ServiceName", lastUse?.service ?? "N/A")
             }
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: Request, _ call: Call) -> Resource { .wholeAccount }
 
     static func run(_ input: IAMInput<Request>, _ call: Call) throws(APIError) -> Reply<Output> {
         try call.identities { iam throws(IdentityFailure) in iam.lastUse(ofAccessKey: input.request.id) }.map {
-            found throws(APIError) in
-            guard let found else {
+            keyUse throws(APIError) in
+            guard let keyUse else {
                 // Unlike other access-denied messages, this one has no colon after "perform".
                 let refusal =
                     "User: \(call.principal.arn) is not authorized to perform iam:\(name) on resource: access key \(input.request.id)"
                 throw APIError(.accessDenied, refusal)
             }
-            return Output(userName: found.userName, use: found.use)
+            return Output(userName: keyUse.userName, lastUse: keyUse.use)
         }
     }
 }
 
 extension XMLWriter {
-    fileprivate mutating func key(_ key: AccessKeyMetadata) {
+    fileprivate mutating func accessKeyMetadata(_ key: AccessKeyMetadata) {
         element("UserName", key.userName)
         element("AccessKeyId", key.id)
         element("Status", key.isActive ? "Active" : "Inactive")

@@ -18,7 +18,7 @@ enum CreateAccountAlias: IAMChange {
     static let name = "CreateAccountAlias"
     static let readsOtherAccounts = true
 
-    static func subject(of request: AliasRequest, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: AliasRequest, _ call: Call) -> Resource { .wholeAccount }
 
     static func apply(_ request: AliasRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
@@ -31,7 +31,7 @@ enum CreateAccountAlias: IAMChange {
 enum DeleteAccountAlias: IAMChange {
     static let name = "DeleteAccountAlias"
 
-    static func subject(of request: AliasRequest, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: AliasRequest, _ call: Call) -> Resource { .wholeAccount }
 
     static func apply(_ request: AliasRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
@@ -54,12 +54,12 @@ enum ListAccountAliases: IAMRead {
         }
     }
 
-    static func subject(of request: PageMembers, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: PageMembers, _ call: Call) -> Resource { .wholeAccount }
 
     static func answer(_ request: PageMembers, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> Output
     {
-        _ = try request.request()
+        _ = try request.pageRequest()
         return Output(alias: iam.alias)
     }
 }
@@ -82,7 +82,7 @@ enum GetAccountSummary: IAMRead {
         }
     }
 
-    static func subject(of request: EmptyIAMRequest, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: EmptyIAMRequest, _ call: Call) -> Resource { .wholeAccount }
 
     static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> Output

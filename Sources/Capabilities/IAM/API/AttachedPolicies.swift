@@ -5,53 +5,53 @@ internal import Policies
 // Attaching managed policies to users, groups and roles, and using them as permissions boundaries (iam-api.md 6.2 and
 // 6.3).
 
-struct AttachmentRequest<Subject: IAMSubject>: SubjectNaming {
+struct AttachmentRequest<Target: IAMTarget>: TargetedRequest {
     let name: String
     let arn: String
 
     init(reading members: inout IAMMembers) {
         arn = members.required("PolicyArn", IAMShapes.arn)
-        name = members.required(Subject.memberName, Subject.shape)
+        name = members.required(Target.memberName, Target.shape)
     }
 
     func condition(_ key: ConditionKey) -> ContextValue? { key == .policyARN ? .text(arn) : nil }
 }
 
 /// AttachUserPolicy, AttachGroupPolicy, AttachRolePolicy.
-enum AttachPolicy<Subject: PolicyHolderSubject>: IAMChange {
-    static var name: String { "Attach\(Subject.entityType)Policy" }
+enum AttachPolicy<Target: PolicyHolderTarget>: IAMChange {
+    static var name: String { "Attach\(Target.entityType)Policy" }
 
-    static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call)
+    static func apply(_ request: AttachmentRequest<Target>, to iam: inout AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
-        try iam.attachPolicy(request.arn, to: Subject.holder(request.name))
+        try iam.attachPolicy(request.arn, to: Target.holder(request.name))
         return NoResult()
     }
 }
 
 /// DetachUserPolicy, DetachGroupPolicy, DetachRolePolicy.
-enum DetachPolicy<Subject: PolicyHolderSubject>: IAMChange {
-    static var name: String { "Detach\(Subject.entityType)Policy" }
+enum DetachPolicy<Target: PolicyHolderTarget>: IAMChange {
+    static var name: String { "Detach\(Target.entityType)Policy" }
 
-    static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call)
+    static func apply(_ request: AttachmentRequest<Target>, to iam: inout AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
-        try iam.detachPolicy(request.arn, from: Subject.holder(request.name))
+        try iam.detachPolicy(request.arn, from: Target.holder(request.name))
         return NoResult()
     }
 }
 
 /// ListAttachedUserPolicies, ListAttachedGroupPolicies, ListAttachedRolePolicies.
-enum ListAttachedPolicies<Subject: PolicyHolderSubject>: IAMRead {
-    static var name: String { "ListAttached\(Subject.entityType)Policies" }
+enum ListAttachedPolicies<Target: PolicyHolderTarget>: IAMRead {
+    static var name: String { "ListAttached\(Target.entityType)Policies" }
 
-    struct Request: SubjectNaming {
+    struct Request: TargetedRequest {
         let name: String
-        let path: PathPageRequest
+        let pathPage: PathPageRequest
 
         init(reading members: inout IAMMembers) {
-            path = PathPageRequest(reading: &members)
-            name = members.required(Subject.memberName, Subject.shape)
+            pathPage = PathPageRequest(reading: &members)
+            name = members.required(Target.memberName, Target.shape)
         }
     }
 
@@ -59,25 +59,25 @@ enum ListAttachedPolicies<Subject: PolicyHolderSubject>: IAMRead {
         -> PageOutput<AttachedPolicy>
     {
         let page = try iam.attachedPolicies(
-            of: Subject.holder(request.name), try request.path.page.request(),
-            pathPrefix: request.path.pathPrefix ?? "/")
-        return PageOutput("AttachedPolicies", page) { $1.attached($0) }
+            of: Target.holder(request.name), try request.pathPage.page.pageRequest(),
+            pathPrefix: request.pathPage.pathPrefix ?? "/")
+        return PageOutput("AttachedPolicies", page) { $1.attachedPolicy($0) }
     }
 }
 
 // MARK: Boundaries
 
 /// PutUserPermissionsBoundary, PutRolePermissionsBoundary.
-enum PutPermissionsBoundary<Subject: BoundedSubject>: IAMChange {
-    static var name: String { "Put\(Subject.entityType)PermissionsBoundary" }
+enum PutPermissionsBoundary<Target: BoundaryTarget>: IAMChange {
+    static var name: String { "Put\(Target.entityType)PermissionsBoundary" }
 
-    struct Request: SubjectNaming {
+    struct Request: TargetedRequest {
         let name: String
         let arn: String
 
         init(reading members: inout IAMMembers) {
             arn = members.required("PermissionsBoundary", IAMShapes.arn)
-            name = members.required(Subject.memberName, Subject.shape)
+            name = members.required(Target.memberName, Target.shape)
         }
 
         func condition(_ key: ConditionKey) -> ContextValue? { key == .permissionsBoundary ? .text(arn) : nil }
@@ -86,19 +86,19 @@ enum PutPermissionsBoundary<Subject: BoundedSubject>: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
     {
-        try Subject.setBoundary(request.arn, of: request.name, in: &iam)
+        try Target.setBoundary(request.arn, of: request.name, in: &iam)
         return NoResult()
     }
 }
 
 /// DeleteUserPermissionsBoundary, DeleteRolePermissionsBoundary.
-enum DeletePermissionsBoundary<Subject: BoundedSubject>: IAMChange {
-    static var name: String { "Delete\(Subject.entityType)PermissionsBoundary" }
+enum DeletePermissionsBoundary<Target: BoundaryTarget>: IAMChange {
+    static var name: String { "Delete\(Target.entityType)PermissionsBoundary" }
 
-    static func apply(_ request: SubjectRequest<Subject>, to iam: inout AccountIdentities, _ call: Call)
+    static func apply(_ request: TargetOnlyRequest<Target>, to iam: inout AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
-        try Subject.setBoundary(nil, of: request.name, in: &iam)
+        try Target.setBoundary(nil, of: request.name, in: &iam)
         return NoResult()
     }
 }

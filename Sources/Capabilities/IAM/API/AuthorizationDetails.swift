@@ -34,7 +34,7 @@ enum GetAccountAuthorizationDetails: IAMRead {
             }
             xml.list("UserDetailList", users) { element, xml in
                 xml.identity(element.user.identity, "User")
-                xml.policies(of: element.detail, "User")
+                xml.entityPolicies(of: element.detail, "User")
                 xml.list("GroupList", element.groups)
                 xml.boundaryAndTags(element.user.permissionsBoundary, element.user.tags)
             }
@@ -43,7 +43,7 @@ enum GetAccountAuthorizationDetails: IAMRead {
             }
             xml.list("GroupDetailList", groups) { element, xml in
                 xml.identity(element.group, "Group")
-                xml.policies(of: element.detail, "Group")
+                xml.entityPolicies(of: element.detail, "Group")
             }
             let roles = details.compactMap { detail in
                 if case .role(let role, let profiles) = detail.entity {
@@ -54,7 +54,7 @@ enum GetAccountAuthorizationDetails: IAMRead {
             }
             xml.list("RoleDetailList", roles) { element, xml in
                 xml.role(element.role)
-                xml.policies(of: element.detail, "Role")
+                xml.entityPolicies(of: element.detail, "Role")
                 xml.list("InstanceProfileList", element.profiles) { $1.instanceProfile($0) }
                 xml.boundaryAndTags(element.role.permissionsBoundary, element.role.tags)
                 xml.lastUse(of: element.role)
@@ -68,17 +68,17 @@ enum GetAccountAuthorizationDetails: IAMRead {
             }
             xml.list("Policies", policies) { element, xml in
                 xml.policy(element.policy)
-                xml.list("PolicyVersionList", element.versions) { $1.version($0, withDocument: true) }
+                xml.list("PolicyVersionList", element.versions) { $1.policyVersion($0, withDocument: true) }
             }
-            xml.endOfPage(self.details.marker)
+            xml.endOfPage(self.details.nextMarker)
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: Request, _ call: Call) -> Resource { .wholeAccount }
 
     static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output
     {
-        let details = iam.details(try request.page.request(), kinds: request.kinds)
+        let details = iam.details(try request.page.pageRequest(), kinds: request.kinds)
         // Limit the size of one entity: each instance profile repeats its role, and a role cannot be split across
         // pages.
         guard details.elements.allSatisfy({ $0.documentByteCount <= entityByteCountMax }) else {
@@ -92,11 +92,11 @@ enum GetAccountAuthorizationDetails: IAMRead {
 }
 
 extension XMLWriter {
-    fileprivate mutating func policies(of detail: EntityDetail, _ entityType: String) {
+    fileprivate mutating func entityPolicies(of detail: EntityDetail, _ entityType: String) {
         list("\(entityType)PolicyList", detail.inlinePolicies) {
             $1.element("PolicyName", $0.name)
             $1.element("PolicyDocument", document: $0.document)
         }
-        list("AttachedManagedPolicies", detail.attachedPolicies) { $1.attached($0) }
+        list("AttachedManagedPolicies", detail.attachedPolicies) { $1.attachedPolicy($0) }
     }
 }

@@ -9,7 +9,7 @@ extension Call {
         guard let level = try? store.level(), level >= .v0_9 else {
             return "The policy \(name) can be used once the upgrade to release 0.9.0 is complete."
         }
-        guard let regions = try? store.followers(below: .v0_9) else {
+        guard let regions = try? store.downstreamClusters(below: .v0_9) else {
             return "The paired regions cannot be read. Try again."
         }
         return regions.first.map { region in

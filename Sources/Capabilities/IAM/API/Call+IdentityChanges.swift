@@ -12,11 +12,11 @@ extension Call {
         _ read: @escaping @Sendable (AccountIdentities) throws(IdentityFailure) -> Output
     ) throws(APIError) -> Reply<Output> {
         try currentAccount().map { account throws(APIError) in
-            try iamErrors { () throws(IdentityFailure) in try read(account.identities.cachingOtherAccounts) }
+            try mappingIAMErrors { () throws(IdentityFailure) in try read(account.identities.cachingOtherAccounts) }
         }
     }
 
-    /// Changes the identities of the caller's account. After a concurrent change, `change` runs again on the newer
+    /// Changes the identities of the caller's account. After a concurrent change, `changeCommand` runs again on the newer
     /// identities.
     func changeIdentities<Output: Sendable>(
         _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
@@ -29,27 +29,28 @@ extension Call {
     ) throws(APIError) -> Reply<Output> {
         try currentAccount().flatMap { account throws(APIError) in
             var identities = account.identities
-            let output = try iamErrors { () throws(IdentityFailure) in
+            let output = try mappingIAMErrors { () throws(IdentityFailure) in
                 let output = try change(&identities)
                 try identities.checkGrowth(since: account.identities)
-                if let name = identities.recentAWSPolicy(addedSince: account.identities),
+                if let name = identities.additionalAWSPolicy(addedSince: account.identities),
                     let reason = unavailableReason(forRecentAWSPolicy: name)
                 {
                     throw IdentityFailure(.invalidInput, reason)
                 }
                 return output
             }
-            let command = account.change(to: identities)
+            let command = account.changeCommand(to: identities)
             guard !command.rows.isEmpty else { return .now(output) }
-            guard command.rows.allSatisfy(\.fitsEntry) else {
+            guard command.rows.allSatisfy(\.fitsInLogEntry) else {
                 throw APIError(
                     .identity(.limitExceeded),
                     "The policy documents of this entity are too long together. Remove white space from them.")
             }
-            return try services.changes.propose(.changeIdentities(command), self).flatMap { outcome throws(APIError) in
+            return try services.changeQueue.propose(.changeIdentities(command), self).flatMap {
+                outcome throws(APIError) in
                 guard case .failed(let failure) = outcome else { return .now(output) }
-                // Only root retries here. Other callers' rights are part of the changed account, so their whole call
-                // must be authorized again.
+                // Only root retries here. The permissions of other callers are part of the changed account, so their
+                // whole call must be authorized again.
                 guard failure == .accessChanged, principal.kind == .root, attemptsLeft > 1 else {
                     throw APIError(failure)
                 }
@@ -58,14 +59,14 @@ extension Call {
         }
     }
 
-    private func currentAccount() throws(APIError) -> Reply<IdentityDirectory.Account> {
-        try current().map { call throws(APIError) in
-            guard let account = try services.identities.current(call.account) else { throw .internalFailure }
+    private func currentAccount() throws(APIError) -> Reply<IdentityCache.Account> {
+        try whenCurrent().map { call throws(APIError) in
+            guard let account = try services.identities.currentAccount(call.account) else { throw .internalFailure }
             return account
         }
     }
 
-    private func iamErrors<Output>(_ body: () throws(IdentityFailure) -> Output) throws(APIError) -> Output {
+    private func mappingIAMErrors<Output>(_ body: () throws(IdentityFailure) -> Output) throws(APIError) -> Output {
         do { return try body() } catch { throw APIError(.identity(error.code), error.message) }
     }
 }

@@ -16,14 +16,14 @@ enum CreateGroup: IAMChange {
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
         call.resource("group", request.name, path: request.path)
     }
 
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> ElementOutput
     {
-        let group = try iam.createGroup(request.name, path: request.path, id: call.newID(.group), at: call.second)
+        let group = try iam.createGroup(request.name, path: request.path, id: call.newID(.group), at: call.epochSeconds)
         return ElementOutput("Group") { $0.identity(group, "Group") }
     }
 }
@@ -37,15 +37,15 @@ enum GetGroup: IAMRead {
 
         func write(to xml: inout XMLWriter) {
             xml.list("Users", users.elements) { $1.user($0, includesDetails: false) }
-            xml.endOfPage(users.marker)
+            xml.endOfPage(users.nextMarker)
             xml.element("Group") { $0.identity(group, "Group") }
         }
     }
 
     static func answer(
-        _ request: SubjectPageRequest<GroupSubject>, from iam: AccountIdentities, _ call: Call
+        _ request: TargetPageRequest<GroupTarget>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> Output {
-        let (group, users) = try iam.group(request.name, try request.page.request())
+        let (group, users) = try iam.group(request.name, try request.page.pageRequest())
         return Output(group: group, users: users)
     }
 }
@@ -53,8 +53,8 @@ enum GetGroup: IAMRead {
 enum UpdateGroup: IAMChange {
     static let name = "UpdateGroup"
 
-    struct Request: SubjectNaming {
-        typealias Subject = GroupSubject
+    struct Request: TargetedRequest {
+        typealias Target = GroupTarget
         let name: String
         let newName: String?
         let newPath: String?
@@ -66,10 +66,10 @@ enum UpdateGroup: IAMChange {
         }
 
         /// AWS requires the permission on both the old and the new ARN.
-        func additionalRights(_ call: Call) -> [RequiredPermission] {
+        func additionalPermissions(_ call: Call) -> [RequiredPermission] {
             [
                 RequiredPermission(
-                    "iam:UpdateGroup", on: .renamed(arn: call.arn("group/\(name)"), name: newName, path: newPath))
+                    "iam:UpdateGroup", on: .renamed(arn: call.iamARN("group/\(name)"), name: newName, path: newPath))
             ]
         }
     }
@@ -85,7 +85,7 @@ enum UpdateGroup: IAMChange {
 enum DeleteGroup: IAMChange {
     static let name = "DeleteGroup"
 
-    static func apply(_ request: SubjectRequest<GroupSubject>, to iam: inout AccountIdentities, _ call: Call)
+    static func apply(_ request: TargetOnlyRequest<GroupTarget>, to iam: inout AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
         try iam.deleteGroup(request.name)
@@ -96,14 +96,14 @@ enum DeleteGroup: IAMChange {
 enum ListGroups: IAMRead {
     static let name = "ListGroups"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
-        call.resources("group", path: request.pathPrefix)
+    static func targetResource(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.listResource("group", path: request.pathPrefix)
     }
 
     static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> PageOutput<Identity>
     {
-        PageOutput("Groups", iam.groups(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) {
+        PageOutput("Groups", iam.groups(try request.page.pageRequest(), pathPrefix: request.pathPrefix ?? "/")) {
             $1.identity($0, "Group")
         }
     }
@@ -113,9 +113,9 @@ enum ListGroupsForUser: IAMRead {
     static let name = "ListGroupsForUser"
 
     static func answer(
-        _ request: SubjectPageRequest<UserSubject>, from iam: AccountIdentities, _ call: Call
+        _ request: TargetPageRequest<UserTarget>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> PageOutput<Identity> {
-        PageOutput("Groups", try iam.groups(ofUser: request.name, try request.page.request())) {
+        PageOutput("Groups", try iam.groups(ofUser: request.name, try request.page.pageRequest())) {
             $1.identity($0, "Group")
         }
     }
@@ -123,8 +123,8 @@ enum ListGroupsForUser: IAMRead {
 
 // MARK: Members
 
-struct MembershipRequest: SubjectNaming {
-    typealias Subject = GroupSubject
+struct MembershipRequest: TargetedRequest {
+    typealias Target = GroupTarget
     /// The group's name.
     let name: String
     let userName: String

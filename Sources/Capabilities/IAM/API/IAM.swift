@@ -28,36 +28,35 @@ extension Service {
             ListCredentials<NoServiceSpecificCredentials>.self,
             ListCredentials<NoSigningCertificates>.self, ListVirtualMFADevices.self,
             GetLoginProfile.self, DeleteLoginProfile.self,
-        ] + policyOperations(of: UserSubject.self) + policyOperations(of: GroupSubject.self)
-            + policyOperations(of: RoleSubject.self)
-            + boundaryOperations(of: UserSubject.self) + boundaryOperations(of: RoleSubject.self)
-            + tagOperations(of: UserSubject.self) + tagOperations(of: RoleSubject.self)
-            + tagOperations(of: PolicySubject.self)
-            + tagOperations(of: InstanceProfileSubject.self) + tagOperations(of: OpenIDProviderSubject.self),
-        writes: .serialized,
-        recorded: RecordedParameters(
+        ] + policyOperations(of: UserTarget.self) + policyOperations(of: GroupTarget.self)
+            + policyOperations(of: RoleTarget.self)
+            + boundaryOperations(of: UserTarget.self) + boundaryOperations(of: RoleTarget.self)
+            + tagOperations(of: UserTarget.self) + tagOperations(of: RoleTarget.self)
+            + tagOperations(of: PolicyTarget.self)
+            + tagOperations(of: InstanceProfileTarget.self) + tagOperations(of: OpenIDProviderTarget.self),
+        writeMode: .serialized,
+        recordedParameters: RecordedParameters(
             """
             AccessKeyId AccountAlias ActionNames AssumeRolePolicyDocument CallerArn ClientID ClientIDList Description GroupName InstanceProfileName
             Key MaxItems MaxSessionDuration NewGroupName NewPath NewUserName OpenIDConnectProviderArn Path PathPrefix PermissionsBoundary PolicyArn
             PolicyDocument PolicyName PolicySourceArn ResourcePolicy RoleName SetAsDefault Status TagKeys Tags ThumbprintList Url UserName Value
             VersionId
             """, policies: ["AssumeRolePolicyDocument", "PolicyDocument", "ResourcePolicy"]),
-        secretMembers: [], components: [])
+        secretMembers: [], requiredComponents: [])
 
-    private static func policyOperations<Subject: PolicyHolderSubject>(of subject: Subject.Type) -> [any Operation.Type]
-    {
+    private static func policyOperations<Target: PolicyHolderTarget>(of target: Target.Type) -> [any Operation.Type] {
         [
-            PutInlinePolicy<Subject>.self, GetInlinePolicy<Subject>.self, DeleteInlinePolicy<Subject>.self,
-            ListInlinePolicies<Subject>.self,
-            AttachPolicy<Subject>.self, DetachPolicy<Subject>.self, ListAttachedPolicies<Subject>.self,
+            PutInlinePolicy<Target>.self, GetInlinePolicy<Target>.self, DeleteInlinePolicy<Target>.self,
+            ListInlinePolicies<Target>.self,
+            AttachPolicy<Target>.self, DetachPolicy<Target>.self, ListAttachedPolicies<Target>.self,
         ]
     }
 
-    private static func boundaryOperations<Subject: BoundedSubject>(of subject: Subject.Type) -> [any Operation.Type] {
-        [PutPermissionsBoundary<Subject>.self, DeletePermissionsBoundary<Subject>.self]
+    private static func boundaryOperations<Target: BoundaryTarget>(of target: Target.Type) -> [any Operation.Type] {
+        [PutPermissionsBoundary<Target>.self, DeletePermissionsBoundary<Target>.self]
     }
 
-    private static func tagOperations<Subject: TaggedSubject>(of subject: Subject.Type) -> [any Operation.Type] {
-        [TagEntity<Subject>.self, UntagEntity<Subject>.self, ListTags<Subject>.self]
+    private static func tagOperations<Target: TaggableTarget>(of target: Target.Type) -> [any Operation.Type] {
+        [TagEntity<Target>.self, UntagEntity<Target>.self, ListTags<Target>.self]
     }
 }

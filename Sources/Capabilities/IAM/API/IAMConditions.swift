@@ -7,12 +7,12 @@ package import Policies
 
 extension IAMRequest {
     func condition(_ key: ConditionKey) -> ContextValue? { nil }
-    func additionalRights(_ call: Call) -> [RequiredPermission] { [] }
+    func additionalPermissions(_ call: Call) -> [RequiredPermission] { [] }
 }
 
 /// A request that sets tags on a new or existing entity.
 protocol TaggedRequest: IAMRequest {
-    associatedtype Subject: TaggedSubject
+    associatedtype Target: TaggableTarget
     var tags: [IAMTag] { get }
 }
 
@@ -20,8 +20,8 @@ extension TaggedRequest {
     func condition(_ key: ConditionKey) -> ContextValue? { tagCondition(key) }
 
     /// Permission to create an entity does not include permission to tag it.
-    func additionalRights(_ call: Call) -> [RequiredPermission] {
-        tags.isEmpty ? [] : [RequiredPermission("iam:Tag\(Subject.entityType)")]
+    func additionalPermissions(_ call: Call) -> [RequiredPermission] {
+        tags.isEmpty ? [] : [RequiredPermission("iam:Tag\(Target.entityType)")]
     }
 
     fileprivate func tagCondition(_ key: ConditionKey) -> ContextValue? {
@@ -34,14 +34,14 @@ extension TaggedRequest {
 }
 
 /// A request that creates a user or role, optionally with a permissions boundary.
-protocol BoundedRequest: TaggedRequest {
+protocol BoundaryRequest: TaggedRequest {
     /// The ARN of the managed policy to use as the permissions boundary.
-    var boundary: String? { get }
+    var boundaryARN: String? { get }
 }
 
-extension BoundedRequest {
+extension BoundaryRequest {
     func condition(_ key: ConditionKey) -> ContextValue? {
-        key == .permissionsBoundary ? boundary.map { .text($0) } : tagCondition(key)
+        key == .permissionsBoundary ? boundaryARN.map { .text($0) } : tagCondition(key)
     }
 }
 

@@ -12,14 +12,14 @@ protocol IAMOperation: Operation where Input == IAMInput<Request> {
     associatedtype Output
 
     /// Returns the resource that the call targets.
-    static func subject(of request: Request, _ call: Call) -> Resource
+    static func targetResource(of request: Request, _ call: Call) -> Resource
 }
 
 extension IAMOperation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         guard !call.principal.isBarredFromIAM else { throw .barredFromIAM }
-        if let refusal = input.refusal { throw APIError(.validation, refusal) }
-        return subject(of: input.request, call)
+        if let refusal = input.validationMessage { throw APIError(.validation, refusal) }
+        return targetResource(of: input.request, call)
     }
 
     static func condition(_ key: ConditionKey, of input: IAMInput<Request>) -> ContextValue? {
@@ -27,7 +27,7 @@ extension IAMOperation {
     }
 
     static func additionalPermissions(_ input: IAMInput<Request>, _ call: Call) -> [RequiredPermission] {
-        input.request.additionalRights(call)
+        input.request.additionalPermissions(call)
     }
 }
 
@@ -69,7 +69,7 @@ extension IAMChange {
     static var readsOtherAccounts: Bool { false }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        try (readsOtherAccounts ? call.upToDateDirectory() : .now(call.services.identities)).flatMap {
+        try (readsOtherAccounts ? call.upToDateIdentities() : .now(call.services.identities)).flatMap {
             _ throws(APIError) in
             try call.changeIdentities { iam throws(IdentityFailure) in try apply(input.request, to: &iam, call) }
         }
@@ -86,43 +86,43 @@ extension Call {
         UniqueID.make(prefix, random: SecureRandom.bytes(UniqueID.randomByteCount))
     }
 
-    /// - Parameter name: The resource part of the ARN, with type and path: `user/team/ann`.
-    func arn(_ name: String) -> String { "arn:\(services.scope.partition):iam::\(account):\(name)" }
+    /// - Parameter name: The resource part of the ARN, with type and path: `callingUser/team/ann`.
+    func iamARN(_ name: String) -> String { "arn:\(services.scope.partition):iam::\(account):\(name)" }
 
     /// Returns an IAM resource in the caller's account.
     ///
-    /// - Parameter type: The resource type as in ARNs, such as `user`.
-    /// - Parameter shown: The name to use in error messages; nil for the ARN.
-    func resource(_ type: String, _ name: String, path: String = "/", shown: String? = nil) -> Resource {
-        let arn = arn("\(type)\(path)\(name)")
-        return .identity(arn: arn, shown: shown ?? arn)
+    /// - Parameter type: The resource type as in ARNs, such as `callingUser`.
+    /// - Parameter displayName: The name to use in error messages; nil for the ARN.
+    func resource(_ type: String, _ name: String, path: String = "/", displayName: String? = nil) -> Resource {
+        let arn = iamARN("\(type)\(path)\(name)")
+        return .identity(arn: arn, shown: displayName ?? arn)
     }
 
     /// Returns the resource for listing all entities of a type, which policies can restrict by path.
-    func resources(_ type: String, path: String?) -> Resource {
-        let arn = arn("\(type)\(path ?? "/")")
+    func listResource(_ type: String, path: String?) -> Resource {
+        let arn = iamARN("\(type)\(path ?? "/")")
         return .identity(arn: arn, shown: arn)
     }
 
     // MARK: The target user, which defaults to the caller (iam-api.md 5.1)
 
-    func user(_ name: String?) throws(IdentityFailure) -> UserReference {
+    func targetUser(_ name: String?) throws(IdentityFailure) -> UserReference {
         if let name { return .name(name) }
-        guard let id = principal.user?.id else {
+        guard let id = principal.callingUser?.id else {
             throw IdentityFailure(.validationError, "Must specify userName when calling with non-User credentials")
         }
         return .id(id)
     }
 
     func userResource(_ name: String?) -> Resource {
-        if let name { return UserSubject.resource(name, self) }
-        return .identity(arn: principal.arn, shown: "user \(principal.user?.name ?? "")")
+        if let name { return UserTarget.resource(name, self) }
+        return .identity(arn: principal.arn, shown: "user \(principal.callingUser?.name ?? "")")
     }
 }
 
 extension Principal {
     /// The calling IAM user, including one that calls through its own session; nil for other callers.
-    fileprivate var user: User? {
+    fileprivate var callingUser: User? {
         switch kind {
         case .root, .anonymous: return nil
         case .user(let user): return user

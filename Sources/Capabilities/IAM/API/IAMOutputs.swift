@@ -16,7 +16,7 @@ struct PageOutput<Element: Sendable>: XMLOutput {
 
     func write(to xml: inout XMLWriter) {
         xml.list(name, page.elements, writeElement)
-        xml.endOfPage(page.marker)
+        xml.endOfPage(page.nextMarker)
     }
 }
 
@@ -96,14 +96,14 @@ extension XMLWriter {
         element("UpdateDate", secondsSince1970: policy.updatedAt)
     }
 
-    mutating func version(_ version: PolicyVersion, withDocument: Bool) {
+    mutating func policyVersion(_ version: PolicyVersion, withDocument: Bool) {
         if withDocument { element("Document", document: version.document) }
         element("VersionId", version.id)
         element("IsDefaultVersion", version.isDefault)
         element("CreateDate", secondsSince1970: version.createdAt)
     }
 
-    mutating func attached(_ policy: AttachedPolicy) {
+    mutating func attachedPolicy(_ policy: AttachedPolicy) {
         element("PolicyName", policy.name)
         element("PolicyArn", policy.arn)
     }

@@ -55,8 +55,8 @@ enum IAMShapes {
 }
 
 extension IAMText.Rule {
-    private static let wordCharacterSet = CharacterSet128(CharacterSet128.alphanumerics + "_")
-    private static let nameCharacterSet = CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@-")
+    private static let wordCharacterSet = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "_")
+    private static let nameCharacterSet = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "_+=,.@-")
 
     static let name = Self(
         pattern: #"[\w+=,.@-]+"#, message: "It must contain only alphanumeric characters and/or the following: +=,.@_-",
@@ -90,16 +90,16 @@ extension IAMText.Rule {
             + "hyphens (-), but cannot begin or end with a hyphen."
     ) { text in
         let words = text.split(separator: "-", omittingEmptySubsequences: false)
-        let characters = CharacterSet128(CharacterSet128.lowercase + CharacterSet128.digits)
+        let characters = ASCIICharacterSet(ASCIICharacterSet.lowercase + ASCIICharacterSet.digits)
         return 3...63 ~= text.utf8.count && words.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(characters.contains) }
             && !AccountNumber.isWellFormed(text)
     }
 
     static let versionID = Self(pattern: #"v[1-9][0-9]*(\.[A-Za-z0-9-]*)?"#) { text in
         let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
-        let rest = CharacterSet128(CharacterSet128.alphanumerics + "-")
+        let suffixCharacters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-")
         return text.hasPrefix("v") && Int(parts[0].dropFirst()).map { "v\($0)" == parts[0] && $0 > 0 } == true
-            && parts.dropFirst().allSatisfy { $0.utf8.allSatisfy(rest.contains) }
+            && parts.dropFirst().allSatisfy { $0.utf8.allSatisfy(suffixCharacters.contains) }
     }
 
     static let document = Self(

@@ -20,38 +20,38 @@ extension IAMMembers {
 }
 
 /// TagUser, TagRole, TagPolicy, TagInstanceProfile, TagOpenIDConnectProvider.
-enum TagEntity<Subject: TaggedSubject>: IAMChange {
-    static var name: String { "Tag\(Subject.entityType)" }
+enum TagEntity<Target: TaggableTarget>: IAMChange {
+    static var name: String { "Tag\(Target.entityType)" }
 
-    struct Request: SubjectNaming, TaggedRequest {
+    struct Request: TargetedRequest, TaggedRequest {
         let name: String
         let tags: [IAMTag]
 
         init(reading members: inout IAMMembers) {
             tags = members.required("Tags", IAMShapes.tags).map(\.tag)
-            name = members.required(Subject.memberName, Subject.shape)
+            name = members.required(Target.memberName, Target.shape)
         }
     }
 
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
     {
-        try iam.tag(Subject.taggableResource(request.name), request.tags)
+        try iam.tag(Target.taggableResource(request.name), request.tags)
         return NoResult()
     }
 }
 
 /// UntagUser, UntagRole, UntagPolicy, UntagInstanceProfile, UntagOpenIDConnectProvider.
-enum UntagEntity<Subject: TaggedSubject>: IAMChange {
-    static var name: String { "Untag\(Subject.entityType)" }
+enum UntagEntity<Target: TaggableTarget>: IAMChange {
+    static var name: String { "Untag\(Target.entityType)" }
 
-    struct Request: SubjectNaming {
+    struct Request: TargetedRequest {
         let name: String
         let keys: [String]
 
         init(reading members: inout IAMMembers) {
             keys = members.required("TagKeys", IAMShapes.tagKeys)
-            name = members.required(Subject.memberName, Subject.shape)
+            name = members.required(Target.memberName, Target.shape)
         }
 
         func condition(_ key: ConditionKey) -> ContextValue? { key == .known(.tagKeys) ? .texts(keys) : nil }
@@ -60,19 +60,19 @@ enum UntagEntity<Subject: TaggedSubject>: IAMChange {
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> NoResult
     {
-        try iam.untag(Subject.taggableResource(request.name), request.keys)
+        try iam.untag(Target.taggableResource(request.name), request.keys)
         return NoResult()
     }
 }
 
 /// ListUserTags, ListRoleTags, ListPolicyTags, ListInstanceProfileTags, ListOpenIDConnectProviderTags.
-enum ListTags<Subject: TaggedSubject>: IAMRead {
-    static var name: String { "List\(Subject.entityType)Tags" }
+enum ListTags<Target: TaggableTarget>: IAMRead {
+    static var name: String { "List\(Target.entityType)Tags" }
 
-    static func answer(_ request: SubjectPageRequest<Subject>, from iam: AccountIdentities, _ call: Call)
+    static func answer(_ request: TargetPageRequest<Target>, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> PageOutput<IAMTag>
     {
-        PageOutput("Tags", try iam.tags(of: Subject.taggableResource(request.name), try request.page.request())) {
+        PageOutput("Tags", try iam.tags(of: Target.taggableResource(request.name), try request.page.pageRequest())) {
             $1.tag($0)
         }
     }

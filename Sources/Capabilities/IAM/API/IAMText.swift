@@ -28,7 +28,8 @@ struct IAMText: ScalarShape {
     /// Returns the same shape with a length limit, which AWS enforces only when creating an entity.
     func withLength(_ length: ClosedRange<Int>) -> IAMText { IAMText(length, rule) }
 
-    /// Skips the rule if AWS has a specific message for it; ``refusal(of:at:)`` checks it then.
+    /// Reads and validates the string. It skips a rule for which AWS has a specific message;
+    /// ``validationMessage(of:at:)`` checks such a rule.
     func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> String? {
         guard case .string(let text) = value else {
             problems.wrongType(TypeMismatch.scalar(value, as: "a String"))
@@ -53,7 +54,7 @@ struct IAMText: ScalarShape {
 
     /// Returns AWS's specific message if the text breaks the rule; nil if the text is valid or there is no such
     /// message.
-    func refusal(of text: String, at path: MemberPath) -> String? {
+    func validationMessage(of text: String, at path: MemberPath) -> String? {
         guard let rule, let sentence = rule.message, !rule.matches(text) else { return nil }
         return "The specified value for \(path) is invalid. \(sentence)"
     }

@@ -8,7 +8,7 @@ enum CreateInstanceProfile: IAMChange {
     static let name = "CreateInstanceProfile"
 
     struct Request: TaggedRequest {
-        typealias Subject = InstanceProfileSubject
+        typealias Target = InstanceProfileTarget
         let name: String
         let path: String
         let tags: [IAMTag]
@@ -20,7 +20,7 @@ enum CreateInstanceProfile: IAMChange {
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
         call.resource("instance-profile", request.name, path: request.path)
     }
 
@@ -28,7 +28,8 @@ enum CreateInstanceProfile: IAMChange {
         -> ElementOutput
     {
         let profile = try iam.createInstanceProfile(
-            request.name, path: request.path, tags: request.tags, id: call.newID(.instanceProfile), at: call.second)
+            request.name, path: request.path, tags: request.tags, id: call.newID(.instanceProfile),
+            at: call.epochSeconds)
         return ElementOutput("InstanceProfile") {
             $0.instanceProfile(profile)
             if !profile.tags.isEmpty { $0.tags(profile.tags) }
@@ -40,7 +41,7 @@ enum GetInstanceProfile: IAMRead {
     static let name = "GetInstanceProfile"
 
     static func answer(
-        _ request: SubjectRequest<InstanceProfileSubject>, from iam: AccountIdentities, _ call: Call
+        _ request: TargetOnlyRequest<InstanceProfileTarget>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> ElementOutput {
         let profile = try iam.instanceProfile(request.name)
         return ElementOutput("InstanceProfile") {
@@ -54,7 +55,7 @@ enum DeleteInstanceProfile: IAMChange {
     static let name = "DeleteInstanceProfile"
 
     static func apply(
-        _ request: SubjectRequest<InstanceProfileSubject>, to iam: inout AccountIdentities, _ call: Call
+        _ request: TargetOnlyRequest<InstanceProfileTarget>, to iam: inout AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> NoResult {
         try iam.deleteInstanceProfile(request.name)
         return NoResult()
@@ -64,15 +65,16 @@ enum DeleteInstanceProfile: IAMChange {
 enum ListInstanceProfiles: IAMRead {
     static let name = "ListInstanceProfiles"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
-        call.resources("instance-profile", path: request.pathPrefix)
+    static func targetResource(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.listResource("instance-profile", path: request.pathPrefix)
     }
 
     static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> PageOutput<InstanceProfile>
     {
         PageOutput(
-            "InstanceProfiles", iam.instanceProfiles(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")
+            "InstanceProfiles",
+            iam.instanceProfiles(try request.page.pageRequest(), pathPrefix: request.pathPrefix ?? "/")
         ) {
             $1.instanceProfile($0)
         }
@@ -83,9 +85,9 @@ enum ListInstanceProfilesForRole: IAMRead {
     static let name = "ListInstanceProfilesForRole"
 
     static func answer(
-        _ request: SubjectPageRequest<RoleSubject>, from iam: AccountIdentities, _ call: Call
+        _ request: TargetPageRequest<RoleTarget>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> PageOutput<InstanceProfile> {
-        PageOutput("InstanceProfiles", try iam.instanceProfiles(ofRole: request.name, try request.page.request())) {
+        PageOutput("InstanceProfiles", try iam.instanceProfiles(ofRole: request.name, try request.page.pageRequest())) {
             $1.instanceProfile($0)
         }
     }
@@ -93,8 +95,8 @@ enum ListInstanceProfilesForRole: IAMRead {
 
 // MARK: Roles in instance profiles
 
-struct ProfileRoleRequest: SubjectNaming {
-    typealias Subject = InstanceProfileSubject
+struct ProfileRoleRequest: TargetedRequest {
+    typealias Target = InstanceProfileTarget
     /// The instance profile's name.
     let name: String
     let roleName: String
@@ -109,14 +111,14 @@ enum AddRoleToInstanceProfile: IAMChange {
     static let name = "AddRoleToInstanceProfile"
 
     /// Anyone who uses the profile gets the role's permissions, so adding a role requires iam:PassRole on it.
-    struct Request: SubjectNaming {
-        typealias Subject = InstanceProfileSubject
+    struct Request: TargetedRequest {
+        typealias Target = InstanceProfileTarget
         let profile: ProfileRoleRequest
         var name: String { profile.name }
 
         init(reading members: inout IAMMembers) { profile = ProfileRoleRequest(reading: &members) }
 
-        func additionalRights(_ call: Call) -> [RequiredPermission] {
+        func additionalPermissions(_ call: Call) -> [RequiredPermission] {
             [RequiredPermission("iam:PassRole", on: call.resource("role", profile.roleName))]
         }
         func condition(_ key: ConditionKey) -> ContextValue? {

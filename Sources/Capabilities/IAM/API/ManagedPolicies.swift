@@ -7,7 +7,7 @@ enum CreatePolicy: IAMChange {
     static let name = "CreatePolicy"
 
     struct Request: TaggedRequest {
-        typealias Subject = PolicySubject
+        typealias Target = PolicyTarget
         let name: String
         let path: String
         let document: String
@@ -23,8 +23,8 @@ enum CreatePolicy: IAMChange {
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
-        call.resource("policy", request.name, path: request.path, shown: "policy \(request.name)")
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
+        call.resource("policy", request.name, path: request.path, displayName: "policy \(request.name)")
     }
 
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
@@ -34,7 +34,7 @@ enum CreatePolicy: IAMChange {
             request.name, path: request.path, document: request.document, description: request.description,
             tags: request.tags,
             id: call.newID(.policy),
-            at: call.second)
+            at: call.epochSeconds)
         return ElementOutput("Policy") {
             $0.policy(policy)
             if !policy.tags.isEmpty { $0.tags(policy.tags) }
@@ -45,7 +45,7 @@ enum CreatePolicy: IAMChange {
 enum GetPolicy: IAMRead {
     static let name = "GetPolicy"
 
-    static func answer(_ request: SubjectRequest<PolicySubject>, from iam: AccountIdentities, _ call: Call)
+    static func answer(_ request: TargetOnlyRequest<PolicyTarget>, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> ElementOutput
     {
         let policy = try iam.policy(request.name)
@@ -60,7 +60,7 @@ enum GetPolicy: IAMRead {
 enum DeletePolicy: IAMChange {
     static let name = "DeletePolicy"
 
-    static func apply(_ request: SubjectRequest<PolicySubject>, to iam: inout AccountIdentities, _ call: Call)
+    static func apply(_ request: TargetOnlyRequest<PolicyTarget>, to iam: inout AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
         try iam.deletePolicy(request.name)
@@ -75,7 +75,7 @@ enum ListPolicies: IAMRead {
         let scope: PolicyScope
         let onlyAttached: Bool
         let usage: PolicyUsage?
-        let path: PathPageRequest
+        let pathPage: PathPageRequest
 
         init(reading members: inout IAMMembers) {
             scope =
@@ -84,19 +84,20 @@ enum ListPolicies: IAMRead {
                 } ?? .all
             onlyAttached = members.optional("OnlyAttached", QueryBoolean()) ?? false
             usage = members.policyUsage()
-            path = PathPageRequest(reading: &members)
+            pathPage = PathPageRequest(reading: &members)
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
-        .identity(arn: "*", shown: "policy path \(request.path.pathPrefix ?? "/")")
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
+        .identity(arn: "*", shown: "policy path \(request.pathPage.pathPrefix ?? "/")")
     }
 
     static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> PageOutput<ManagedPolicy>
     {
         let page = iam.policies(
-            try request.path.page.request(), scope: request.scope, pathPrefix: request.path.pathPrefix ?? "/",
+            try request.pathPage.page.pageRequest(), scope: request.scope,
+            pathPrefix: request.pathPage.pathPrefix ?? "/",
             onlyAttached: request.onlyAttached,
             usage: request.usage)
         return PageOutput("Policies", page) { $1.policy($0) }
@@ -107,12 +108,12 @@ enum ListPolicies: IAMRead {
 enum ListEntitiesForPolicy: IAMRead {
     static let name = "ListEntitiesForPolicy"
 
-    struct Request: SubjectNaming {
-        typealias Subject = PolicySubject
+    struct Request: TargetedRequest {
+        typealias Target = PolicyTarget
         let name: String
         let kind: EntityKind?
         let usage: PolicyUsage?
-        let path: PathPageRequest
+        let pathPage: PathPageRequest
 
         init(reading members: inout IAMMembers) {
             kind = members.optional("EntityFilter", IAMShapes.oneOf(EntityKind.allCases.map(\.rawValue))).flatMap {
@@ -120,30 +121,30 @@ enum ListEntitiesForPolicy: IAMRead {
             }
             name = members.required("PolicyArn", IAMShapes.arn)
             usage = members.policyUsage()
-            path = PathPageRequest(reading: &members)
+            pathPage = PathPageRequest(reading: &members)
         }
     }
 
     struct Output: XMLOutput {
-        let users: Page<PolicyEntity>
+        let entities: Page<PolicyEntity>
 
         func write(to xml: inout XMLWriter) {
             for kind in [EntityKind.group, .user, .role] {
-                xml.list("Policy\(kind.rawValue)s", users.elements.filter { $0.kind == kind }) { user, xml in
-                    xml.element("\(kind.rawValue)Name", user.identity.name)
-                    xml.element("\(kind.rawValue)Id", user.identity.id)
+                xml.list("Policy\(kind.rawValue)s", entities.elements.filter { $0.kind == kind }) { entity, xml in
+                    xml.element("\(kind.rawValue)Name", entity.identity.name)
+                    xml.element("\(kind.rawValue)Id", entity.identity.id)
                 }
             }
-            xml.endOfPage(users.marker)
+            xml.endOfPage(entities.nextMarker)
         }
     }
 
     static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output
     {
         Output(
-            users: try iam.entities(
-                ofPolicy: request.name, try request.path.page.request(), kind: request.kind,
-                pathPrefix: request.path.pathPrefix ?? "/",
+            entities: try iam.entities(
+                ofPolicy: request.name, try request.pathPage.page.pageRequest(), kind: request.kind,
+                pathPrefix: request.pathPage.pathPrefix ?? "/",
                 usage: request.usage))
     }
 }

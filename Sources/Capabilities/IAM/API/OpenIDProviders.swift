@@ -9,7 +9,7 @@ enum CreateOpenIDConnectProvider: IAMChange {
     static let name = "CreateOpenIDConnectProvider"
 
     struct Request: TaggedRequest {
-        typealias Subject = OpenIDProviderSubject
+        typealias Target = OpenIDProviderTarget
         let url: String
         let clientIDs: [String]
         let thumbprints: [String]
@@ -33,16 +33,16 @@ enum CreateOpenIDConnectProvider: IAMChange {
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
-        let name = Issuer(url: request.url).map { keepsWholeURL(call) ? $0.spelling : $0.name } ?? request.url
-        return OpenIDProviderSubject.resource(call.arn("oidc-provider/\(name)"), call)
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
+        let name = Issuer(url: request.url).map { keepsPortAndSlash(call) ? $0.nameAsWritten : $0.name } ?? request.url
+        return OpenIDProviderTarget.resource(call.iamARN("oidc-provider/\(name)"), call)
     }
 
     static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> Output
     {
         var url = request.url
-        if !keepsWholeURL(call), let issuer = Issuer(url: url) {
+        if !keepsPortAndSlash(call), let issuer = Issuer(url: url) {
             guard !issuer.hasPort else {
                 throw IdentityFailure(
                     .validationError, "A provider's URL can have a port once the upgrade to release 0.9.0 is complete.")
@@ -51,13 +51,14 @@ enum CreateOpenIDConnectProvider: IAMChange {
         }
         return Output(
             provider: try iam.createOpenIDProvider(
-                url, clientIDs: request.clientIDs, thumbprints: request.thumbprints, tags: request.tags, at: call.second
+                url, clientIDs: request.clientIDs, thumbprints: request.thumbprints, tags: request.tags,
+                at: call.epochSeconds
             ))
     }
 
-    /// Nodes older than release 0.9 refuse a port and drop a trailing slash, and all nodes must give a provider the
-    /// same ARN.
-    private static func keepsWholeURL(_ call: Call) -> Bool {
+    /// Whether a provider's URL keeps its port and trailing slash, which requires level `v0_9`. Nodes older than
+    /// release 0.9 refuse a port and drop a trailing slash, and all nodes must give a provider the same ARN.
+    private static func keepsPortAndSlash(_ call: Call) -> Bool {
         ((try? call.services.state.store.level()) ?? .v0_1) >= .v0_9
     }
 }
@@ -78,7 +79,7 @@ enum GetOpenIDConnectProvider: IAMRead {
     }
 
     static func answer(
-        _ request: SubjectRequest<OpenIDProviderSubject>, from iam: AccountIdentities, _ call: Call
+        _ request: TargetOnlyRequest<OpenIDProviderTarget>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> Output {
         Output(provider: try iam.openIDProvider(request.name))
     }
@@ -88,7 +89,7 @@ enum DeleteOpenIDConnectProvider: IAMChange {
     static let name = "DeleteOpenIDConnectProvider"
 
     static func apply(
-        _ request: SubjectRequest<OpenIDProviderSubject>, to iam: inout AccountIdentities, _ call: Call
+        _ request: TargetOnlyRequest<OpenIDProviderTarget>, to iam: inout AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> NoResult {
         try iam.deleteOpenIDProvider(request.name)
         return NoResult()
@@ -105,8 +106,8 @@ enum ListOpenIDConnectProviders: IAMRead {
         func write(to xml: inout XMLWriter) { xml.list("OpenIDConnectProviderList", arns) { $1.element("Arn", $0) } }
     }
 
-    static func subject(of request: EmptyIAMRequest, _ call: Call) -> Resource {
-        call.resources("oidc-provider", path: nil)
+    static func targetResource(of request: EmptyIAMRequest, _ call: Call) -> Resource {
+        call.listResource("oidc-provider", path: nil)
     }
 
     static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
@@ -119,8 +120,8 @@ enum ListOpenIDConnectProviders: IAMRead {
 enum UpdateOpenIDConnectProviderThumbprint: IAMChange {
     static let name = "UpdateOpenIDConnectProviderThumbprint"
 
-    struct Request: SubjectNaming {
-        typealias Subject = OpenIDProviderSubject
+    struct Request: TargetedRequest {
+        typealias Target = OpenIDProviderTarget
         let name: String
         let thumbprints: [String]
 
@@ -140,8 +141,8 @@ enum UpdateOpenIDConnectProviderThumbprint: IAMChange {
 
 // MARK: Client IDs
 
-struct ClientIDRequest: SubjectNaming {
-    typealias Subject = OpenIDProviderSubject
+struct ClientIDRequest: TargetedRequest {
+    typealias Target = OpenIDProviderTarget
     let name: String
     let clientID: String
 

@@ -7,8 +7,8 @@ internal import Identities
 enum CreatePolicyVersion: IAMChange {
     static let name = "CreatePolicyVersion"
 
-    struct Request: SubjectNaming {
-        typealias Subject = PolicySubject
+    struct Request: TargetedRequest {
+        typealias Target = PolicyTarget
         let name: String
         let document: String
         let isDefault: Bool
@@ -24,14 +24,14 @@ enum CreatePolicyVersion: IAMChange {
         -> ElementOutput
     {
         let version = try iam.createPolicyVersion(
-            request.name, document: request.document, asDefault: request.isDefault, at: call.second)
-        return ElementOutput("PolicyVersion") { $0.version(version, withDocument: false) }
+            request.name, document: request.document, asDefault: request.isDefault, at: call.epochSeconds)
+        return ElementOutput("PolicyVersion") { $0.policyVersion(version, withDocument: false) }
     }
 }
 
 /// A request that names one version of a policy.
-struct PolicyVersionRequest: SubjectNaming {
-    typealias Subject = PolicySubject
+struct PolicyVersionRequest: TargetedRequest {
+    typealias Target = PolicyTarget
     let name: String
     let versionID: String
 
@@ -48,7 +48,7 @@ enum GetPolicyVersion: IAMRead {
         throws(IdentityFailure) -> ElementOutput
     {
         let version = try iam.policyVersion(request.versionID, of: request.name)
-        return ElementOutput("PolicyVersion") { $0.version(version, withDocument: true) }
+        return ElementOutput("PolicyVersion") { $0.policyVersion(version, withDocument: true) }
     }
 }
 
@@ -56,10 +56,10 @@ enum ListPolicyVersions: IAMRead {
     static let name = "ListPolicyVersions"
 
     static func answer(
-        _ request: SubjectPageRequest<PolicySubject>, from iam: AccountIdentities, _ call: Call
+        _ request: TargetPageRequest<PolicyTarget>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> PageOutput<PolicyVersion> {
-        PageOutput("Versions", try iam.policyVersions(request.name, try request.page.request())) {
-            $1.version($0, withDocument: false)
+        PageOutput("Versions", try iam.policyVersions(request.name, try request.page.pageRequest())) {
+            $1.policyVersion($0, withDocument: false)
         }
     }
 }

@@ -7,14 +7,14 @@ enum CreateRole: IAMChange {
     static let name = "CreateRole"
     static let readsOtherAccounts = true
 
-    struct Request: BoundedRequest {
-        typealias Subject = RoleSubject
+    struct Request: BoundaryRequest {
+        typealias Target = RoleTarget
         let name: String
         let path: String
         let trustPolicy: String
         let description: String?
         let maxSessionDuration: Int
-        let boundary: String?
+        let boundaryARN: String?
         let tags: [IAMTag]
 
         init(reading members: inout IAMMembers) {
@@ -22,15 +22,15 @@ enum CreateRole: IAMChange {
             description = members.optional("Description", IAMShapes.description)
             maxSessionDuration =
                 members.optional("MaxSessionDuration", IAMShapes.maxSessionDuration)
-                ?? AccountIdentities.sessionDurationDefault
+                ?? AccountIdentities.maxSessionDurationDefault
             path = members.optional("Path", IAMShapes.path) ?? "/"
-            boundary = members.optional("PermissionsBoundary", IAMShapes.arn)
+            boundaryARN = members.optional("PermissionsBoundary", IAMShapes.arn)
             name = members.required("RoleName", IAMShapes.newRoleName)
             tags = members.tags()
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
         call.resource("role", request.name, path: request.path)
     }
 
@@ -39,8 +39,8 @@ enum CreateRole: IAMChange {
     {
         let role = try iam.createRole(
             request.name, path: request.path, trustPolicy: request.trustPolicy, description: request.description,
-            maxSessionDuration: request.maxSessionDuration, boundary: request.boundary, tags: request.tags,
-            id: call.newID(.role), at: call.second)
+            maxSessionDuration: request.maxSessionDuration, boundary: request.boundaryARN, tags: request.tags,
+            id: call.newID(.role), at: call.epochSeconds)
         return ElementOutput("Role") {
             $0.role(role)
             $0.boundaryAndTags(role.permissionsBoundary, role.tags)
@@ -51,7 +51,7 @@ enum CreateRole: IAMChange {
 enum GetRole: IAMRead {
     static let name = "GetRole"
 
-    static func answer(_ request: SubjectRequest<RoleSubject>, from iam: AccountIdentities, _ call: Call)
+    static func answer(_ request: TargetOnlyRequest<RoleTarget>, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> ElementOutput
     {
         let role = try iam.role(request.name)
@@ -68,14 +68,15 @@ enum GetRole: IAMRead {
 enum ListRoles: IAMRead {
     static let name = "ListRoles"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
-        call.resources("role", path: request.pathPrefix)
+    static func targetResource(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.listResource("role", path: request.pathPrefix)
     }
 
     static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> PageOutput<Role>
     {
-        PageOutput("Roles", iam.roles(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) { role, xml in
+        PageOutput("Roles", iam.roles(try request.page.pageRequest(), pathPrefix: request.pathPrefix ?? "/")) {
+            role, xml in
             xml.role(role)
             xml.element("Description", role.description)
             xml.element("MaxSessionDuration", role.maxSessionDuration)
@@ -87,8 +88,8 @@ enum ListRoles: IAMRead {
 enum UpdateRole: IAMChange {
     static let name = "UpdateRole"
 
-    struct Request: SubjectNaming {
-        typealias Subject = RoleSubject
+    struct Request: TargetedRequest {
+        typealias Target = RoleTarget
         let name: String
         let description: String?
         let maxSessionDuration: Int?
@@ -116,8 +117,8 @@ enum UpdateRole: IAMChange {
 enum UpdateRoleDescription: IAMChange {
     static let name = "UpdateRoleDescription"
 
-    struct Request: SubjectNaming {
-        typealias Subject = RoleSubject
+    struct Request: TargetedRequest {
+        typealias Target = RoleTarget
         let name: String
         let description: String
 
@@ -142,8 +143,8 @@ enum UpdateAssumeRolePolicy: IAMChange {
     static let name = "UpdateAssumeRolePolicy"
     static let readsOtherAccounts = true
 
-    struct Request: SubjectNaming {
-        typealias Subject = RoleSubject
+    struct Request: TargetedRequest {
+        typealias Target = RoleTarget
         let name: String
         let document: String
 
@@ -164,7 +165,7 @@ enum UpdateAssumeRolePolicy: IAMChange {
 enum DeleteRole: IAMChange {
     static let name = "DeleteRole"
 
-    static func apply(_ request: SubjectRequest<RoleSubject>, to iam: inout AccountIdentities, _ call: Call)
+    static func apply(_ request: TargetOnlyRequest<RoleTarget>, to iam: inout AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
         try iam.deleteRole(request.name)

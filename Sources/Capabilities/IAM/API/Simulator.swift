@@ -16,18 +16,18 @@ enum SimulatePrincipalPolicy: IAMOperation {
     static let isReadOnly = true
 
     struct Request: IAMRequest {
-        let principal: String
+        let principalARN: String
         let simulation: SimulationMembers
 
         init(reading members: inout IAMMembers) {
-            principal = members.required("PolicySourceArn", IAMText(1...2048))
-            simulation = SimulationMembers(reading: &members, principal: principal)
+            principalARN = members.required("PolicySourceArn", IAMText(1...2048))
+            simulation = SimulationMembers(reading: &members, principal: principalARN)
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
         // Authorize an invalid ARN as `*`; the simulation then reports it as invalid.
-        let arn = ResourceName(arn: request.principal) == nil ? "*" : request.principal
+        let arn = ResourceName(arn: request.principalARN) == nil ? "*" : request.principalARN
         return .identity(arn: arn, shown: arn)
     }
 
@@ -52,7 +52,7 @@ enum SimulateCustomPolicy: IAMOperation {
         init(reading members: inout IAMMembers) { simulation = SimulationMembers(reading: &members, principal: nil) }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: Request, _ call: Call) -> Resource { .wholeAccount }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> {
         try input.request.simulation.answer(call)
@@ -67,19 +67,20 @@ struct SimulationMembers: Sendable {
 
     /// - Parameter principal: Nil to simulate only documents, in which case `PolicyInputList` is required.
     init(reading members: inout IAMMembers, principal: String?) {
-        let documents = QueryList(StringListShape(element: IAMText(1...131_072)))
+        let documentsShape = QueryList(StringListShape(element: IAMText(1...131_072)))
         var parsed = Simulation()
-        parsed.principal = principal
-        parsed.documents =
+        parsed.principalARN = principal
+        parsed.extraPolicies =
             principal == nil
-            ? members.required("PolicyInputList", documents) : members.optional("PolicyInputList", documents) ?? []
-        parsed.boundaries = members.optional("PermissionsBoundaryPolicyInputList", documents) ?? []
+            ? members.required("PolicyInputList", documentsShape)
+            : members.optional("PolicyInputList", documentsShape) ?? []
+        parsed.boundaryPolicies = members.optional("PermissionsBoundaryPolicyInputList", documentsShape) ?? []
         parsed.actions = members.required("ActionNames", QueryList(StringListShape(element: IAMText(3...128))))
         parsed.resources =
             members.optional("ResourceArns", QueryList(StringListShape(element: IAMText(1...2048)))) ?? []
         parsed.resourcePolicy = members.optional("ResourcePolicy", IAMText(1...131_072))
         parsed.resourceOwner = members.optional("ResourceOwner", IAMText(1...2048))
-        parsed.caller = members.optional("CallerArn", IAMText(1...2048))
+        parsed.callerARN = members.optional("CallerArn", IAMText(1...2048))
         context =
             members.optional(
                 "ContextEntries", QueryList(StructureListShape(ContextEntry.self, count: 0...QueryForm.parametersMax)))
@@ -107,7 +108,7 @@ struct SimulationMembers: Sendable {
         for key in ["aws:currenttime", "aws:epochtime"] where resolved.context[key] == nil {
             resolved.context[key] = .time(millisecondsSince1970: now.millisecondsSince1970)
         }
-        return PageOutput("EvaluationResults", try iam.simulate(resolved, try page.request())) {
+        return PageOutput("EvaluationResults", try iam.simulate(resolved, try page.pageRequest())) {
             $1.simulationResult($0)
         }
     }
@@ -133,24 +134,25 @@ extension XMLWriter {
         // With several resources use `*`, since naming one would misrepresent the others.
         element("EvalResourceName", results.count == 1 ? results[0].resource : "*")
         element("EvalDecision", result.decision.rawValue)
-        details(results)
+        evaluationDetails(results)
         guard results.contains(where: { $0.resource != "*" }) else { return }
         decisionDetails(results.compactMap(\.crossAccountDecisions))
         list("ResourceSpecificResults", results) { result, xml in
             xml.element("EvalResourceName", result.resource)
             xml.element("EvalResourceDecision", result.decision.rawValue)
-            xml.details([result])
-            if let sides = result.crossAccountDecisions { xml.decisionDetails([sides]) }
+            xml.evaluationDetails([result])
+            if let crossAccountDecisions = result.crossAccountDecisions { xml.decisionDetails([crossAccountDecisions]) }
         }
     }
 
     /// Writes the identity and resource policy decisions of a cross-account request. The element is empty within one
     /// account.
-    private mutating func decisionDetails(_ sides: [SimulationResult.CrossAccountDecisions]) {
+    private mutating func decisionDetails(_ crossAccountDecisions: [SimulationResult.CrossAccountDecisions]) {
         element("EvalDecisionDetails") { xml in
-            guard !sides.isEmpty else { return }
+            guard !crossAccountDecisions.isEmpty else { return }
             for (kind, decisions) in [
-                ("IAM Policy", sides.map(\.identity)), ("Resource Policy", sides.map(\.resource)),
+                ("IAM Policy", crossAccountDecisions.map(\.identity)),
+                ("Resource Policy", crossAccountDecisions.map(\.resource)),
             ] {
                 xml.element("entry") {
                     $0.element("key", kind)
@@ -167,20 +169,21 @@ extension XMLWriter {
         }
     }
 
-    private mutating func details(_ results: [SimulationResult.ResourceResult]) {
-        var seen: Set<SimulationResult.Statement> = []
-        list("MatchedStatements", results.flatMap(\.statements).filter { seen.insert($0).inserted }) { statement, xml in
-            xml.element("SourcePolicyId", statement.policy)
-            xml.element("SourcePolicyType", statement.policy == "ResourcePolicy" ? "Resource Policy" : "IAM Policy")
+    private mutating func evaluationDetails(_ results: [SimulationResult.ResourceResult]) {
+        var seenStatements: Set<SimulationResult.Statement> = []
+        list("MatchedStatements", results.flatMap(\.decidingStatements).filter { seenStatements.insert($0).inserted }) {
+            statement, xml in
+            xml.element("SourcePolicyId", statement.policyName)
+            xml.element("SourcePolicyType", statement.policyName == "ResourcePolicy" ? "Resource Policy" : "IAM Policy")
             guard let range = statement.range else { return }
             xml.position("StartPosition", range.start)
             xml.position("EndPosition", range.end)
         }
         list("MissingContextValues", Set(results.flatMap(\.missingKeys)).sorted())
-        let answers = results.compactMap(\.isWithinBoundary)
-        guard !answers.isEmpty else { return }
+        let boundaryResults = results.compactMap(\.isWithinBoundary)
+        guard !boundaryResults.isEmpty else { return }
         element("PermissionsBoundaryDecisionDetail") {
-            $0.element("AllowedByPermissionsBoundary", answers.allSatisfy { $0 })
+            $0.element("AllowedByPermissionsBoundary", boundaryResults.allSatisfy { $0 })
         }
     }
 }

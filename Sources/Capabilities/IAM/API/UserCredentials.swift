@@ -40,7 +40,7 @@ enum ListCredentials<Credentials: UnsupportedCredentials>: IAMRead {
     static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> Output
     {
-        _ = try iam.user(try call.user(request.userName))
+        _ = try iam.user(try call.targetUser(request.userName))
         return Output()
     }
 }
@@ -56,12 +56,12 @@ enum ListVirtualMFADevices: IAMRead {
         }
     }
 
-    static func subject(of request: PageMembers, _ call: Call) -> Resource { .wholeAccount }
+    static func targetResource(of request: PageMembers, _ call: Call) -> Resource { .wholeAccount }
 
     static func answer(_ request: PageMembers, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> Output
     {
-        _ = try request.request()
+        _ = try request.pageRequest()
         return Output()
     }
 }
@@ -74,7 +74,7 @@ enum GetLoginProfile: IAMRead {
     static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
-        throw .noLoginProfile(try iam.user(try call.user(request.userName)))
+        throw .noLoginProfile(try iam.user(try call.targetUser(request.userName)))
     }
 }
 
@@ -84,7 +84,7 @@ enum DeleteLoginProfile: IAMRead {
     static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
-        throw .noLoginProfile(try iam.user(try call.user(request.userName)))
+        throw .noLoginProfile(try iam.user(try call.targetUser(request.userName)))
     }
 }
 

@@ -6,22 +6,22 @@ internal import Identities
 enum CreateUser: IAMChange {
     static let name = "CreateUser"
 
-    struct Request: BoundedRequest {
-        typealias Subject = UserSubject
+    struct Request: BoundaryRequest {
+        typealias Target = UserTarget
         let name: String
         let path: String
-        let boundary: String?
+        let boundaryARN: String?
         let tags: [IAMTag]
 
         init(reading members: inout IAMMembers) {
             path = members.optional("Path", IAMShapes.path) ?? "/"
-            boundary = members.optional("PermissionsBoundary", IAMShapes.arn)
+            boundaryARN = members.optional("PermissionsBoundary", IAMShapes.arn)
             tags = members.tags()
             name = members.required("UserName", IAMShapes.newUserName)
         }
     }
 
-    static func subject(of request: Request, _ call: Call) -> Resource {
+    static func targetResource(of request: Request, _ call: Call) -> Resource {
         call.resource("user", request.name, path: request.path)
     }
 
@@ -29,8 +29,8 @@ enum CreateUser: IAMChange {
         -> ElementOutput
     {
         let user = try iam.createUser(
-            request.name, path: request.path, boundary: request.boundary, tags: request.tags, id: call.newID(.user),
-            at: call.second)
+            request.name, path: request.path, boundary: request.boundaryARN, tags: request.tags, id: call.newID(.user),
+            at: call.epochSeconds)
         return ElementOutput("User") { $0.user(user, includesDetails: true) }
     }
 }
@@ -41,7 +41,7 @@ enum GetUser: IAMRead {
     static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> ElementOutput
     {
-        let user = try iam.user(try call.user(request.userName))
+        let user = try iam.user(try call.targetUser(request.userName))
         return ElementOutput("User") { $0.user(user, includesDetails: true) }
     }
 }
@@ -49,8 +49,8 @@ enum GetUser: IAMRead {
 enum UpdateUser: IAMChange {
     static let name = "UpdateUser"
 
-    struct Request: SubjectNaming {
-        typealias Subject = UserSubject
+    struct Request: TargetedRequest {
+        typealias Target = UserTarget
         let name: String
         let newPath: String?
         let newName: String?
@@ -62,10 +62,10 @@ enum UpdateUser: IAMChange {
         }
 
         /// AWS requires the permission on both the old and the new ARN.
-        func additionalRights(_ call: Call) -> [RequiredPermission] {
+        func additionalPermissions(_ call: Call) -> [RequiredPermission] {
             [
                 RequiredPermission(
-                    "iam:UpdateUser", on: .renamed(arn: call.arn("user/\(name)"), name: newName, path: newPath))
+                    "iam:UpdateUser", on: .renamed(arn: call.iamARN("user/\(name)"), name: newName, path: newPath))
             ]
         }
     }
@@ -81,7 +81,7 @@ enum UpdateUser: IAMChange {
 enum DeleteUser: IAMChange {
     static let name = "DeleteUser"
 
-    static func apply(_ request: SubjectRequest<UserSubject>, to iam: inout AccountIdentities, _ call: Call)
+    static func apply(_ request: TargetOnlyRequest<UserTarget>, to iam: inout AccountIdentities, _ call: Call)
         throws(IdentityFailure) -> NoResult
     {
         try iam.deleteUser(request.name)
@@ -92,14 +92,14 @@ enum DeleteUser: IAMChange {
 enum ListUsers: IAMRead {
     static let name = "ListUsers"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
-        call.resources("user", path: request.pathPrefix)
+    static func targetResource(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.listResource("user", path: request.pathPrefix)
     }
 
     static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
         -> PageOutput<User>
     {
-        PageOutput("Users", iam.users(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) {
+        PageOutput("Users", iam.users(try request.page.pageRequest(), pathPrefix: request.pathPrefix ?? "/")) {
             $1.user($0, includesDetails: false)
         }
     }

@@ -14,7 +14,7 @@ package struct AccountManager: Sendable {
     package init(_ services: Services) { self.services = services }
 
     package func list() async throws -> [AccountOverview] {
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         let keys = Dictionary(grouping: try services.state.store.accessKeys(), by: \.account)
         return try services.state.store.accounts().map { id in
             let identities = try services.identities.account(id)?.identities
@@ -33,18 +33,20 @@ package struct AccountManager: Sendable {
     /// - Returns: The account's first root key. Its secret cannot be retrieved again.
     package func create(_ number: String?, alias: String?) async throws -> AccessKey {
         let number = number ?? AccountNumber.random()
-        let account = try Self.id(number)
-        if let alias { try await check(alias) }
-        let outcome = try await services.handle.propose(.createAccount, in: account)
+        let account = try Self.parseAccountID(number)
+        if let alias { try await validateAlias(alias) }
+        let outcome = try await services.stateHandle.propose(.createAccount, in: account)
         guard outcome != .failed(.accountAlreadyExists) else {
             throw OperatorError(
                 "there is an account \(account) already; 'conclave account root-key \(account)' makes another key for it"
             )
         }
-        try expectDone(outcome, account)
+        try throwIfFailed(outcome, account)
         do {
             if let alias {
-                try await change(account) { identities throws(IdentityFailure) in try identities.createAlias(alias) }
+                try await changeIdentities(account) { identities throws(IdentityFailure) in
+                    try identities.createAlias(alias)
+                }
             }
             return try await createRootKey(of: number)
         } catch {
@@ -56,31 +58,35 @@ package struct AccountManager: Sendable {
 
     /// Disables an account, or enables it again.
     package func setDisabled(_ isDisabled: Bool, _ number: String) async throws {
-        try await change(try Self.id(number)) { $0.setDisabled(isDisabled) }
+        try await changeIdentities(try Self.parseAccountID(number)) { $0.setDisabled(isDisabled) }
     }
 
-    private func check(_ alias: String) async throws {
+    private func validateAlias(_ alias: String) async throws {
         guard IAMText.Rule.accountAlias.matches(alias) else {
             throw OperatorError(
                 "'\(alias)' is not a name for an account: give 3 to 63 lower-case letters, digits and single hyphens inside"
             )
         }
-        if let other = try await list().first(where: { $0.alias == alias }) {
-            throw OperatorError("the account \(other.account) is called '\(alias)' already; choose another name")
+        if let existingAccount = try await list().first(where: { $0.alias == alias }) {
+            throw OperatorError(
+                "the account \(existingAccount.account) is called '\(alias)' already; choose another name")
         }
     }
 
-    /// Changes an account with the same optimistic concurrency as IAM's operations. See ``ChangeIdentities``.
-    func change(_ id: AccountID, _ change: (inout AccountIdentities) throws(IdentityFailure) -> Void) async throws {
+    /// Changes an account with the same optimistic concurrency as IAM's operations: if the account changes
+    /// concurrently, the ``ChangeIdentities`` command fails and `changeIdentities` runs again.
+    func changeIdentities(_ id: AccountID, _ change: (inout AccountIdentities) throws(IdentityFailure) -> Void)
+        async throws
+    {
         for _ in 0..<Authorizer.attemptsMax {
-            try await services.handle.catchUpUnlessStalled()
+            try await services.stateHandle.catchUpUnlessStalled()
             guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
             var identities = account.identities
             try change(&identities)
-            let command = account.change(to: identities)
+            let command = account.changeCommand(to: identities)
             guard !command.rows.isEmpty else { return }
-            let outcome = try await services.handle.propose(.changeIdentities(command), in: id)
-            if outcome != .failed(.accessChanged) { return try expectDone(outcome, id) }
+            let outcome = try await services.stateHandle.propose(.changeIdentities(command), in: id)
+            if outcome != .failed(.accessChanged) { return try throwIfFailed(outcome, id) }
         }
         throw OperatorError("somebody else keeps changing the account \(id); try again")
     }
@@ -89,42 +95,43 @@ package struct AccountManager: Sendable {
 
     /// - Returns: An additional root key. Its secret cannot be retrieved again.
     package func createRootKey(of number: String) async throws -> AccessKey {
-        let account = try Self.id(number)
+        let account = try Self.parseAccountID(number)
         let key = AccessKey.random(account: number, generation: 1)
-        let wrapped = services.state.store.keyring.wrapCredential(key.secret, accessKeyID: key.id, account: number)
-        try await put(PutAccessKey(id: key.id, wrappedSecret: wrapped, isActive: true), of: account)
+        let wrappedSecret = services.state.store.keyring.wrapCredential(
+            key.secret, accessKeyID: key.id, account: number)
+        try await putRootKey(PutAccessKey(id: key.id, wrappedSecret: wrappedSecret, isActive: true), of: account)
         return key
     }
 
     /// Deactivates a root key permanently.
     package func disableRootKey(_ id: String, of number: String) async throws {
-        let account = try Self.id(number)
-        try await services.handle.catchUpUnlessStalled()
+        let account = try Self.parseAccountID(number)
+        try await services.stateHandle.catchUpUnlessStalled()
         guard try services.identities.account(account) != nil else { throw OperatorError.noAccount(account) }
         guard let key = try services.state.store.accessKey(id), key.account == account else {
             throw OperatorError(
                 "'\(id)' is not a root key of the account \(account); 'conclave account list' lists the root keys")
         }
-        try await put(PutAccessKey(id: id, wrappedSecret: key.wrappedSecret, isActive: false), of: account)
+        try await putRootKey(PutAccessKey(id: id, wrappedSecret: key.wrappedSecret, isActive: false), of: account)
     }
 
-    private func put(_ key: PutAccessKey, of account: AccountID) async throws {
-        try expectDone(try await services.handle.propose(.putAccessKey(key), in: account), account)
+    private func putRootKey(_ key: PutAccessKey, of account: AccountID) async throws {
+        try throwIfFailed(try await services.stateHandle.propose(.putAccessKey(key), in: account), account)
     }
 
     // MARK: Numbers and outcomes
 
-    private static func id(_ number: String) throws(OperatorError) -> AccountID {
+    private static func parseAccountID(_ number: String) throws(OperatorError) -> AccountID {
         guard let account = AccountID(number), account != .nobody else {
             throw OperatorError("'\(number)' is not the number of an account: give 12 digits that are not all 0")
         }
         return account
     }
 
-    private func expectDone(_ outcome: Outcome, _ account: AccountID) throws(OperatorError) {
+    private func throwIfFailed(_ outcome: Outcome, _ account: AccountID) throws(OperatorError) {
         guard case .failed(let failure) = outcome else { return }
         if failure == .accountNotFound { throw .noAccount(account) }
-        if let home = services.state.store.accountHome(namedBy: failure) {
+        if let home = services.state.store.homeCluster(namedBy: failure) {
             throw OperatorError("region \(home) is home to the account \(account); change it there")
         }
         throw OperatorError("the cluster refused the change: \(failure)")

@@ -8,7 +8,7 @@ package struct AccountOverview: Codable, Equatable, Sendable {
 
     package struct RootKey: Codable, Equatable, Sendable {
         private enum CodingKeys: String, CodingKey {
-            // Spelled "Id" because that is how the snake-case coders convert the abbreviation.
+            // Spelled "Id" because the snake-case coders convert `access_key_id` to `accessKeyId`.
             case id = "accessKeyId"
             case isActive = "active"
             case createdAt

@@ -6,11 +6,12 @@ internal import Operator
 internal import Policies
 internal import State
 
-/// Indexes the roles of an account whose trust policies admit callers that they do not name.
+/// Indexes the roles of an account whose trust policies allow callers without naming them.
 struct OpenRoles: RowGroup {
     private static let accountByteCount = MemoryLayout<UInt64>.size
 
     let account: AccountID
+    /// Whether the role can be assumed without an account in this cluster or on a private platform.
     let isPublic: Bool
 
     static var table: TableDescription { .identities }
@@ -22,19 +23,19 @@ struct OpenRoles: RowGroup {
         return [Self(account: account, isPublic: role.exposure.isPublic): Timestamp(millisecondsSince1970: 0)]
     }
 
-    /// Lists the first roles of each account individually, and only counts the rest.
+    /// Returns one finding for each of the first `Finding.listedMax` roles of each group, and one that counts the rest.
     static func findings(in store: StateStore) throws -> [Finding] {
         try store.withIndex(Self.self) { index, txn in
             var findings: [Finding] = []
             for entries in index.entries.values {
-                let listed = try entries.prefix(Finding.listedMax).compactMap {
+                let roleFindings = try entries.prefix(Finding.listedMax).compactMap {
                     try role(inRow: $0.key, of: store, txn)
                 }.map { account, role in
                     finding(of: role, in: account, partition: store.scope.partition)
                 }
-                findings += listed
-                if let last = listed.last, entries.count > listed.count {
-                    findings.append(last.overflow(entries.count - listed.count))
+                findings += roleFindings
+                if let last = roleFindings.last, entries.count > roleFindings.count {
+                    findings.append(last.overflow(entries.count - roleFindings.count))
                 }
             }
             return findings
@@ -49,10 +50,10 @@ struct OpenRoles: RowGroup {
                 AccountID(rawValue: $0)
             })
         else { throw StoreError.corrupted(table: table.name) }
-        guard ExposedRole.isRole(Array(key.dropFirst(accountByteCount))),
-            let content = try store.open(store.tables.identities, key: key.span.bytes, in: txn)
+        guard ExposedRole.isRoleRow(Array(key.dropFirst(accountByteCount))),
+            let plaintext = try store.open(store.tables.identities, key: key.span.bytes, in: txn)
         else { return nil }
-        return ExposedRole(row: content).map { (account, $0) }
+        return ExposedRole(row: plaintext).map { (account, $0) }
     }
 
     private static func finding(of role: ExposedRole, in account: AccountID, partition: String) -> Finding {

@@ -14,11 +14,11 @@ package struct ProviderKeys: Codable, Equatable, Sendable {
     package var keysFetched: Bool?
 }
 
-/// AWS fetches the keys from the provider. A cluster does too if its operator allows it, but keys that the operator
-/// registers take precedence.
+/// Manages the signing keys of OpenID Connect providers. AWS fetches them from the provider. A cluster does too if its
+/// operator allows it, but keys that the operator registers take precedence.
 extension AccountManager {
     package func providerKeys(of arn: String) async throws -> ProviderKeys {
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         let provider = try provider(arn)
         if let keySet = provider.keySet { return ProviderKeys(provider: arn, keys: try JSONWebKeySet(keySet).keyIDs) }
         let isFetched = try services.state.component(IdentityProviders.self).allows("https://\(provider.url)")
@@ -29,17 +29,17 @@ extension AccountManager {
     package func setProviderKeys(_ text: String, of arn: String) async throws {
         let keySet: JSONWebKeySet
         do throws(JSONWebKeySetError) { keySet = try JSONWebKeySet(text) } catch { throw OperatorError("\(error)") }
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         _ = try provider(arn)
-        try await change(try Self.account(ofProvider: arn)) { identities throws(IdentityFailure) in
-            try identities.setKeySet(keySet.text, ofOpenIDProvider: arn)
+        try await changeIdentities(try Self.account(ofProvider: arn)) { identities throws(IdentityFailure) in
+            try identities.setKeySet(keySet.json, ofOpenIDProvider: arn)
         }
     }
 
     func removeProviderKeys(of arn: String) async throws {
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         guard try provider(arn).keySet != nil else { return }
-        try await change(try Self.account(ofProvider: arn)) { identities throws(IdentityFailure) in
+        try await changeIdentities(try Self.account(ofProvider: arn)) { identities throws(IdentityFailure) in
             try identities.removeKeySet(ofOpenIDProvider: arn)
         }
     }

@@ -7,7 +7,7 @@ package import State
 /// The principal of an access query. Fields that only a real request has are nil.
 package struct QueriedCaller: RequestOrigin {
     /// The session name to use when the query names only a role.
-    package static let anySession = "any-session"
+    package static let placeholderSessionName = "any-session"
 
     package private(set) var principal: Principal
     /// The signed-in person, if the caller is a session from a sign-in.
@@ -17,19 +17,19 @@ package struct QueriedCaller: RequestOrigin {
     package let sourceAddress: String? = nil
     package let userAgent: String? = nil
     package let referer: String? = nil
-    package let account: IdentityDirectory.Account
+    package let account: IdentityCache.Account
     /// How sentences refer to the caller, such as `the user ci`. A session is named after its role, which holds the
     /// policies.
     package let displayName: String
     /// Where each of the caller's policies is attached.
-    package let sources: [PolicySource]
+    package let policySources: [PolicySource]
 
     /// - Parameter text: The ARN of a user, a role, a role session or an account's root; or a ``PrincipalName`` that
     ///   identifies exactly one of them.
-    /// - Parameter only: The account in which to look up a name; nil for all.
+    /// - Parameter onlyAccount: The account in which to look up a name; nil for all.
     /// - Throws: ``OperatorError``, or a storage error if the state cannot be read.
-    package init(_ text: String, _ services: Services, in only: AccountID? = nil) throws {
-        let arn = try text.contains(":") ? text : Self.arn(ofName: text, services, in: only) ?? text
+    package init(_ text: String, _ services: Services, in onlyAccount: AccountID? = nil) throws {
+        let arn = try text.contains(":") ? text : Self.arn(ofName: text, services, in: onlyAccount) ?? text
         let scope = services.scope
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map { String($0) }
         let invalidPrincipal = OperatorError(
@@ -50,21 +50,23 @@ package struct QueriedCaller: RequestOrigin {
             identityID = nil
             displayName = "the root of the account \(id)"
         case ("iam", "user", 2...):
-            let user = try Self.find("user", path[path.count - 1], arn, in: id) { name throws(IdentityFailure) in
+            let user = try Self.findIdentity("user", path[path.count - 1], arn, in: id) {
+                name throws(IdentityFailure) in
                 try account.identities.user(.name(name)).identity
             }
             kind = .user(Principal.User(id: user.id, name: user.name, path: user.path))
             identityID = user.id
             displayName = "the user \(user.name)"
         case ("iam", "role", 2...):
-            let role = try Self.find("role", path[path.count - 1], arn, in: id) { name throws(IdentityFailure) in
+            let role = try Self.findIdentity("role", path[path.count - 1], arn, in: id) {
+                name throws(IdentityFailure) in
                 try account.identities.role(name).identity
             }
-            kind = Self.session(Self.anySession, in: role, at: now)
+            kind = Self.session(Self.placeholderSessionName, in: role, at: now)
             identityID = role.id
             displayName = "the role \(role.name)"
         case ("sts", "assumed-role", 3):
-            let role = try Self.find("role", path[1], nil, in: id) { name throws(IdentityFailure) in
+            let role = try Self.findIdentity("role", path[1], nil, in: id) { name throws(IdentityFailure) in
                 try account.identities.role(name).identity
             }
             kind = Self.session(path[2], in: role, at: now)
@@ -76,17 +78,17 @@ package struct QueriedCaller: RequestOrigin {
         self.now = now
         self.account = account
         region = scope.region
-        sources = identityID.map(account.identities.policySources) ?? []
+        policySources = identityID.map(account.identities.policySources) ?? []
     }
 
     /// Represents the caller of a real call, in order to evaluate another call for it.
-    package init(of call: Call, in account: IdentityDirectory.Account) {
+    package init(of call: Call, in account: IdentityCache.Account) {
         principal = call.principal
         now = call.now
         region = call.region
         self.account = account
         displayName = call.principal.arn
-        sources = []
+        policySources = []
     }
 
     /// Returns a copy of this role session that belongs to the given signed-in person.
@@ -95,7 +97,7 @@ package struct QueriedCaller: RequestOrigin {
     ) -> QueriedCaller {
         guard var session = principal.session else { return self }
         session.signIn = signIn
-        session.sourceIdentity = signIn.person
+        session.sourceIdentity = signIn.personName
         session.webIdentity = identity
         var caller = self
         caller.principal = Principal(.session(session), in: principal.account, accessKeyID: "", partition: partition)
@@ -104,14 +106,14 @@ package struct QueriedCaller: RequestOrigin {
     }
 
     /// - Returns: Nil if no account has a user or a role of that name.
-    package static func arn(ofName name: String, _ services: Services, in only: AccountID?) throws -> String? {
+    package static func arn(ofName name: String, _ services: Services, in onlyAccount: AccountID?) throws -> String? {
         var arns: [String] = []
         let partition = services.scope.partition
-        for id in try only.map({ [$0] }) ?? services.identities.accountIDs() {
+        for id in try onlyAccount.map({ [$0] }) ?? services.identities.accountIDs() {
             guard let identities = try services.identities.account(id)?.identities else { continue }
             func user(_ name: String) -> String? { (try? identities.user(.name(name)))?.identity.arn }
             func role(_ name: String) -> Identity? { (try? identities.role(name))?.identity }
-            let found: [String?] =
+            let candidateARNs: [String?] =
                 switch PrincipalName(name) {
                 case .arn(let arn): [arn]
                 case .root: ["arn:\(partition):iam::\(id):root", user(name), role(name)?.arn]
@@ -121,7 +123,7 @@ package struct QueriedCaller: RequestOrigin {
                     [role(name).map { "arn:\(partition):sts::\(id):assumed-role/\($0.name)/\(session)" }]
                 case .any(let name): [user(name), role(name)?.arn]
                 }
-            arns += found.compactMap { $0 }
+            arns += candidateARNs.compactMap { $0 }
         }
         guard arns.count <= 1 else {
             throw OperatorError(
@@ -131,13 +133,14 @@ package struct QueriedCaller: RequestOrigin {
     }
 
     private static func session(_ name: String, in role: Identity, at now: Timestamp) -> Principal.Kind {
-        let second = now.millisecondsSince1970 / 1_000
-        let end = second + Int64(AccountIdentities.sessionDurationDefault)
-        return .session(Session(.role(id: role.id, name: role.name), name: name, issuedAt: second, expiresAt: end))
+        let nowSeconds = now.millisecondsSince1970 / 1_000
+        let expiresAt = nowSeconds + Int64(AccountIdentities.maxSessionDurationDefault)
+        return .session(
+            Session(.role(id: role.id, name: role.name), name: name, issuedAt: nowSeconds, expiresAt: expiresAt))
     }
 
     /// - Parameter arn: The ARN that the identity must have, including its path; nil if it was named without a path.
-    private static func find(
+    private static func findIdentity(
         _ kind: String, _ name: String, _ arn: String?, in account: AccountID,
         _ lookup: (String) throws(IdentityFailure) -> Identity
     ) throws(OperatorError) -> Identity {

@@ -13,7 +13,7 @@ struct AccountCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "create", abstract: "Create an account and its first root key, which is shown once.",
             discussion: "Example:\n  conclave account create --name payments --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account's number, 12 digits. Chosen at random if not given.")
         var id: String?
         @Option(help: "An alias for the account: 3 to 63 lower-case letters, digits and hyphens.")
@@ -29,7 +29,7 @@ struct AccountCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the accounts with their names, states and root keys.",
             discussion: "Example:\n  conclave account list --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             let answer = try node.sendRequest(AccountRequest.list)
@@ -46,7 +46,7 @@ struct AccountCommands: AsyncParsableCommand {
             commandName: "disable",
             abstract: "Disable an account: nobody can call with any of its keys. Its secrets stay.",
             discussion: "Example:\n  conclave account disable 123456789012 --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var id: String
 
@@ -62,7 +62,7 @@ struct AccountCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "enable", abstract: "Enable an account again. Its keys work as before.",
             discussion: "Example:\n  conclave account enable 123456789012 --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var id: String
 
@@ -82,7 +82,7 @@ struct AccountCommands: AsyncParsableCommand {
                 Example:
                   conclave account root-key 123456789012 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var id: String
         @Option(name: .customLong("disable"), help: "Deactivate this root key instead of creating one.")

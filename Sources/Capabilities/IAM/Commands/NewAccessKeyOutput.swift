@@ -14,14 +14,14 @@ struct NewAccessKeyOutput {
 
     /// - Throws: If the key could not be written to standard output.
     func show(_ format: OutputFormat) throws(CommandFailure) {
-        let isShown =
+        let didWrite =
             switch format {
             case .json: json.withUnsafeBytes { FileHandles.write($0) } && FileHandles.write("\n")
             case .text:
                 json.withUnsafeBytes { Self.writeLines($0) }
                     && FileHandles.write("\nThe secret access key is shown this once.\n")
             }
-        guard isShown else {
+        guard didWrite else {
             throw CommandFailure(
                 description:
                     "the key is made, but cannot be shown (\(String(cString: strerror(errno)))); deactivate it and make another one with "

@@ -17,7 +17,7 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
             Example:
               kubectl get --raw /openid/v1/jwks | conclave access provider-keys arn:aws:iam::123456789012:oidc-provider/kubernetes.example.org -
             """)
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
     @Argument(help: "ARN of the provider, as 'aws iam create-open-id-connect-provider' prints it.")
     var provider: String
     @Argument(
@@ -36,7 +36,7 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
     }
 
     package func run() async throws {
-        let keySet = try file.map { try JSONWebKeySet.read($0).text }
+        let keySet = try file.map { try JSONWebKeySet.read($0).json }
         let answer = try node.sendRequest(
             remove ? ProviderRequest.removeProviderKeys(of: provider) : .providerKeys(of: provider, keySet: keySet))
         if node.format == .json { return FileHandles.print(answer) }

@@ -8,9 +8,9 @@ internal import State
 struct RoleRequester {
     /// The action as policies spell it, such as `sts:AssumeRole`.
     let action: String
-    let rights: CallerRights
+    let permissions: CallerPermissions
     /// Builds the error for a denied action.
-    let denial: (String) -> APIError
+    let makeDenialError: (String) -> APIError
 }
 
 /// A role of any account with its trust policy, as the target of an attempt to assume it.
@@ -37,35 +37,35 @@ package struct AssumableRole {
     /// - Returns: Nil if the role does not exist or its account is disabled.
     package init?(_ arn: String, in identities: AccountIdentities) {
         guard !identities.isDisabled, let name = arn.split(separator: "/").last,
-            let (role, trust) = identities.roleAndTrustPolicy(ofRole: String(name)),
+            let (role, policy) = identities.roleAndTrustPolicy(ofRole: String(name)),
             role.identity.arn == arn
         else { return nil }
         self.role = role
-        self.trustPolicy = trust
+        self.trustPolicy = policy
     }
 
-    package var source: Session.Source { .role(id: role.identity.id, name: role.identity.name) }
+    package var sessionSource: Session.Source { .role(id: role.identity.id, name: role.identity.name) }
 
     /// Whether a service may assume the role.
     ///
-    /// - Parameter source: The ARN of the resource that the service acts for.
+    /// - Parameter sourceARN: The ARN of the resource that the service acts for.
     /// - Parameter origin: Supplies the time and the region.
-    package func trusts(_ service: String, for source: String, during origin: some RequestOrigin) -> Bool {
-        trustPolicy.allowsService(service, "sts:AssumeRole", on: role.identity.arn, for: source) { key in
+    package func trusts(_ service: String, for sourceARN: String, during origin: some RequestOrigin) -> Bool {
+        trustPolicy.allowsService(service, "sts:AssumeRole", on: role.identity.arn, for: sourceARN) { key in
             switch key {
             case .known(.currentTime), .known(.epochTime):
                 .time(millisecondsSince1970: origin.now.millisecondsSince1970)
             case .known(.requestedRegion): .text(origin.region)
             case .known(.secureTransport): .flag(true)
             case .known(.resourceAccount): ResourceName(arn: role.identity.arn).map { .text($0.account) }
-            case .resourceTag(let name): tag(name)
+            case .resourceTag(let name): tagValue(name)
             default: nil
             }
         }
     }
 
     /// - Parameter name: The tag key, in lower case.
-    private func tag(_ name: String) -> ContextValue? {
+    private func tagValue(_ name: String) -> ContextValue? {
         role.tags.first { $0.key.lowercased() == name }.map { .text($0.value) }
     }
 
@@ -76,40 +76,43 @@ package struct AssumableRole {
     func authorize(_ request: SessionRequest, of requester: RoleRequester, _ call: Call) throws(APIError)
         -> SessionRequest
     {
-        let parent = call.principal.session
+        let callerSession = call.principal.session
         var session = request
-        session.sourceIdentity = parent?.sourceIdentity ?? request.sourceIdentity
+        session.sourceIdentity = callerSession?.sourceIdentity ?? request.sourceIdentity
         do throws(APIError) { try requireAllowed(requester.action, session, of: requester, call) } catch {
-            guard parent?.sourceIdentity != nil, expectsDifferentSourceIdentity(than: session, of: requester, call)
+            guard callerSession?.sourceIdentity != nil,
+                expectsDifferentSourceIdentity(than: session, of: requester, call)
             else { throw error }
-            throw requester.denial(Self.setSourceIdentityAction)
+            throw requester.makeDenialError(Self.setSourceIdentityAction)
         }
-        let inheritedKeys = parent?.transitiveTagKeys ?? []
-        let inherited = (parent?.tags ?? []).filter { tag in
+        let inheritedKeys = callerSession?.transitiveTagKeys ?? []
+        let inheritedTags = (callerSession?.tags ?? []).filter { tag in
             inheritedKeys.contains { $0.lowercased() == tag.key.lowercased() }
         }
         guard
-            !inherited.contains(where: { tag in request.tags.contains { $0.key.lowercased() == tag.key.lowercased() } })
+            !inheritedTags.contains(where: { tag in
+                request.tags.contains { $0.key.lowercased() == tag.key.lowercased() }
+            })
         else {
             throw APIError(
                 .securityToken(.invalidParameterValue),
                 "One of the specified transitive tag keys can't be set because it conflicts with a transitive tag key from the calling session."
             )
         }
-        session.tags = inherited + request.tags
+        session.tags = inheritedTags + request.tags
         session.transitiveTagKeys = inheritedKeys + request.transitiveTagKeys
         if !session.tags.isEmpty { try requireAllowed("sts:TagSession", session, of: requester, call) }
 
-        guard let identity = session.sourceIdentity else { return session }
-        guard request.sourceIdentity == nil || request.sourceIdentity == identity else {
+        guard let sourceIdentity = session.sourceIdentity else { return session }
+        guard request.sourceIdentity == nil || request.sourceIdentity == sourceIdentity else {
             throw APIError(.validation, "The source identity is already set for this assume role session")
         }
         // For an inherited source identity, AWS's error names this action only if the trust policy mentions it.
         let isActionNamed =
-            parent?.sourceIdentity == nil || role.trustPolicy.lowercased().contains("sts:setsourceidentity")
+            callerSession?.sourceIdentity == nil || role.trustPolicy.lowercased().contains("sts:setsourceidentity")
         // A signed-in person's name is inherited by every session, and needs a permission only if the trust policy
         // mentions the action.
-        guard isActionNamed || parent?.signIn?.person != identity else { return session }
+        guard isActionNamed || callerSession?.signIn?.personName != sourceIdentity else { return session }
         try requireAllowed(
             Self.setSourceIdentityAction, reportedAs: isActionNamed ? Self.setSourceIdentityAction : requester.action,
             session, of: requester, call)
@@ -122,11 +125,13 @@ package struct AssumableRole {
         -> Bool
     {
         guard let name = ResourceName(arn: role.identity.arn) else { return false }
-        let facts = RequestFacts(call: call, rights: requester.rights, resource: nil) { condition($0, of: session) }
+        let requestAttributes = RequestAttributes(call: call, permissions: requester.permissions, resource: nil) {
+            condition($0, of: session)
+        }
         let request = AccessRequest(
-            caller: requester.rights.caller, action: Action(Self.setSourceIdentityAction), resource: name)
+            caller: requester.permissions.caller, action: Action(Self.setSourceIdentityAction), resource: name)
         let explanation = CallerPolicies.none.explain(
-            request, resourcePolicy: trustPolicy, steps: StepBudget(), context: facts.value)
+            request, resourcePolicy: trustPolicy, steps: StepBudget(), context: requestAttributes.value)
         func isSourceIdentity(_ key: String) -> Bool { key.lowercased().hasSuffix(":sourceidentity") }
         return explanation.statements.contains { statement in
             // Conditions after the first failed one were not evaluated, and one of them may be what excludes untrusted
@@ -138,22 +143,24 @@ package struct AssumableRole {
 
     private func condition(_ key: ConditionKey, of session: SessionRequest) -> ContextValue? {
         guard case .resourceTag(let name) = key else { return session.condition(key) }
-        return tag(name)
+        return tagValue(name)
     }
 
     private func requireAllowed(
         _ action: String, reportedAs reportedAction: String? = nil, _ session: SessionRequest,
         of requester: RoleRequester, _ call: Call
     ) throws(APIError) {
-        let isAllowed = call.isAllowed(action, on: role.identity.arn, trust: trustPolicy, as: requester.rights) {
+        let isAllowed = call.isAllowed(
+            action, on: role.identity.arn, trustPolicy: trustPolicy, as: requester.permissions
+        ) {
             condition($0, of: session)
         }
-        guard isAllowed else { throw requester.denial(reportedAction ?? action) }
+        guard isAllowed else { throw requester.makeDenialError(reportedAction ?? action) }
     }
 
     /// Returns the session's duration in seconds, after checking it against the role's and the chaining limits.
     func duration(_ session: SessionRequest, _ call: Call) throws(APIError) -> Int {
-        let seconds = session.seconds ?? AccountIdentities.sessionDurationDefault
+        let seconds = session.durationSeconds ?? AccountIdentities.maxSessionDurationDefault
         guard seconds <= role.maxSessionDuration else {
             throw APIError(
                 .validation, "The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")

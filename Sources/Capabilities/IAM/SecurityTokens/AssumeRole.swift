@@ -10,20 +10,21 @@ enum AssumeRole: Operation {
     static let isSelfAuthorizing = true
 
     struct Input: InputStructure {
-        let role: String
+        let roleARN: String
         let session: SessionRequest
         let hasMFA: Bool
 
         init(reading members: inout Members) {
-            role = members.required("RoleArn", SessionShapes.roleARN)
+            roleARN = members.required("RoleArn", SessionShapes.roleARN)
             var session = SessionRequest(
                 name: members.required("RoleSessionName", SessionShapes.roleSessionName),
-                seconds: members.optional("DurationSeconds", SessionShapes.seconds(900...43_200)), reading: &members)
+                durationSeconds: members.optional("DurationSeconds", SessionShapes.seconds(900...43_200)),
+                reading: &members)
             session.transitiveTagKeys = members.optional("TransitiveTagKeys", SessionShapes.transitiveTagKeys) ?? []
             session.externalID = members.optional("ExternalId", SessionShapes.externalID)
             session.sourceIdentity = members.optional("SourceIdentity", SessionShapes.sourceIdentity)
             self.session = session
-            hasMFA = members.hasMFA()
+            hasMFA = members.readMFAMembers()
         }
     }
 
@@ -36,7 +37,7 @@ enum AssumeRole: Operation {
                 $0.element("Arn", session.principal.arn)
             }
             session.write(to: &xml)
-            session.writeSize(to: &xml)
+            session.writePackedPolicySize(to: &xml)
             xml.element("SourceIdentity", session.principal.session?.sourceIdentity)
         }
     }
@@ -45,28 +46,28 @@ enum AssumeRole: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        call.record(role: input.role)
+        call.recordRole(role: input.roleARN)
         try input.session.validate()
         guard !call.principal.isRoot else {
             throw APIError(.accessDenied, "Roles may not be assumed by root accounts.")
         }
         guard !input.hasMFA else { throw .invalidMFA }
-        let denial = APIError.tokenDenied(call.principal.arn, "sts:AssumeRole", on: input.role)
+        let denial = APIError.stsAccessDenied(call.principal.arn, "sts:AssumeRole", on: input.roleARN)
         // Federated users may not assume any role, whatever their policies say.
         if case .federatedUser = call.principal.session?.source { throw denial }
-        guard let account = try AssumableRole.account(of: input.role) else { throw denial }
+        guard let account = try AssumableRole.account(of: input.roleARN) else { throw denial }
         return try call.identities(of: account).map { identities throws(APIError) in
             // A missing role gives the same error as an untrusted caller, so that role names cannot be enumerated.
-            guard let identities, let role = AssumableRole(input.role, in: identities) else { throw denial }
+            guard let identities, let role = AssumableRole(input.roleARN, in: identities) else { throw denial }
             let requester = RoleRequester(
-                action: "sts:AssumeRole", rights: try call.services.authorizer.rights(of: call)
+                action: "sts:AssumeRole", permissions: try call.services.authorizer.permissions(of: call)
             ) {
-                .tokenDenied(call.principal.arn, $0, on: input.role)
+                .stsAccessDenied(call.principal.arn, $0, on: input.roleARN)
             }
             let session = try role.authorize(input.session, of: requester, call)
             let seconds = try role.duration(session, call)
             try session.checkPolicies(in: identities, call)
-            return Output(session: try session.issue(role.source, for: seconds, in: identities.account, call))
+            return Output(session: try session.issue(role.sessionSource, for: seconds, in: identities.account, call))
         }
     }
 }

@@ -16,15 +16,16 @@ enum AssumeRoleWithWebIdentity: Operation {
     static let isSelfAuthorizing = true
 
     struct Input: InputStructure {
-        let role: String
+        let roleARN: String
         let token: String
         let session: SessionRequest
 
         init(reading members: inout Members) {
-            role = members.required("RoleArn", SessionShapes.roleARN)
+            roleARN = members.required("RoleArn", SessionShapes.roleARN)
             session = SessionRequest(
                 name: members.required("RoleSessionName", SessionShapes.roleSessionName),
-                seconds: members.optional("DurationSeconds", SessionShapes.seconds(900...43_200)), reading: &members)
+                durationSeconds: members.optional("DurationSeconds", SessionShapes.seconds(900...43_200)),
+                reading: &members)
             token = members.required("WebIdentityToken", SessionShapes.webIdentityToken)
         }
     }
@@ -40,7 +41,7 @@ enum AssumeRoleWithWebIdentity: Operation {
             }
             xml.element("Audience", identity.audience)
             session.write(to: &xml)
-            session.writeSize(to: &xml)
+            session.writePackedPolicySize(to: &xml)
             xml.element("Provider", session.principal.session?.webIdentity?.provider)
             xml.element("SourceIdentity", identity.sourceIdentity)
             xml.element("SubjectFromWebIdentityToken", identity.subject)
@@ -52,16 +53,16 @@ enum AssumeRoleWithWebIdentity: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        let account = try AssumableRole.account(of: input.role) ?? .nobody
-        let token = try mappingFailure { () throws(WebIdentityFailure) in
-            try WebIdentityToken(input.token, now: call.second)
+        let account = try AssumableRole.account(of: input.roleARN) ?? .nobody
+        let token = try mappingToAPIError { () throws(WebIdentityFailure) in
+            try WebIdentityToken(input.token, now: call.epochSeconds)
         }
-        return try loadAccountAndKeys(of: token, in: account, call).map { identities, fetched throws(APIError) in
-            let (identity, provider) = try verify(token, in: account, identities, fetched: fetched, call)
-            call.record(identity, of: provider.arn, in: account)
-            call.record(role: input.role)
-            try mappingFailure { () throws(WebIdentityFailure) in
-                try identity.checkIsAllowed(role: input.role)
+        return try loadAccountAndKeys(of: token, in: account, call).map { identities, fetchedKeys throws(APIError) in
+            let (identity, provider) = try verify(token, in: account, identities, fetchedKeys: fetchedKeys, call)
+            call.recordCaller(identity, of: provider.arn, in: account)
+            call.recordRole(role: input.roleARN)
+            try mappingToAPIError { () throws(WebIdentityFailure) in
+                try identity.checkIsAllowed(role: input.roleARN)
                 try checkLimits(of: identity)
             }
 
@@ -73,24 +74,26 @@ enum AssumeRoleWithWebIdentity: Operation {
             request.webIdentity = Session.WebIdentity(
                 provider: provider.arn, subject: identity.subject, audience: identity.audience)
             request.claims = identity.claims
-            request.isRoleListed = identity.roles?.contains(input.role) ?? false
+            request.isRoleListedInToken = identity.allowedRoleARNs?.contains(input.roleARN) ?? false
             try request.validate()
 
-            let requester = RoleRequester(action: "sts:\(name)", rights: CallerRights(of: provider, in: account)) {
+            let requester = RoleRequester(
+                action: "sts:\(name)", permissions: CallerPermissions(of: provider, in: account)
+            ) {
                 APIError(.accessDenied, "Not authorized to perform \($0)")
             }
             // A missing role gives the same error as an untrusted caller, so that role names cannot be enumerated.
-            guard let identities, let role = AssumableRole(input.role, in: identities) else {
-                throw requester.denial(requester.action)
+            guard let identities, let role = AssumableRole(input.roleARN, in: identities) else {
+                throw requester.makeDenialError(requester.action)
             }
             let session = try role.authorize(request, of: requester, call)
             let seconds = try role.duration(session, call)
             try session.checkPolicies(in: identities, call)
-            let opened = try session.issue(role.source, for: seconds, in: identities.account, call)
+            let newSession = try session.issue(role.sessionSource, for: seconds, in: identities.account, call)
             // The caller is now authenticated, so the call counts against the role's quota, like every call by the
             // role's sessions.
-            guard call.services.quota.admits(opened.principal, at: call.now) else { throw .throttled }
-            return Output(identity: identity, session: opened)
+            guard call.services.quota.tryAcquire(newSession.principal, at: call.now) else { throw .throttled }
+            return Output(identity: identity, session: newSession)
         }
     }
 
@@ -125,7 +128,7 @@ enum AssumeRoleWithWebIdentity: Operation {
     /// Verifies the token against one of the account's providers. Until the signature is verified, errors do not reveal
     /// which providers exist.
     private static func verify(
-        _ token: WebIdentityToken, in account: AccountID, _ identities: AccountIdentities?, fetched: FetchedKeys?,
+        _ token: WebIdentityToken, in account: AccountID, _ identities: AccountIdentities?, fetchedKeys: FetchedKeys?,
         _ call: Call
     ) throws(APIError) -> (WebIdentity, OpenIDProvider) {
         func refusal(_ cause: String) -> APIError {
@@ -139,7 +142,7 @@ enum AssumeRoleWithWebIdentity: Operation {
         }
         let keySet: JSONWebKeySet
         switch provider.keySet == nil
-            ? fetched : provider.keySet.flatMap(call.services.identities.keySet).map(FetchedKeys.success)
+            ? fetchedKeys : provider.keySet.flatMap(call.services.identities.keySet).map(FetchedKeys.success)
         {
         case .success(let keys)?: keySet = keys
         case .failure(let failure)?:
@@ -174,7 +177,8 @@ enum AssumeRoleWithWebIdentity: Operation {
         }
     }
 
-    private static func mappingFailure<Value>(_ body: () throws(WebIdentityFailure) -> Value) throws(APIError) -> Value
+    private static func mappingToAPIError<Value>(_ body: () throws(WebIdentityFailure) -> Value) throws(APIError)
+        -> Value
     {
         do { return try body() } catch { throw APIError(error) }
     }
@@ -202,11 +206,11 @@ extension APIError {
     }
 }
 
-extension CallerRights {
-    /// The rights of a web identity, which has no policies or tags of its own.
+extension CallerPermissions {
+    /// Creates the permissions of a web identity, which has no policies or tags of its own.
     fileprivate convenience init(of provider: OpenIDProvider, in account: AccountID) {
         self.init(
             caller: .webIdentity(provider: provider.arn), policies: .none, tags: [:], arn: provider.arn,
-            basis: AccessBasis(account: account, revision: 0))
+            basis: AuthorizationRevision(account: account, revision: 0))
     }
 }

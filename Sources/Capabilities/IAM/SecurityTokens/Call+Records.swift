@@ -6,7 +6,7 @@ internal import State
 /// Audit fields for operations that issue credentials.
 extension Call {
     /// Records the verified web identity as the caller. From here on the request counts as authenticated.
-    func record(_ identity: WebIdentity, of provider: String, in account: AccountID) {
+    func recordCaller(_ identity: WebIdentity, of provider: String, in account: AccountID) {
         state.audit?.add { fields in
             fields.add(.callerType, "WebIdentityUser")
             fields.add(.callerName, identity.subject)
@@ -17,7 +17,7 @@ extension Call {
     }
 
     /// Records the role and its account, so that the account can see who tried to assume it.
-    func record(role arn: String) {
+    func recordRole(role arn: String) {
         state.audit?.add { fields in
             guard let account = try? AssumableRole.account(of: arn) else { return }
             fields.add(.account, account.description)
@@ -25,7 +25,7 @@ extension Call {
         }
     }
 
-    func record(issued key: String, to session: Principal? = nil) {
+    func record(issuedKey key: String, to session: Principal? = nil) {
         state.audit?.add { fields in
             fields.add(.issuedKey, key)
             fields.add(.issuedTo, session?.arn)

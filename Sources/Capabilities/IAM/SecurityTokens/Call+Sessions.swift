@@ -9,13 +9,15 @@ extension Call {
     /// Returns the identities of any account, including every write acknowledged before this call, or nil if the
     /// account does not exist.
     func identities(of id: AccountID) throws(APIError) -> Reply<AccountIdentities?> {
-        let directory = services.identities
-        return try current().flatMap { call throws(APIError) in
-            if let account = try directory.current(id), directory.isCurrent(account) { return .now(account.identities) }
+        let identityCache = services.identities
+        return try whenCurrent().flatMap { call throws(APIError) in
+            if let account = try identityCache.currentAccount(id), identityCache.isCurrent(account) {
+                return .now(account.identities)
+            }
             // Some applied changes are not committed yet, so wait for the next commit of the state.
             return try call.waitUntilVisible().map {
                 _ throws(APIError) in
-                try directory.current(id)?.identities
+                try identityCache.currentAccount(id)?.identities
             }
         }
     }
@@ -26,19 +28,21 @@ extension Call {
     func isAllowed(_ action: String, on arn: String, _ condition: @escaping (ConditionKey) -> ContextValue?)
         throws(APIError) -> Bool
     {
-        isAllowed(action, on: arn, as: try services.authorizer.rights(of: self), condition)
+        isAllowed(action, on: arn, as: try services.authorizer.permissions(of: self), condition)
     }
 
-    /// - Parameter trust: A role's trust policy, which says who may assume the role.
+    /// - Parameter trustPolicy: A role's trust policy, which says who may assume the role.
     func isAllowed(
-        _ action: String, on arn: String, trust: Policy? = nil, as rights: CallerRights,
+        _ action: String, on arn: String, trustPolicy: Policy? = nil, as permissions: CallerPermissions,
         _ condition: @escaping (ConditionKey) -> ContextValue?
     ) -> Bool {
         guard let resource = ResourceName(arn: arn) else { return false }
-        let facts = RequestFacts(call: self, rights: rights, resource: nil, input: condition)
-        let decision = rights.policies.decide(
-            AccessRequest(caller: rights.caller, action: Action(action), resource: resource), resourcePolicy: trust
-        ) { key in key == .known(.resourceAccount) ? .text(resource.account) : facts.value(key) }
+        let requestAttributes = RequestAttributes(
+            call: self, permissions: permissions, resource: nil, inputConditions: condition)
+        let decision = permissions.policies.decide(
+            AccessRequest(caller: permissions.caller, action: Action(action), resource: resource),
+            resourcePolicy: trustPolicy
+        ) { key in key == .known(.resourceAccount) ? .text(resource.account) : requestAttributes.value(key) }
         return decision.isAllowed
     }
 }

@@ -25,11 +25,11 @@ enum GetAccessKeyInfo: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         if let account = AccessKeyID.account(of: input.id) { return .now(Output(account: account)) }
         // A root key may have an operator-supplied ID, which does not encode the account.
-        let stored: String?
-        do { stored = try call.services.state.store.accessKey(input.id)?.account.description } catch {
+        let keyAccount: String?
+        do { keyAccount = try call.services.state.store.accessKey(input.id)?.account.description } catch {
             throw .internalFailure
         }
-        guard let stored else { throw APIError(.validation, "The access key \(input.id) belongs to no account.") }
-        return .now(Output(account: stored))
+        guard let keyAccount else { throw APIError(.validation, "The access key \(input.id) belongs to no account.") }
+        return .now(Output(account: keyAccount))
     }
 }

@@ -33,12 +33,12 @@ package enum GetConsoleSession: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let caller = try LongTermCaller(call)
-        return try call.current().map { call throws(APIError) in
+        return try call.whenCurrent().map { call throws(APIError) in
             // Throws if the caller no longer exists.
-            _ = try call.services.authorizer.rights(of: call)
+            _ = try call.services.authorizer.permissions(of: call)
             let session = Session(
-                caller.user.map { .user($0) } ?? .root, name: Session.consoleSessionName, issuedAt: call.second,
-                expiresAt: call.second + durationSeconds)
+                caller.user.map { .user($0) } ?? .root, name: Session.consoleSessionName, issuedAt: call.epochSeconds,
+                expiresAt: call.epochSeconds + durationSeconds)
             return Output(session: try NewSession(session, in: call.principal.account, call))
         }
     }

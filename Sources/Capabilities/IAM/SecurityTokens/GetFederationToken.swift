@@ -16,7 +16,7 @@ package enum GetFederationToken: Operation {
         package init(reading members: inout Members) {
             session = SessionRequest(
                 name: members.required("Name", SessionShapes.federatedName),
-                seconds: members.optional("DurationSeconds", LongTermCaller.durationShape),
+                durationSeconds: members.optional("DurationSeconds", LongTermCaller.durationShape),
                 reading: &members)
         }
     }
@@ -30,7 +30,7 @@ package enum GetFederationToken: Operation {
                 $0.element("FederatedUserId", session.principal.userID)
                 $0.element("Arn", session.principal.arn)
             }
-            session.writeSize(to: &xml)
+            session.writePackedPolicySize(to: &xml)
         }
     }
 
@@ -46,13 +46,14 @@ package enum GetFederationToken: Operation {
         return try call.identities(of: call.account).map { identities throws(APIError) in
             for action in ["sts:GetFederationToken"] + (input.session.tags.isEmpty ? [] : ["sts:TagSession"]) {
                 guard try call.isAllowed(action, on: arn, input.session.condition) else {
-                    throw .tokenDenied(call.principal.arn, action, on: arn)
+                    throw .stsAccessDenied(call.principal.arn, action, on: arn)
                 }
             }
             guard let identities else { throw .unrecognizedClient }
             try input.session.checkPolicies(in: identities, call)
             let session = try input.session.issue(
-                .federatedUser(of: caller.user), for: caller.duration(input.session.seconds), in: identities.account,
+                .federatedUser(of: caller.user), for: caller.duration(input.session.durationSeconds),
+                in: identities.account,
                 call)
             return Output(session: session)
         }

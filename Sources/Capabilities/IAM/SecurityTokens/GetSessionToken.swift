@@ -10,12 +10,12 @@ package enum GetSessionToken: Operation {
     package static let isSelfAuthorizing = true
 
     package struct Input: InputStructure {
-        let seconds: Int?
+        let durationSeconds: Int?
         let hasMFA: Bool
 
         package init(reading members: inout Members) {
-            seconds = members.optional("DurationSeconds", LongTermCaller.durationShape)
-            hasMFA = members.hasMFA()
+            durationSeconds = members.optional("DurationSeconds", LongTermCaller.durationShape)
+            hasMFA = members.readMFAMembers()
         }
     }
 
@@ -31,13 +31,13 @@ package enum GetSessionToken: Operation {
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let caller = try LongTermCaller(call)
         guard !input.hasMFA else { throw .invalidMFA }
-        return try call.current().map { call throws(APIError) in
+        return try call.whenCurrent().map { call throws(APIError) in
             // Throws if the caller no longer exists.
-            _ = try call.services.authorizer.rights(of: call)
-            let now = call.second
+            _ = try call.services.authorizer.permissions(of: call)
+            let now = call.epochSeconds
             let session = Session(
                 caller.user.map { .user($0) } ?? .root, issuedAt: now,
-                expiresAt: now + Int64(caller.duration(input.seconds)))
+                expiresAt: now + Int64(caller.duration(input.durationSeconds)))
             return Output(session: try NewSession(session, in: call.principal.account, call))
         }
     }
@@ -47,7 +47,7 @@ package enum GetSessionToken: Operation {
 /// (iam-api.md 10.3).
 struct LongTermCaller {
     static let durationShape = SessionShapes.seconds(900...129_600)
-    private static let secondsDefault = 43_200
+    private static let defaultDurationSeconds = 43_200
     /// Maximum duration of a root session, in seconds.
     private static let rootSecondsMax = 3_600
 
@@ -64,6 +64,6 @@ struct LongTermCaller {
     }
 
     func duration(_ seconds: Int?) -> Int {
-        min(seconds ?? Self.secondsDefault, user == nil ? Self.rootSecondsMax : .max)
+        min(seconds ?? Self.defaultDurationSeconds, user == nil ? Self.rootSecondsMax : .max)
     }
 }

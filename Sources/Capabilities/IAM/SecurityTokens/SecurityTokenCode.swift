@@ -17,7 +17,7 @@ extension APIError.Code {
 
 extension APIError {
     /// AWS's AccessDenied message for STS, which gives no reason (iam-api.md 10.2).
-    static func tokenDenied(_ caller: String, _ action: String, on resource: String) -> APIError {
+    static func stsAccessDenied(_ caller: String, _ action: String, on resource: String) -> APIError {
         APIError(.accessDenied, "User: \(caller) is not authorized to perform: \(action) on resource: \(resource)")
     }
 
@@ -30,10 +30,10 @@ extension APIError {
 
 extension Members {
     /// Reads the MFA members and returns whether the request has any.
-    mutating func hasMFA() -> Bool {
-        let device = [
+    mutating func readMFAMembers() -> Bool {
+        let mfaValues = [
             optional("SerialNumber", SessionShapes.serialNumber), optional("TokenCode", SessionShapes.tokenCode),
         ]
-        return device.contains { $0 != nil }
+        return mfaValues.contains { $0 != nil }
     }
 }

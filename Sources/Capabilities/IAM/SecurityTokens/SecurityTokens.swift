@@ -10,17 +10,17 @@ extension Service {
             GetCallerIdentity.self, AssumeRole.self, AssumeRoleWithWebIdentity.self, GetSessionToken.self,
             GetFederationToken.self,
             GetAccessKeyInfo.self, GetConsoleSession.self,
-        ], writes: .afterBarrier,
-        recorded: RecordedParameters(
+        ], writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters(
             "AccessKeyId DurationSeconds Key Name Policy PolicyArns RoleArn RoleSessionName SourceIdentity Tags TransitiveTagKeys Value arn",
             policies: ["Policy"]),
-        secretMembers: [], components: [IdentityProviders.self], quotesWholeValues: true)
+        secretMembers: [], requiredComponents: [IdentityProviders.self], quotesWholeValues: true)
 }
 
 extension Principal {
-    /// Whether the caller's credentials come from GetSessionToken or GetFederationToken. AWS lets the former call IAM
-    /// only with MFA, which is not supported here, and the latter never, because what they create in IAM would outlive
-    /// the session.
+    /// Whether IAM refuses the caller because its credentials come from GetSessionToken or GetFederationToken. AWS lets
+    /// the former call IAM only with MFA, which is not supported here, and the latter never, because what they create
+    /// in IAM would outlive the session.
     var isBarredFromIAM: Bool {
         guard let session, !session.isConsoleSession else { return false }
         return if case .role = session.source { false } else { true }
@@ -28,6 +28,7 @@ extension Principal {
 }
 
 extension APIError {
-    /// As in AWS, the message lacks the final period of the one for an unknown key (iam-api.md 3.3).
+    /// The error for a caller that may not call IAM. As in AWS, its message is that for an unknown access key without
+    /// the final period (iam-api.md 3.3).
     static let barredFromIAM = APIError(.unrecognizedClient, "The security token included in the request is invalid")
 }

@@ -10,9 +10,9 @@ internal import State
 struct SessionRequest: Sendable {
     var name: String
     /// The requested duration; nil for the operation's default.
-    var seconds: Int?
+    var durationSeconds: Int?
     var policy: String?
-    var managedPolicies: [String]
+    var managedPolicyARNs: [String]
     var tags: [SessionTag]
     var transitiveTagKeys: [String] = []
     var sourceIdentity: String?
@@ -23,13 +23,13 @@ struct SessionRequest: Sendable {
     /// and audience.
     var claims: Claims?
     /// Whether the token lists the role; nil without a token.
-    var isRoleListed: Bool?
+    var isRoleListedInToken: Bool?
 
-    init(name: String, seconds: Int?, reading members: inout Members) {
+    init(name: String, durationSeconds: Int?, reading members: inout Members) {
         self.name = name
-        self.seconds = seconds
+        self.durationSeconds = durationSeconds
         policy = members.optional("Policy", SessionShapes.policy)
-        managedPolicies = (members.optional("PolicyArns", SessionShapes.policyARNs) ?? []).map(\.arn)
+        managedPolicyARNs = (members.optional("PolicyArns", SessionShapes.policyARNs) ?? []).map(\.arn)
         tags = (members.optional("Tags", SessionShapes.tags) ?? []).map(\.tag)
     }
 
@@ -38,7 +38,7 @@ struct SessionRequest: Sendable {
 
     /// Runs the checks that do not depend on the caller or its permissions.
     func validate() throws(APIError) {
-        guard managedPolicies.count <= Self.managedPoliciesMax else {
+        guard managedPolicyARNs.count <= Self.managedPoliciesMax else {
             throw APIError(
                 .validation,
                 "The limit of ARNs for the PolicyArns parameter was exceeded. \(Self.managedPoliciesMax) ARNs can be requested at most in an API "
@@ -71,15 +71,15 @@ struct SessionRequest: Sendable {
         case .known(.externalID): externalID.map { .text($0) }
         case .known(.requestedSourceIdentity): sourceIdentity.map { .text($0) }
         case .known(.federatedProvider): webIdentity.map { .text($0.provider) }
-        case .known(.roleAuthorizedByProvider): isRoleListed.map { .flag($0) }
-        case .other: webIdentity?.claim(askedBy: key).flatMap(claim)
+        case .known(.roleAuthorizedByProvider): isRoleListedInToken.map { .flag($0) }
+        case .other: webIdentity?.claim(referencedBy: key).flatMap(claimValue)
         default: nil
         }
     }
 
-    private func claim(_ name: String) -> ContextValue? {
+    private func claimValue(_ name: String) -> ContextValue? {
         switch claims?[name] {
-        case .one(let text): .text(text)
+        case .single(let text): .text(text)
         case .list(let texts): .texts(texts)
         case nil: nil
         }
@@ -94,10 +94,10 @@ struct SessionRequest: Sendable {
                 throw APIError(.identity(.malformedPolicyDocument), error.message)
             }
         }
-        for arn in managedPolicies where identities.policy(ofARN: arn) == nil {
+        for arn in managedPolicyARNs where identities.policy(ofARN: arn) == nil {
             throw APIError(.identity(.malformedPolicyDocument), "Policy \(arn) does not exist or is not attachable.")
         }
-        for name in managedPolicies.compactMap(identities.recentAWSPolicy(ofARN:)) {
+        for name in managedPolicyARNs.compactMap(identities.additionalAWSPolicy(ofARN:)) {
             if let reason = call.unavailableReason(forRecentAWSPolicy: name) {
                 throw APIError(.identity(.malformedPolicyDocument), reason)
             }
@@ -108,10 +108,10 @@ struct SessionRequest: Sendable {
     func issue(_ source: Session.Source, for seconds: Int, in account: String, _ call: Call) throws(APIError)
         -> NewSession
     {
-        let now = call.second
+        let now = call.epochSeconds
         var session = Session(source, name: name, issuedAt: now, expiresAt: now + Int64(seconds))
         session.policy = policy
-        session.managedPolicies = managedPolicies
+        session.managedPolicyARNs = managedPolicyARNs
         session.tags = tags
         session.transitiveTagKeys = transitiveTagKeys
         session.sourceIdentity = sourceIdentity
@@ -131,13 +131,14 @@ package struct NewSession: Sendable {
         let id = AccessKeyID.make(
             prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         var session = session
-        session.key = try call.originKeyForNewSessions
+        session.longTermKey = try call.originKeyForNewSessions
         session.runnerClaim = session.runnerClaim ?? call.principal.session?.runnerClaim
-        if let parent = call.principal.session, let signIn = parent.signIn {
+        if let callerSession = call.principal.session, let signIn = callerSession.signIn {
             session.signIn = signIn
             // Role chaining cannot extend the expiry after the first hop. Otherwise the sign-in's trust policy would
             // never be evaluated again.
-            session.expiresAt = min(session.expiresAt, parent.isChained ? parent.expiresAt : signIn.endsAt)
+            session.expiresAt = min(
+                session.expiresAt, callerSession.isChained ? callerSession.expiresAt : signIn.expiresAt)
         }
         guard let tokens = try? call.services.sessionKeys.tokens() else { throw .internalFailure }
         do throws(OversizedSessionToken) {
@@ -146,7 +147,7 @@ package struct NewSession: Sendable {
             throw APIError(.securityToken(.packedPolicyTooLarge), error.message)
         }
         principal = Principal(.session(session), in: account, accessKeyID: id, partition: call.services.scope.partition)
-        call.record(issued: id, to: principal)
+        call.record(issuedKey: id, to: principal)
     }
 
     func write(to xml: inout XMLWriter) {
@@ -165,7 +166,7 @@ package struct NewSession: Sendable {
     }
 
     /// Writes `PackedPolicySize`: the token's size as a percentage of the maximum.
-    func writeSize(to xml: inout XMLWriter) {
+    func writePackedPolicySize(to xml: inout XMLWriter) {
         xml.element(
             "PackedPolicySize",
             (100 * credentials.sessionToken.utf8.count + SessionTokens.characterCountMax - 1)

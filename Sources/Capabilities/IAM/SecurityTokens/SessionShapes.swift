@@ -28,14 +28,14 @@ enum SessionShapes {
 }
 
 extension ShapePattern {
-    private static let nameCharacters = CharacterSet128.alphanumerics + "_+=,.@-"
+    private static let nameCharacters = ASCIICharacterSet.alphanumerics + "_+=,.@-"
 
     fileprivate static let sessionName = ShapePattern(
-        #"[\w+=,.@-]*"#, of: CharacterSet128(nameCharacters), allowsEmpty: true)
+        #"[\w+=,.@-]*"#, of: ASCIICharacterSet(nameCharacters), allowsEmpty: true)
     fileprivate static let externalID = ShapePattern(
-        #"[\w+=,.@:\/-]*"#, of: CharacterSet128(nameCharacters + ":/"), allowsEmpty: true)
+        #"[\w+=,.@:\/-]*"#, of: ASCIICharacterSet(nameCharacters + ":/"), allowsEmpty: true)
     fileprivate static let accessKeyID = ShapePattern(
-        #"[\w]*"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_"), allowsEmpty: true)
+        #"[\w]*"#, of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "_"), allowsEmpty: true)
     fileprivate static let tagKey = ShapePattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]+"#) { !$0.isEmpty && isTagText($0) }
     fileprivate static let tagValue = ShapePattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]*"#, isTagText)
 

@@ -5,8 +5,8 @@ internal import State
 /// The operations of AWS Key Management Service, for symmetric keys (kms-api.md).
 package enum KMS {
     /// The suffix that AWS appends to a KMS error when another service quotes it.
-    package static func messageSuffix(forError code: String, in request: RequestID) -> String {
-        "(Service: AWSKMS; Status Code: 400; Error Code: \(code); Request ID: \(request); Proxy: null)"
+    package static func messageSuffix(forError code: String, in requestID: RequestID) -> String {
+        "(Service: AWSKMS; Status Code: 400; Error Code: \(code); Request ID: \(requestID); Proxy: null)"
     }
 }
 
@@ -25,8 +25,8 @@ extension Service {
             KMS.CreateGrant.self, KMS.RevokeGrant.self, KMS.RetireGrant.self, KMS.ListGrants.self,
             KMS.ListRetirableGrants.self,
             KMS.TagResource.self, KMS.UntagResource.self, KMS.ListResourceTags.self,
-        ], writes: .serialized,
-        recorded: RecordedParameters(
+        ], writeMode: .serialized,
+        recordedParameters: RecordedParameters(
             """
             AliasName BypassPolicyLockoutSafetyCheck Constraints Description DestinationEncryptionContext DestinationKeyId DryRun EncryptionAlgorithm
             EncryptionContext EncryptionContextEquals EncryptionContextSubset GrantId GranteePrincipal KeyId KeySpec KeyUsage Limit Name NumberOfBytes
@@ -38,7 +38,7 @@ extension Service {
                 "DestinationEncryptionContext", "EncryptionContext", "EncryptionContextEquals",
                 "EncryptionContextSubset", "SourceEncryptionContext",
             ]),
-        secretMembers: ["Plaintext", "CiphertextBlob"], components: [KMSKeyCache.self], quotesWholeValues: true)
+        secretMembers: ["Plaintext", "CiphertextBlob"], requiredComponents: [KMSKeyCache.self], quotesWholeValues: true)
 }
 
 /// Error codes specific to KMS.

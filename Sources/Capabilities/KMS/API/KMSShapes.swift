@@ -12,17 +12,18 @@ enum KMSShapes {
     /// The name of an alias or a grant.
     static let name = StringShape(
         1...256,
-        pattern: ShapePattern("^[a-zA-Z0-9:/_-]+$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
+        pattern: ShapePattern("^[a-zA-Z0-9:/_-]+$", of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + ":/_-")))
     static let principal = StringShape(
         1...256,
-        pattern: ShapePattern(#"^[\w+=,.@:/-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@:/-")))
+        pattern: ShapePattern(#"^[\w+=,.@:/-]+$"#, of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "_+=,.@:/-"))
+    )
     static let grantID = StringShape(1...128)
     static let grantToken = StringShape(1...8192, isSensitive: true)
     static let plaintext = SecretBlobShape(length: 1...4096)
     static let ciphertext = SecretBlobShape(length: 1...6144)
     static let byteCount = IntegerShape(range: 1...1024)
 
-    static let symmetric = "SYMMETRIC_DEFAULT"
+    static let symmetricDefault = "SYMMETRIC_DEFAULT"
     static let algorithm = oneOf("SYMMETRIC_DEFAULT RSAES_OAEP_SHA_1 RSAES_OAEP_SHA_256 SM2PKE")
     static let keyUsage = oneOf("SIGN_VERIFY ENCRYPT_DECRYPT GENERATE_VERIFY_MAC KEY_AGREEMENT ENCAPSULATE_DECAPSULATE")
     static let keySpec = oneOf(
@@ -69,8 +70,8 @@ extension EncryptionContext {
     /// Maximum total size of the names and values (kms-api.md 6.4).
     private static let byteCountMax = 8_150
 
-    func check() throws(APIError) {
-        let counts = texts.map(\.utf8.count)
+    func validate() throws(APIError) {
+        let counts = flattenedPairs.map(\.utf8.count)
         guard !counts.contains(0), counts.reduce(0, +) <= Self.byteCountMax else {
             throw APIError(.validation, "Invalid EncryptionContext")
         }
@@ -107,15 +108,15 @@ struct KMSPaging: InputStructure {
 
     /// The range to read from a long list to build one page: the items after the cursor, up to one more than the page
     /// holds.
-    func window(of subject: String, defaultLimit count: Int, _ call: Call) throws(APIError) -> (
+    func window(of listID: String, defaultLimit count: Int, _ call: Call) throws(APIError) -> (
         after: String, limit: Int
     ) {
-        (String(decoding: try cursor(of: subject, call) ?? [], as: UTF8.self), (limit.map { Int($0) } ?? count) + 1)
+        (String(decoding: try cursor(of: listID, call) ?? [], as: UTF8.self), (limit.map { Int($0) } ?? count) + 1)
     }
 
-    private func cursor(of subject: String, _ call: Call) throws(APIError) -> [UInt8]? {
+    private func cursor(of listID: String, _ call: Call) throws(APIError) -> [UInt8]? {
         guard let marker else { return nil }
-        guard let last = try? call.services.pageTokens.cursor(in: marker, call.pageScope([subject]), now: call.now)
+        guard let last = try? call.services.pageTokens.cursor(in: marker, call.pageScope([listID]), now: call.now)
         else {
             throw APIError(.kms(.invalidMarker), nil)
         }
@@ -124,27 +125,27 @@ struct KMSPaging: InputStructure {
 
     /// Builds one page of a list response.
     ///
-    /// - Parameter subject: What the list is about. A marker is valid only for the same subject.
+    /// - Parameter listID: Identifies what is listed, such as a key's ARN. A marker is valid only for the same list.
     /// - Parameter sortKey: An item's sort key. `items` must already be in that order.
     func page<Item: Sendable>(
-        _ name: StaticString, _ items: [Item], of subject: String, defaultLimit count: Int, _ call: Call,
+        _ name: StaticString, _ items: [Item], of listID: String, defaultLimit count: Int, _ call: Call,
         sortKey: (Item) -> String,
         write: @escaping @Sendable (inout JSONWriter, Item) -> Void
-    ) throws(APIError) -> PlainOutput {
-        let scope = call.pageScope([subject])
+    ) throws(APIError) -> ClosureOutput {
+        let scope = call.pageScope([listID])
         let tokens = call.services.pageTokens
-        var rest = items[...]
-        if let last = try cursor(of: subject, call) {
-            rest = rest.drop { !last.lexicographicallyPrecedes(sortKey($0).utf8) }
+        var remainingItems = items[...]
+        if let last = try cursor(of: listID, call) {
+            remainingItems = remainingItems.drop { !last.lexicographicallyPrecedes(sortKey($0).utf8) }
         }
-        let page = Array(rest.prefix(limit.map { Int($0) } ?? count))
-        let next =
-            page.count < rest.count
+        let page = Array(remainingItems.prefix(limit.map { Int($0) } ?? count))
+        let nextMarker =
+            page.count < remainingItems.count
             ? page.last.map { tokens.token(cursor: Array(sortKey($0).utf8), scope, now: call.now) } : nil
-        return PlainOutput { json in
+        return ClosureOutput { json in
             json.array(name, page) { json, item in json.object { write(&$0, item) } }
-            json.member("NextMarker", ifAny: next)
-            json.member("Truncated", next != nil)
+            json.member("NextMarker", ifPresent: nextMarker)
+            json.member("Truncated", nextMarker != nil)
         }
     }
 

@@ -22,7 +22,7 @@ extension ChangeKeys: StateCommand {
 
     /// Committed before the response, because key lookups do not wait for a commit.
     package func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
+        CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
     }
 
     package var requiresConfirmedTime: Bool { true }

@@ -8,12 +8,12 @@ package import State
 /// account has not changed since. The account's revision then advances, so decisions that depended on one of its keys
 /// are made again.
 package struct ChangeKeys: Equatable, Sendable {
-    package var basis: AccessBasis
+    package var basis: AuthorizationRevision
     package var changes: [KeyChange]
     /// A hint for the proposing node only. It is not written to the log.
     package var revocation: Revocation?
 
-    package init(basis: AccessBasis, changes: [KeyChange], revocation: Revocation? = nil) {
+    package init(basis: AuthorizationRevision, changes: [KeyChange], revocation: Revocation? = nil) {
         self.basis = basis
         self.changes = changes
         self.revocation = revocation
@@ -35,10 +35,13 @@ extension KeyRecord {
     /// The kind of access that a change to this key can revoke; nil if none.
     package func revocation(by change: KeyChange) -> Revocation? {
         switch change {
-        case .key(let new) where state == .enabled && new.state != .enabled: .credential
-        // If these fields are unchanged, the call changes the policy or the tags, or is a repeat.
-        case .key(let new):
-            (new.state, new.description, new.schedule, new.rotations) == (state, description, schedule, rotations)
+        case .key(let newRecord) where state == .enabled && newRecord.state != .enabled: .credential
+        // If state, description, schedule and rotations are all unchanged, the call changes the policy or the tags, or
+        // is a repeat.
+        case .key(let newRecord):
+            (newRecord.state, newRecord.description, newRecord.schedule, newRecord.rotations) == (
+                state, description, schedule, rotations
+            )
                 ? .policy : nil
         case .removeGrant: .credential
         // Policies can grant access based on `kms:ResourceAliases`.
@@ -49,15 +52,16 @@ extension KeyRecord {
 
     /// Returns the changes that store the key, with random material for its newest generation.
     package func withNewMaterial(_ keyring: Keyring) throws -> [KeyChange] {
-        let wrapped = try keyring.wrapKeyMaterial(.random(count: AESGCM.keyByteCount), reference: newest.reference)
-        return [.key(self), .material(newest, wrapped: wrapped)]
+        let wrapped = try keyring.wrapKeyMaterial(
+            .random(count: AESGCM.keyByteCount), reference: newestGeneration.reference)
+        return [.key(self), .material(newestGeneration, wrapped: wrapped)]
     }
 
     /// Returns the changes that give the key its next generation.
     package func rotated(at now: Timestamp, onDemand: Bool, _ keyring: Keyring) throws -> [KeyChange] {
         var key = self
         key.rotations.append(Rotation(at: now, isOnDemand: onDemand))
-        if !onDemand { key.schedule?.since = now }
+        if !onDemand { key.schedule?.periodStart = now }
         return try key.withNewMaterial(keyring)
     }
 }

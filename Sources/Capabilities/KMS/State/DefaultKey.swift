@@ -15,10 +15,10 @@ package enum DefaultKey {
 /// The default key as the KMS API presents it. It has no stored row, and its material comes from the keyring.
 extension DefaultKey {
     /// The key's UUID, which is the same in every account.
-    static let number: UInt128 = 0xDEFA_0175_5EC2_4E75_8C0C_1A7E_0000_0001
+    static let uuidValue: UInt128 = 0xDEFA_0175_5EC2_4E75_8C0C_1A7E_0000_0001
     private static let uuid = id(in: .nobody).uuid
 
-    static func id(in account: AccountID) -> KeyID { KeyID(account: account, number: number) }
+    static func id(in account: AccountID) -> KeyID { KeyID(account: account, uuidValue: uuidValue) }
 
     /// Like ``isNamed(by:)``, but also accepts the key's UUID or ARN, which are not recognized below
     /// ``FeatureLevel/v0_6``.
@@ -42,12 +42,12 @@ extension DefaultKey {
 /// it does not exist, as in earlier releases.
 package enum ParameterDefaultKey {
     package static let alias = "alias/aws/ssm"
-    static let number = DefaultKey.number + 1
+    static let uuidValue = DefaultKey.uuidValue + 1
 
-    static func id(in account: AccountID) -> KeyID { KeyID(account: account, number: number) }
+    static func id(in account: AccountID) -> KeyID { KeyID(account: account, uuidValue: uuidValue) }
 
     /// - Parameter template: The record of the account's ``DefaultKey``.
-    static func record(like template: KeyRecord) -> KeyRecord {
+    static func record(basedOn template: KeyRecord) -> KeyRecord {
         let policy = template.policy.replacing("auto-secretsmanager-2", with: "auto-ssm-1")
         var key = KeyRecord(id: id(in: template.id.account), createdAt: template.createdAt, policy: policy)
         key.description = "Default key that protects my SSM parameters when no other key is defined"

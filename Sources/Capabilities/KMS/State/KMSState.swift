@@ -7,7 +7,7 @@ package import State
 package enum KMSState {
     package static let description = StateDescription(
         commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() },
-        overdue: { store, time, limit in
+        listOverdueDeletions: { store, time, limit in
             try store.keys { $0.isDeletionDue(by: time) }.prefix(limit).map {
                 OverdueDeletion(.key, arn: $0.id.arn(in: store.scope))
             }
@@ -26,7 +26,7 @@ extension TableDescription {
     /// with that reference as context, and the row is then encrypted.
     static let keyMaterial = TableDescription(
         "keyMaterial", snapshotOrder: 24,
-        sweep: .sealed(.keyMaterial) { row, key, step in try step.rewrap(material: row, at: key) },
+        sweep: .sealed(.keyMaterial) { row, key, transition in try transition.rewrap(material: row, at: key) },
         verify: { try $0.verifyAllMaterial() })
 }
 
@@ -49,6 +49,6 @@ extension StateStore {
         for generation in generations where try material(generation) == nil {
             throw StoreError.corrupted(table: tables.keyMaterial.name)
         }
-        return TableCheck(rowCount: generations.count, valueCount: generations.count, lostValueCount: 0)
+        return TableCheck(rowCount: generations.count, valueCount: generations.count, destroyedValueCount: 0)
     }
 }

@@ -8,7 +8,7 @@ enum KeyRowKind: UInt8 {
     case grant = 3
 
     /// The format version, stored as the first byte of each row.
-    fileprivate static let format: UInt8 = 1
+    fileprivate static let formatVersion: UInt8 = 1
 
     func rowKey(_ account: AccountID, _ name: String = "") -> [UInt8] {
         [rawValue] + StateKeys.account(account).array + Array(name.utf8)
@@ -19,11 +19,11 @@ enum KeyRowKind: UInt8 {
 extension ByteWriter {
     private mutating func write(_ id: KeyID) {
         write(id.account)
-        write(id.number)
+        write(id.uuidValue)
     }
 
     mutating func write(_ key: KeyRecord) {
-        write(KeyRowKind.format)
+        write(KeyRowKind.formatVersion)
         write(key.id)
         write(key.createdAt)
         write(key.policy)
@@ -38,7 +38,7 @@ extension ByteWriter {
         write(list: key.tags) { $0.write($1) }
         write(optional: key.schedule) {
             $0.write($1.days)
-            $0.write($1.since)
+            $0.write($1.periodStart)
         }
         write(list: key.rotations) {
             $0.write($1.at)
@@ -47,7 +47,7 @@ extension ByteWriter {
     }
 
     mutating func write(_ alias: KeyAlias) {
-        write(KeyRowKind.format)
+        write(KeyRowKind.formatVersion)
         write(alias.name)
         write(alias.key)
         write(alias.createdAt)
@@ -55,7 +55,7 @@ extension ByteWriter {
     }
 
     mutating func write(_ grant: KeyGrant) {
-        write(KeyRowKind.format)
+        write(KeyRowKind.formatVersion)
         write(grant.key)
         write(grant.issuer)
         write(grant.createdAt)
@@ -110,7 +110,7 @@ extension ByteReader {
     private static var keyListMax: Int { 65_536 }
 
     private mutating func keyID() throws(DecodingFailure) -> KeyID {
-        KeyID(account: try account(), number: try number())
+        KeyID(account: try account(), uuidValue: try number())
     }
     private mutating func grantID() throws(DecodingFailure) -> String { try text(max: KeyGrant.idBytesMax) }
 
@@ -121,7 +121,7 @@ extension ByteReader {
     }
 
     mutating func keyRecord() throws(DecodingFailure) -> KeyRecord {
-        try expect(KeyRowKind.format)
+        try expect(KeyRowKind.formatVersion)
         var key = KeyRecord(id: try keyID(), createdAt: try timestamp(), policy: try text())
         switch try number(UInt8.self) {
         case 1: key.state = .enabled
@@ -131,7 +131,7 @@ extension ByteReader {
         }
         key.description = try text()
         key.tags = try pairs()
-        if try flag() { key.schedule = KeyRecord.Schedule(days: try number(), since: try timestamp()) }
+        if try flag() { key.schedule = KeyRecord.Schedule(days: try number(), periodStart: try timestamp()) }
         key.rotations = try list(max: Self.keyListMax) { reader throws(DecodingFailure) in
             KeyRecord.Rotation(at: try reader.timestamp(), isOnDemand: try reader.flag())
         }
@@ -139,14 +139,14 @@ extension ByteReader {
     }
 
     mutating func keyAlias() throws(DecodingFailure) -> KeyAlias {
-        try expect(KeyRowKind.format)
+        try expect(KeyRowKind.formatVersion)
         return KeyAlias(
             name: try text(max: KeyAlias.nameBytesMax), key: try keyID(), createdAt: try timestamp(),
             changedAt: try timestamp())
     }
 
     mutating func keyGrant() throws(DecodingFailure) -> KeyGrant {
-        try expect(KeyRowKind.format)
+        try expect(KeyRowKind.formatVersion)
         var grant = KeyGrant(
             key: try keyID(), issuer: try account(), createdAt: try timestamp(), grantee: try text(),
             scope: try grantScope())

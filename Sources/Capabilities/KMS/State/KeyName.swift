@@ -5,21 +5,21 @@ package import State
 /// Identifies a KMS key by account and UUID.
 package struct KeyID: Hashable, Sendable {
     package let account: AccountID
-    let number: UInt128
+    let uuidValue: UInt128
 
     /// Creates an ID with a version 4 UUID (RFC 9562, section 5.4).
     package static func random(in account: AccountID) -> KeyID {
         let bits = SecureRandom.identifier()
         let high: UInt64 = bits.high & ~0xF000 | 0x4000
         let low: UInt64 = bits.low >> 2 | 0x8000_0000_0000_0000
-        return KeyID(account: account, number: UInt128(high) << 64 | UInt128(low))
+        return KeyID(account: account, uuidValue: UInt128(high) << 64 | UInt128(low))
     }
 
     package var uuid: String {
-        AuditID(high: UInt64(number >> 64), low: UInt64(truncatingIfNeeded: number)).description
+        AuditID(high: UInt64(uuidValue >> 64), low: UInt64(truncatingIfNeeded: uuidValue)).description
     }
-    package var isDefault: Bool { number == DefaultKey.number }
-    package var isParameterDefault: Bool { number == ParameterDefaultKey.number }
+    package var isDefault: Bool { uuidValue == DefaultKey.uuidValue }
+    package var isParameterDefault: Bool { uuidValue == ParameterDefaultKey.uuidValue }
     /// Whether KMS reports the key as AWS managed.
     var isAWSManaged: Bool { isDefault || isParameterDefault }
 
@@ -32,10 +32,10 @@ private typealias NameBytes = Slice<UnsafeRawBufferPointer>
 extension Slice<UnsafeRawBufferPointer> {
     fileprivate var text: String { String(decoding: self, as: UTF8.self) }
 
-    /// Removes `word` from the front if it is there, and returns whether it was.
-    fileprivate mutating func skip(_ word: String) -> Bool {
-        guard starts(with: word.utf8) else { return false }
-        self = dropFirst(word.utf8.count)
+    /// Removes `prefixText` from the front if it is there, and returns whether it was.
+    fileprivate mutating func skipPrefix(_ prefixText: String) -> Bool {
+        guard starts(with: prefixText.utf8) else { return false }
+        self = dropFirst(prefixText.utf8.count)
         return true
     }
 
@@ -59,7 +59,7 @@ extension KeyID {
             default: return nil
             }
         }
-        self.init(account: account, number: number)
+        self.init(account: account, uuidValue: number)
     }
 }
 
@@ -81,17 +81,17 @@ extension KeyGeneration {
     /// - Returns: Nil for the references of the keyring's own keys.
     package init?(reference: String) {
         guard reference.hasPrefix("kms/") else { return nil }
-        let found: KeyGeneration? = reference.utf8.span.bytes.withUnsafeBytes { bytes in
+        let parsed: KeyGeneration? = reference.utf8.span.bytes.withUnsafeBytes { bytes in
             var rest = bytes[...]
-            guard rest.skip("kms/"), let account = AccountID(rest.take(until: "/")),
+            guard rest.skipPrefix("kms/"), let account = AccountID(rest.take(until: "/")),
                 let key = KeyID(account: account, uuid: rest.prefix(36))
             else {
                 return nil
             }
             return Int(rest.dropFirst(37).text).map { KeyGeneration(key: key, number: $0) }
         }
-        guard let found else { return nil }
-        self = found
+        guard let parsed else { return nil }
+        self = parsed
     }
 
     /// Whether a valid `KmsKeyId` is the ID or ARN of the key in `reference`. It compares bytes without parsing,
@@ -121,33 +121,33 @@ package enum KeyName: Hashable, Sendable {
         }
     }
 
-    private static func parse(_ whole: NameBytes, for account: AccountID, in scope: ARNScope) throws(KeyFailure)
+    private static func parse(_ input: NameBytes, for account: AccountID, in scope: ARNScope) throws(KeyFailure)
         -> KeyName
     {
         var owner = account
-        var rest = whole
+        var rest = input
         var isKey = false
-        if rest.skip("arn:") {
+        if rest.skipPrefix("arn:") {
             let partition = rest.take(until: ":")
             let service = rest.take(until: ":")
             let region = rest.take(until: ":")
-            let named = AccountID(rest.take(until: ":"))
-            isKey = rest.skip("key/")
-            guard partition == scope.partition, service == "kms", !region.isEmpty, let named,
+            let arnAccount = AccountID(rest.take(until: ":"))
+            isKey = rest.skipPrefix("key/")
+            guard partition == scope.partition, service == "kms", !region.isEmpty, let arnAccount,
                 isKey || rest.starts(with: "alias/".utf8)
             else {
-                throw .notFound("Invalid arn \(whole.text)")
+                throw .notFound("Invalid arn \(input.text)")
             }
             guard region == scope.region else { throw .notFound("Invalid arn \(region)") }
-            owner = named
+            owner = arnAccount
         }
         if !isKey, rest.starts(with: "alias/".utf8) { return .alias(owner, rest.text) }
         guard let id = KeyID(account: owner, uuid: rest) else {
             // A multi-Region key ID is well-formed, although no such keys exist here.
-            let isValid =
+            let isMultiRegionKeyID =
                 rest.text.hasPrefix("mrk-") && rest.count == 36 && rest.text.dropFirst(4).allSatisfy(\.isHexDigit)
             throw .notFound(
-                isValid
+                isMultiRegionKeyID
                     ? "Key '\(scope.kmsARN(account: owner, "key/" + rest.text))' does not exist"
                     : "Invalid keyId '\(rest.text)'")
         }

@@ -12,14 +12,14 @@ package struct KeyRecord: Equatable, Sendable {
     package struct Schedule: Equatable, Sendable {
         package var days: UInt16
         /// When rotation was enabled, or when the last scheduled rotation ran.
-        package var since: Timestamp
+        package var periodStart: Timestamp
 
-        package init(days: UInt16, since: Timestamp) {
+        package init(days: UInt16, periodStart: Timestamp) {
             self.days = days
-            self.since = since
+            self.periodStart = periodStart
         }
 
-        package var next: Timestamp { since.adding(days: Int(days)) }
+        package var nextRotationAt: Timestamp { periodStart.adding(days: Int(days)) }
     }
 
     package struct Rotation: Equatable, Sendable {
@@ -45,8 +45,10 @@ package struct KeyRecord: Equatable, Sendable {
     }
 
     /// The generation used for encryption.
-    package var newest: KeyGeneration { KeyGeneration(key: id, number: rotations.count + 1) }
-    package var generations: [KeyGeneration] { (1...newest.number).map { KeyGeneration(key: id, number: $0) } }
+    package var newestGeneration: KeyGeneration { KeyGeneration(key: id, number: rotations.count + 1) }
+    package var generations: [KeyGeneration] {
+        (1...newestGeneration.number).map { KeyGeneration(key: id, number: $0) }
+    }
 
     /// Why the key cannot encrypt or decrypt; nil if it is usable.
     package func failure(in scope: ARNScope) -> KeyFailure? {
@@ -83,7 +85,7 @@ package struct EncryptionContext: Equatable, Sendable {
 
     package init(_ pairs: [Tag] = []) { self.pairs = pairs.sorted { $0.key < $1.key } }
 
-    package var texts: [String] { pairs.flatMap { [$0.key.rawValue, $0.value] } }
+    package var flattenedPairs: [String] { pairs.flatMap { [$0.key.rawValue, $0.value] } }
 }
 
 /// Allows a principal to use a key, in addition to what the key policy allows (kms-api.md section 9).
@@ -104,9 +106,10 @@ package struct KeyGrant: Equatable, Sendable {
         /// As in AWS, names are case-insensitive here (see `GrantConstraints` in the API model).
         package func isSatisfied(_ other: EncryptionContext) -> Bool {
             func folded(_ pair: Tag) -> Tag { Tag(key: TagKey(pair.key.rawValue.lowercased()), value: pair.value) }
-            let wanted = context.pairs.map(folded)
-            let given = other.pairs.map(folded)
-            return wanted.allSatisfy { given.contains($0) } && (!isExact || given.allSatisfy { wanted.contains($0) })
+            let requiredPairs = context.pairs.map(folded)
+            let requestPairs = other.pairs.map(folded)
+            return requiredPairs.allSatisfy { requestPairs.contains($0) }
+                && (!isExact || requestPairs.allSatisfy { requiredPairs.contains($0) })
         }
     }
 
@@ -125,8 +128,8 @@ package struct KeyGrant: Equatable, Sendable {
         package func covers(_ other: Scope) -> Bool {
             guard other.operations.allSatisfy({ operations.contains($0) }) else { return false }
             guard let constraint else { return true }
-            guard let narrower = other.constraint else { return false }
-            return constraint.isSatisfied(narrower.context) && (narrower.isExact || !constraint.isExact)
+            guard let otherConstraint = other.constraint else { return false }
+            return constraint.isSatisfied(otherConstraint.context) && (otherConstraint.isExact || !constraint.isExact)
         }
     }
 

@@ -5,43 +5,43 @@ package import State
 
 extension Salvage {
     /// Whether a missing key may have been lost to damage rather than deleted.
-    package var mayHaveLostKeys: Bool { !lost(store.tables.keys).isEmpty }
+    package var mayHaveLostKeys: Bool { !missingRows(store.tables.keys).isEmpty }
 
     /// Removes the remaining material, aliases and grants of lost keys. A key's policy is in the key's own row, so a
     /// key is either intact or lost.
     func salvageKeys() throws {
         let tables = store.tables
         reportLostRows(of: tables.keys, content: "KMS keys, aliases and grants")
-        var keptKeys = Set<KeyID>()
-        var keptMaterial = Set<[UInt8]>()
+        var survivingKeys = Set<KeyID>()
+        var referencedMaterial = Set<[UInt8]>()
         for key in try store.keys(where: { _ in true }) {
             try store.environment.write { txn in
                 try recreateAccountRow(key.id.account, in: &txn)
-                keptKeys.insert(key.id)
+                survivingKeys.insert(key.id)
                 for generation in key.generations {
                     let reference = Array(generation.reference.utf8)
-                    keptMaterial.insert(reference)
+                    referencedMaterial.insert(reference)
                     guard (try? store.material(generation, in: txn)) == nil else { continue }
                     // Replace the lost material, so that the key and its other generations stay usable.
                     let wrapped = try store.keyring.wrapKeyMaterial(
                         .random(count: AESGCM.keyByteCount), reference: generation.reference)
                     try seal(wrapped, in: tables.keyMaterial, key: reference, &txn)
-                    report(
+                    reportLoss(
                         key.id.arn(in: store.scope),
                         "generation \(generation.number) is lost, and with it all that it has encrypted")
                 }
             }
         }
-        try update(tables.keyMaterial) { reference, txn in
-            guard !keptMaterial.contains(reference) else { return }
+        try forEachKey(tables.keyMaterial) { reference, txn in
+            guard !referencedMaterial.contains(reference) else { return }
             try tables.keyMaterial.raw.delete(reference.span.bytes, in: &txn)
             guard let key = KeyGeneration(reference: String(decoding: reference, as: UTF8.self))?.key,
-                !lost(tables.keys).isEmpty
+                !missingRows(tables.keys).isEmpty
             else { return }
-            report(key.arn(in: store.scope), "is lost, and with it all that it has encrypted")
+            reportLoss(key.arn(in: store.scope), "is lost, and with it all that it has encrypted")
         }
-        try update(tables.keys) { row, txn in
-            guard let key = try store.key(namedByRow: row, in: txn), !key.isDefault, !keptKeys.contains(key) else {
+        try forEachKey(tables.keys) { row, txn in
+            guard let key = try store.key(namedByRow: row, in: txn), !key.isDefault, !survivingKeys.contains(key) else {
                 return
             }
             try tables.keys.raw.delete(row.span.bytes, in: &txn)

@@ -4,26 +4,29 @@ package import LMDB
 package import State
 
 /// A key record, with the position in the state at which it was read.
-package struct FoundKey: Sendable {
+package struct KeyReadResult: Sendable {
     package let record: KeyRecord
     /// The revision of the key's account.
-    package let basis: AccessBasis
+    package let basis: AuthorizationRevision
     package let appliedIndex: UInt64
 }
 
 /// Queries for KMS keys, their aliases, grants and material.
 extension StateStore {
-    package func key(_ name: KeyName) throws -> FoundKey? {
+    package func key(_ name: KeyName) throws -> KeyReadResult? {
         try environment.read { txn in
-            guard let record = try visibleKey(name, in: txn),
-                let revision = try accessRevision(of: name.account, in: txn)
+            guard let record = try keyIncludingSSMDefault(name, in: txn),
+                let revision = try accountRevision(of: name.account, in: txn)
             else { return nil }
-            let basis = AccessBasis(account: name.account, revision: revision)
-            return FoundKey(record: record, basis: basis, appliedIndex: try position(in: txn).appliedIndex)
+            let basis = AuthorizationRevision(account: name.account, revision: revision)
+            return KeyReadResult(record: record, basis: basis, appliedIndex: try position(in: txn).appliedIndex)
         }
     }
 
-    private func visibleKey(_ name: KeyName, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
+    /// Looks up a key as queries see it. Unlike `apply`, they also see the ``ParameterDefaultKey``.
+    private func keyIncludingSSMDefault(_ name: KeyName, in txn: borrowing some Transaction & ~Copyable) throws
+        -> KeyRecord?
+    {
         guard
             [.alias(name.account, ParameterDefaultKey.alias), .key(ParameterDefaultKey.id(in: name.account))].contains(
                 name)
@@ -31,77 +34,82 @@ extension StateStore {
             guard let id = try keyID(name, in: txn) else { return nil }
             return try key(id, in: txn)
         }
-        return try key(DefaultKey.id(in: name.account), in: txn).map(ParameterDefaultKey.record(like:))
+        return try key(DefaultKey.id(in: name.account), in: txn).map(ParameterDefaultKey.record(basedOn:))
     }
 
     /// Returns the sorted UUIDs of an account's keys, including the default keys.
     ///
-    /// - Parameter last: Only entries after this one are returned. The other list queries use it in the same way.
-    package func keyUUIDs(of account: AccountID, after last: String = "", limit: Int = .max) throws -> [String] {
-        var found: [String] = []
+    /// - Parameter cursor: Only entries after this one are returned. The other list queries use it in the same way.
+    package func keyUUIDs(of account: AccountID, after cursor: String = "", limit: Int = .max) throws -> [String] {
+        var uuids: [String] = []
         try environment.read { txn in
             let prefix = KeyRowKind.key.rowKey(account)
             try tables.keys.raw.forEach(
-                prefix: prefix.span.bytes, from: .after(KeyRowKind.key.rowKey(account, last)), in: txn
+                prefix: prefix.span.bytes, from: .after(KeyRowKind.key.rowKey(account, cursor)), in: txn
             ) { key, _ in
-                found.append(key.withUnsafeBytes { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) })
-                return found.count < limit ? .continue : .stop
+                uuids.append(key.withUnsafeBytes { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) })
+                return uuids.count < limit ? .continue : .stop
             }
         }
-        for builtIn in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid] where builtIn > last
-        {
-            found.insert(builtIn, at: found.firstIndex { $0 > builtIn } ?? found.count)
+        for builtIn in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid]
+        where builtIn > cursor {
+            uuids.insert(builtIn, at: uuids.firstIndex { $0 > builtIn } ?? uuids.count)
         }
-        return Array(found.prefix(limit))
+        return Array(uuids.prefix(limit))
     }
 
     /// Returns the matching keys of all accounts.
-    func keys(where isWanted: (KeyRecord) -> Bool) throws -> [KeyRecord] {
+    func keys(where isIncluded: (KeyRecord) -> Bool) throws -> [KeyRecord] {
         try environment.read { txn in
             try keyRows([KeyRowKind.key.rawValue], in: txn) { reader throws(DecodingFailure) in
                 let key = try reader.keyRecord()
-                return isWanted(key) ? key : nil
+                return isIncluded(key) ? key : nil
             }
         }
     }
 
     /// Returns an account's aliases sorted by name, including those of the default keys.
-    package func aliases(of account: AccountID, after last: String = "", limit: Int = .max) throws -> [KeyAlias] {
+    package func aliases(of account: AccountID, after cursor: String = "", limit: Int = .max) throws -> [KeyAlias] {
         try environment.read { txn -> [KeyAlias] in
-            var found: [KeyAlias] = try keyRows(KeyRowKind.alias.rowKey(account), after: last, limit: limit, in: txn) {
+            var results: [KeyAlias] = try keyRows(
+                KeyRowKind.alias.rowKey(account), after: cursor, limit: limit, in: txn
+            ) {
                 reader throws(DecodingFailure) in
                 try reader.keyAlias()
             }
-            for name in [DefaultKey.alias, ParameterDefaultKey.alias] where name > last {
-                guard let builtIn = try visibleAlias(name, of: account, in: txn) else { continue }
-                found.insert(builtIn, at: found.firstIndex { $0.name > builtIn.name } ?? found.count)
+            for name in [DefaultKey.alias, ParameterDefaultKey.alias] where name > cursor {
+                guard let builtIn = try aliasIncludingSSMDefault(name, of: account, in: txn) else { continue }
+                results.insert(builtIn, at: results.firstIndex { $0.name > builtIn.name } ?? results.count)
             }
-            return Array(found.prefix(limit))
+            return Array(results.prefix(limit))
         }
     }
 
     package func alias(_ name: String, of account: AccountID) throws -> KeyAlias? {
-        try environment.read { txn in try visibleAlias(name, of: account, in: txn) }
+        try environment.read { txn in try aliasIncludingSSMDefault(name, of: account, in: txn) }
     }
 
-    private func visibleAlias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
+    private func aliasIncludingSSMDefault(
+        _ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable
+    )
         throws -> KeyAlias?
     {
         guard name == ParameterDefaultKey.alias else { return try alias(name, of: account, in: txn) }
-        return try visibleKey(.alias(account, name), in: txn).map {
+        return try keyIncludingSSMDefault(.alias(account, name), in: txn).map {
             KeyAlias(name: name, key: $0.id, createdAt: $0.createdAt, changedAt: $0.createdAt)
         }
     }
 
     /// Returns a key's grants, sorted by ID.
     package func grants(
-        on key: KeyID, after last: String = "", limit: Int = .max, where isWanted: (KeyGrant) -> Bool = { _ in true }
+        on key: KeyID, after cursor: String = "", limit: Int = .max,
+        where isIncluded: (KeyGrant) -> Bool = { _ in true }
     ) throws -> [KeyGrant] {
         try environment.read { txn in
-            try keyRows(KeyRowKind.grant.rowKey(key), after: last, limit: limit, in: txn) {
+            try keyRows(KeyRowKind.grant.rowKey(key), after: cursor, limit: limit, in: txn) {
                 reader throws(DecodingFailure) in
                 let grant = try reader.keyGrant()
-                return isWanted(grant) ? grant : nil
+                return isIncluded(grant) ? grant : nil
             }
         }
     }
@@ -118,8 +126,8 @@ extension StateStore {
         revision: UInt64, changes: [KeyChange]
     )? {
         try environment.read { txn -> (revision: UInt64, changes: [KeyChange])? in
-            guard let newest = try accessRevision(of: account, in: txn),
-                let rows = journal.rows(KeyJournalRow.self, of: account, after: revision, through: newest)
+            guard let currentRevision = try accountRevision(of: account, in: txn),
+                let rows = journal.rows(KeyJournalRow.self, of: account, after: revision, through: currentRevision)
             else { return nil }
             var changes: [KeyChange] = []
             for row in rows {
@@ -131,12 +139,12 @@ extension StateStore {
                     changes.append(try grant(id, on: key, in: txn).map(KeyChange.grant) ?? .removeGrant(key, id: id))
                 }
             }
-            return (newest, changes)
+            return (currentRevision, changes)
         }
     }
 
     /// Returns the grants with this retiring principal, on the keys of all accounts.
-    package func grants(retiredBy principal: String) throws -> [KeyGrant] {
+    package func grants(retirableBy principal: String) throws -> [KeyGrant] {
         try environment.read { txn in
             try keyRows([KeyRowKind.grant.rawValue], in: txn) { reader throws(DecodingFailure) in
                 let grant = try reader.keyGrant()
@@ -168,7 +176,7 @@ extension StateStore {
     }
 
     private func usableMaterial(of name: KeyName, _ generation: KeyGeneration?) throws -> KeyMaterial {
-        guard let key = try key(name)?.record, let material = try material(generation ?? key.newest) else {
+        guard let key = try key(name)?.record, let material = try material(generation ?? key.newestGeneration) else {
             throw name.notFound(in: scope)
         }
         if let failure = key.failure(in: scope) { throw failure }
@@ -239,26 +247,26 @@ extension StateStore {
 
     /// Decodes the key stored in a row. Returns nil for an alias or grant row.
     package func key(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyRecord? {
-        guard row.first == KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn)
+        guard row.first == KeyRowKind.key.rawValue, let plaintext = try open(tables.keys, key: row.span.bytes, in: txn)
         else { return nil }
-        return try decode(keyRow: opened) { reader throws(DecodingFailure) in try reader.keyRecord() }
+        return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in try reader.keyRecord() }
     }
 
     /// Returns the key that an alias or grant row refers to, or nil for a key row.
     func key(namedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
-        guard row.first != KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn)
+        guard row.first != KeyRowKind.key.rawValue, let plaintext = try open(tables.keys, key: row.span.bytes, in: txn)
         else { return nil }
-        return try decode(keyRow: opened) { reader throws(DecodingFailure) in
+        return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in
             row.first == KeyRowKind.alias.rawValue ? try reader.keyAlias().key : try reader.keyGrant().key
         }
     }
 
     private func keyRows<Row>(
-        _ prefix: [UInt8], after last: String = "", limit: Int = .max, in txn: borrowing some Transaction & ~Copyable,
+        _ prefix: [UInt8], after cursor: String = "", limit: Int = .max, in txn: borrowing some Transaction & ~Copyable,
         _ read: (inout ByteReader) throws(DecodingFailure) -> Row?
     ) throws -> [Row] {
         var rows: [Row] = []
-        let start: Start<[UInt8]> = last.isEmpty ? .edge : .after(prefix + Array(last.utf8))
+        let start: Start<[UInt8]> = cursor.isEmpty ? .edge : .after(prefix + Array(cursor.utf8))
         try tables.keys.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { key, sealed in
             if let row = try decode(keyRow: try keyring.openRecord(sealed, table: tables.keys.name, key: key), read) {
                 rows.append(row)

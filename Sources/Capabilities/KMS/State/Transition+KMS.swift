@@ -6,7 +6,7 @@ internal import State
 /// Applies changes to KMS keys and their material, aliases and grants.
 extension Transition {
     mutating func execute(_ command: ChangeKeys, in txn: inout WriteTransaction) throws -> Outcome {
-        try check(command.basis, in: txn)
+        try requireCurrent(command.basis, in: txn)
         for change in command.changes { try applyKeyChange(change, in: &txn) }
         try advanceAccountRevision(in: &txn)
         return .done

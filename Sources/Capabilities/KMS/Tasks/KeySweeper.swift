@@ -19,23 +19,26 @@ package struct KeySweeper: LeaderTask {
         }
     }
 
-    /// A change that is rejected because its account changed concurrently is retried in the next sweep.
+    /// Deletes or rotates every key that is due. A change that is rejected because its account changed concurrently is
+    /// retried in the next sweep.
     func sweep(with state: StateHandle) async throws {
         let store = state.store
         let now = state.now
-        let heldThrough = try store.deletionHold(at: now)?.through
-        func isDue(_ key: KeyRecord) -> Bool { key.isDue(at: now) && heldThrough.map(key.isDeletionDue(by:)) != true }
-        for due in try store.keys(where: isDue) where !Task.isCancelled {
-            guard let key = try store.key(.key(due.id)), isDue(key.record) else { continue }
+        let deletionHoldCutoff = try store.deletionHold(at: now)?.dueUpTo
+        func isDue(_ key: KeyRecord) -> Bool {
+            key.isRotationOrDeletionDue(at: now) && deletionHoldCutoff.map(key.isDeletionDue(by:)) != true
+        }
+        for dueKey in try store.keys(where: isDue) where !Task.isCancelled {
+            guard let key = try store.key(.key(dueKey.id)), isDue(key.record) else { continue }
             // Read the key term before wrapping new material, so that the log entry is retired no later than the key
             // that wraps the material.
-            let term = store.keyring.currentTerm
+            let keyTerm = store.keyring.currentTerm
             let changes =
                 key.record.state == .enabled
-                ? try key.record.rotated(at: now, onDemand: false, store.keyring) : [.destroy(due.id)]
+                ? try key.record.rotated(at: now, onDemand: false, store.keyring) : [.destroy(dueKey.id)]
             var mutation = state.mutation(
-                .changeKeys(ChangeKeys(basis: key.basis, changes: changes)), in: due.id.account, at: now)
-            mutation.keyTerm = term
+                .changeKeys(ChangeKeys(basis: key.basis, changes: changes)), in: dueKey.id.account, at: now)
+            mutation.keyTerm = keyTerm
             _ = try? await state.submit(mutation)
         }
     }
@@ -46,10 +49,11 @@ extension KeyRecord {
         if case .pendingDeletion(let date) = state { date <= time } else { false }
     }
 
-    /// As in AWS, the rotation of a disabled key waits until it is enabled.
-    fileprivate func isDue(at now: Timestamp) -> Bool {
+    /// Whether the key's scheduled rotation or deletion is due. As in AWS, the rotation of a disabled key waits until
+    /// it is enabled.
+    fileprivate func isRotationOrDeletionDue(at now: Timestamp) -> Bool {
         switch state {
-        case .enabled: schedule.map { $0.next <= now } ?? false
+        case .enabled: schedule.map { $0.nextRotationAt <= now } ?? false
         case .disabled: false
         case .pendingDeletion(let date): date <= now
         }

@@ -10,6 +10,7 @@ internal import Telemetry
 /// Calls the Kubernetes API server as the pod's service account, for objects in the release's namespace.
 struct KubernetesClient: Sendable {
     enum Kind: String {
+        /// A PersistentVolumeClaim.
         case claim = "persistentvolumeclaims"
         case configMap = "configmaps"
         case secret = "secrets"
@@ -62,9 +63,11 @@ struct KubernetesClient: Sendable {
     }
 
     /// Reads the token anew for each call, because Kubernetes replaces it every few minutes.
-    private func token() throws -> String { try PrivateFile.readText(plan.credentials + "/token").revealed.trimmed }
+    private func token() throws -> String {
+        try PrivateFile.readText(plan.credentials + "/token").unwipedString.trimmed
+    }
 
-    private func send(_ method: Method, _ path: String, _ body: ByteBuffer, nilOnStatus status: Int) async throws
+    private func send(_ method: Method, _ path: String, _ body: ByteBuffer, nilOnStatus nilStatus: Int) async throws
         -> SecretBytes?
     {
         let endpoint = try RawSetting(text: plan.server, origin: EnvironmentVariables.kubernetes).parse(
@@ -75,9 +78,9 @@ struct KubernetesClient: Sendable {
             ("content-type", method == .patch ? "application/merge-patch+json" : "application/json"),
         ]
         let tls = ClientTLS(
-            authorities: plan.credentials + "/ca.crt",
-            advice: "is the ConfigMap kube-root-ca.crt that of this API server?")
-        let connection = try await HTTPSConnection.open(endpoint, tls: tls, answerTimeout: .seconds(5))
+            caPath: plan.credentials + "/ca.crt",
+            unknownCAAdvice: "is the ConfigMap kube-root-ca.crt that of this API server?")
+        let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: .seconds(5))
         // A connection that fails closes itself.
         let answer =
             switch method {
@@ -87,7 +90,7 @@ struct KubernetesClient: Sendable {
             }
         await connection.close()
         if (200..<300).contains(answer.status) { return answer.body }
-        if answer.status == status { return nil }
+        if answer.status == nilStatus { return nil }
         let errorBody = try? JSONDecoder().decode(Status.self, from: answer.body.withUnsafeBytes { Data($0) })
         throw ClientFailure(
             "Kubernetes refuses to \(method.rawValue) \(path) with status \(answer.status)"

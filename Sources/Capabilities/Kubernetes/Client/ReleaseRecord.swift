@@ -17,8 +17,8 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
         var annotations: [String: String?]?
     }
 
-    private static let authorityKey = "ca.pem"
-    private static let emptyPrefix = "conclave/empty-"
+    private static let caCertificateKey = "ca.pem"
+    private static let emptyVolumePrefix = "conclave/empty-"
     private static let creationAllowedKey = "conclave/founding"
     private static let stepPrefix = "conclave/step-"
 
@@ -26,16 +26,18 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
     var data: [String: String]?
 
     /// The cluster's CA certificate; nil while no cluster is known.
-    var authority: String? { data?[Self.authorityKey] }
-    var allowsClusterCreation: Bool { authority == nil && annotation(Self.creationAllowedKey) != nil }
+    var caCertificate: String? { data?[Self.caCertificateKey] }
+    var allowsClusterCreation: Bool { caCertificate == nil && annotation(Self.creationAllowedKey) != nil }
 
-    func hasReportedEmptyVolume(_ ordinal: Int) -> Bool { annotation(Self.emptyPrefix + "\(ordinal)") != nil }
+    func hasReportedEmptyVolume(_ ordinal: Int) -> Bool { annotation(Self.emptyVolumePrefix + "\(ordinal)") != nil }
     /// The digest with which the step last ran.
     func digest(ofStep name: String) -> String? { annotation(Self.stepPrefix + name) }
 
     // MARK: Patches
 
-    func reportingEmptyVolume(_ ordinal: Int) -> ReleaseRecord { patch([Self.emptyPrefix + "\(ordinal)": "true"]) }
+    func reportingEmptyVolume(_ ordinal: Int) -> ReleaseRecord {
+        patch([Self.emptyVolumePrefix + "\(ordinal)": "true"])
+    }
     func allowingClusterCreation() -> ReleaseRecord { patch([Self.creationAllowedKey: "allowed"]) }
     func recording(step name: String, digest: String?) -> ReleaseRecord { patch([Self.stepPrefix + name: digest]) }
 
@@ -44,11 +46,11 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
     func clearingSteps() -> ReleaseRecord { patch(removals { $0.hasPrefix(Self.stepPrefix) }) }
 
     /// A patch that publishes the CA certificate and clears the bootstrap annotations; nil if nothing would change.
-    func publishing(_ authority: String) -> ReleaseRecord? {
-        let outdated = removals { $0.hasPrefix(Self.emptyPrefix) || $0 == Self.creationAllowedKey }
-        guard authority != self.authority || !outdated.isEmpty else { return nil }
-        var patch = patch(outdated)
-        patch.data = [Self.authorityKey: authority]
+    func publishing(_ caCertificate: String) -> ReleaseRecord? {
+        let removedAnnotations = removals { $0.hasPrefix(Self.emptyVolumePrefix) || $0 == Self.creationAllowedKey }
+        guard caCertificate != self.caCertificate || !removedAnnotations.isEmpty else { return nil }
+        var patch = patch(removedAnnotations)
+        patch.data = [Self.caCertificateKey: caCertificate]
         return patch
     }
 
@@ -66,7 +68,7 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
 extension KubernetesClient {
     var recordName: String { plan.name + "-authority" }
 
-    func record() async throws -> ReleaseRecord { try await read(ReleaseRecord.self, .configMap, recordName) }
+    func releaseRecord() async throws -> ReleaseRecord { try await read(ReleaseRecord.self, .configMap, recordName) }
 
     /// - Returns: False if the record was changed concurrently.
     @discardableResult

@@ -1,4 +1,4 @@
-/// The fields of their StatefulSet that nodes read.
+/// The fields of the release's StatefulSet that nodes read.
 struct StatefulSet: Decodable, Sendable {
     struct Metadata: Decodable, Sendable { let annotations: [String: String]? }
     struct Template: Decodable, Sendable { let metadata: Metadata }

@@ -9,13 +9,13 @@ internal import Keyring
 internal import NIOCore
 
 /// `conclave kubernetes bootstrap`: the chart's job. Only this job may create Secrets, and it may not change or delete
-/// any. See ``ReleaseRecord``.
+/// any. ``ReleaseRecord`` describes how it coordinates with the pods.
 struct BootstrapCommand: AsyncParsableCommand {
     /// Must match the limit in the chart's schema.
     private static let nodesMax = 7
     private static let audience = "sts.amazonaws.com"
-    private static let keyIDName = "AWS_ACCESS_KEY_ID"
-    private static let secretName = "AWS_SECRET_ACCESS_KEY"
+    private static let accessKeyIDField = "AWS_ACCESS_KEY_ID"
+    private static let secretAccessKeyField = "AWS_SECRET_ACCESS_KEY"
 
     static let configuration = CommandConfiguration(
         commandName: "bootstrap",
@@ -57,10 +57,12 @@ struct BootstrapCommand: AsyncParsableCommand {
     func run() async throws {
         let kubernetes = KubernetesClient(plan: try ChartPlan.required())
         InstallWait.exitOnSignal()
-        let authority = try await InstallWait.retry { try await ensureCluster(kubernetes) }
+        let caCertificate = try await InstallWait.retry { try await ensureCluster(kubernetes) }
         FileHandles.print("The cluster exists. The ConfigMap \(kubernetes.recordName) has the certificate of its CA.\n")
         guard registerIssuer else { return }
-        FileHandles.print(try await InstallWait.retry { try await register(kubernetes, authority: authority) } + "\n")
+        FileHandles.print(
+            try await InstallWait.retry { try await registerOpenIDProvider(kubernetes, caCertificate: caCertificate) }
+                + "\n")
     }
 
     // MARK: Keys
@@ -69,13 +71,13 @@ struct BootstrapCommand: AsyncParsableCommand {
     ///
     /// - Returns: The cluster's CA certificate.
     private func ensureCluster(_ kubernetes: KubernetesClient) async throws -> String {
-        let record = try await kubernetes.record()
+        let record = try await kubernetes.releaseRecord()
         let hasSealKey = try await kubernetes.get(.secret, sealSecret) != nil
-        let missingKey = InstallWait.NotReady(
+        let missingSealKeyError = InstallWait.NotReady(
             "the Secret \(sealSecret) is missing; create it from your copy of the seal key")
-        if let authority = record.authority {
-            guard hasSealKey else { throw missingKey }
-            return authority
+        if let caCertificate = record.caCertificate {
+            guard hasSealKey else { throw missingSealKeyError }
+            return caCertificate
         }
         let unreportedPods = (0..<nodes).filter { !record.hasReportedEmptyVolume($0) }.map {
             "\(kubernetes.plan.name)-\($0)"
@@ -87,13 +89,13 @@ struct BootstrapCommand: AsyncParsableCommand {
                 "no cluster answers yet, and \(unreportedPods.joined(separator: ", ")) did not report an empty volume\(advice)"
             )
         }
-        for claim in (nodes..<Self.nodesMax).map({ "data-\(kubernetes.plan.name)-\($0)" })
-        where try await kubernetes.get(.claim, claim) != nil {
+        for volumeClaim in (nodes..<Self.nodesMax).map({ "data-\(kubernetes.plan.name)-\($0)" })
+        where try await kubernetes.get(.claim, volumeClaim) != nil {
             throw InstallWait.NotReady(
-                "the claim \(claim) may hold data, and no pod has it; raise replicas, or delete the claim")
+                "the claim \(volumeClaim) may hold data, and no pod has it; raise replicas, or delete the claim")
         }
         if !hasSealKey {
-            guard createSealKey else { throw missingKey }
+            guard createSealKey else { throw missingSealKeyError }
             try await kubernetes.create(
                 .secret, Self.secret(sealSecret, isImmutable: true, [("seal.key", SealKey.random().secret)]))
         }
@@ -103,7 +105,9 @@ struct BootstrapCommand: AsyncParsableCommand {
             let id = SecretBytes(copying: Array(key.id.utf8).span.bytes)
             try await kubernetes.create(
                 .secret,
-                Self.secret(adminSecret, isImmutable: false, [(Self.keyIDName, id), (Self.secretName, key.secret)]))
+                Self.secret(
+                    adminSecret, isImmutable: false,
+                    [(Self.accessKeyIDField, id), (Self.secretAccessKeyField, key.secret)]))
         }
         if !record.allowsClusterCreation { try await kubernetes.updateRecord(record.allowingClusterCreation()) }
         throw InstallWait.NotReady("all volumes are empty, and \(kubernetes.plan.name)-0 is creating the cluster")
@@ -137,7 +141,7 @@ struct BootstrapCommand: AsyncParsableCommand {
     /// may have locked the initial key away, and that must not fail an upgrade.
     ///
     /// - Returns: A message that describes the outcome.
-    private func register(_ kubernetes: KubernetesClient, authority: String) async throws -> String {
+    private func registerOpenIDProvider(_ kubernetes: KubernetesClient, caCertificate: String) async throws -> String {
         let issuer = try kubernetes.issuer()
         guard let secret = try await kubernetes.get(.secret, adminSecret) else {
             return "There is no Secret \(adminSecret), so the providers of web identities stay as they are."
@@ -149,12 +153,13 @@ struct BootstrapCommand: AsyncParsableCommand {
             }
             return value
         }
-        let key = AccessCredentials(accessKeyID: try value(Self.keyIDName).revealed, secret: try value(Self.secretName))
+        let key = AccessCredentials(
+            accessKeyID: try value(Self.accessKeyIDField).unwipedString, secret: try value(Self.secretAccessKeyField))
         let form = [
             ("Action", "CreateOpenIDConnectProvider"), ("Version", "2010-05-08"), ("Url", issuer),
             ("ClientIDList.member.1", Self.audience),
         ]
-        let answer = try await cluster.connect(authority: authority) {
+        let answer = try await cluster.connect(caCertificate: caCertificate) {
             try await $0.query(form, of: "iam", as: key, region: cluster.region)
         }
         let document = XMLAnswer(body: answer.body)

@@ -16,12 +16,12 @@ struct ClusterOptions: ParsableArguments {
     @Option(help: "File with the CA of the nodes' certificate. (default: the cluster's own)")
     var caFile: String?
 
-    /// - Parameter authority: The certificate of the cluster's own CA.
-    func connect<Value>(authority: String?, _ body: (HTTPSConnection) async throws -> Value) async throws -> Value {
+    /// - Parameter caCertificate: The certificate of the cluster's own CA.
+    func connect<Value>(caCertificate: String?, _ body: (HTTPSConnection) async throws -> Value) async throws -> Value {
         let endpoint = try RawSetting(text: endpointURL, origin: "--endpoint-url").parse(APIEndpoint.parse)
-        let context = try TLSContext.apiClient(trusting: try caFile.map { try TextFile.readPEM($0) } ?? authority)
+        let context = try TLSContext.apiClient(trusting: try caFile.map { try TextFile.readPEM($0) } ?? caCertificate)
         let connection = try await HTTPSConnection.open(
-            endpoint, dialing: endpoint.address.host, context: context, answerTimeout: .seconds(20))
+            endpoint, dialing: endpoint.address.host, context: context, responseTimeout: .seconds(20))
         do {
             let value = try await body(connection)
             await connection.close()

@@ -27,7 +27,7 @@ struct TestCommand: AsyncParsableCommand {
         let token = UUID().uuidString.lowercased()
         let value = FetchedSecretValue(isText: false, bytes: .random(count: 32))
         let name = "conclave/helm-test-\(token)"
-        try await cluster.connect(authority: nil) { connection in
+        try await cluster.connect(caCertificate: nil) { connection in
             @discardableResult
             func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
                 let answer = try await connection.call(operation, as: key, region: cluster.region, write)
@@ -41,12 +41,12 @@ struct TestCommand: AsyncParsableCommand {
                 json.member("SecretBinary", base64: value.bytes)
                 json.member("ClientRequestToken", token)
             }
-            let read = try await call("GetSecretValue") { $0.member("SecretId", name) }.value
+            let readValue = try await call("GetSecretValue") { $0.member("SecretId", name) }.value
             try await call("DeleteSecret") { json in
                 json.member("SecretId", name)
                 json.member("ForceDeleteWithoutRecovery", true)
             }
-            guard read == value else {
+            guard readValue == value else {
                 throw CommandFailure(description: "\(name) was read back with another value; run 'conclave status'")
             }
         }

@@ -3,7 +3,7 @@ internal import CommandLine
 internal import Glibc
 internal import Operator
 
-/// `conclave kubernetes report`: a pod's first init container. See ``ReleaseRecord``.
+/// `conclave kubernetes report`: a pod's first init container. It reports an empty volume in the ``ReleaseRecord``.
 ///
 /// It is a separate container because the kubelet refreshes a pod's mounts when a container exits. Otherwise the next
 /// container would wait a minute for the job's Secrets.
@@ -21,8 +21,8 @@ struct ReportCommand: AsyncParsableCommand {
         let ordinal = try plan.ownOrdinal()
         InstallWait.exitOnSignal()
         try await InstallWait.retry {
-            let record = try await kubernetes.record()
-            if record.authority != nil || (ordinal == 0 && record.allowsClusterCreation) { return }
+            let record = try await kubernetes.releaseRecord()
+            if record.caCertificate != nil || (ordinal == 0 && record.allowsClusterCreation) { return }
             if !record.hasReportedEmptyVolume(ordinal) {
                 try await kubernetes.updateRecord(record.reportingEmptyVolume(ordinal))
             }
@@ -51,7 +51,7 @@ struct PrepareCommand: AsyncParsableCommand {
         InstallWait.exitOnSignal()
         let createsCluster = try await InstallWait.retry {
             try Self.checkIsMounted("seal-key-file")
-            if ordinal == 0, case let record = try await kubernetes.record(), record.allowsClusterCreation {
+            if ordinal == 0, case let record = try await kubernetes.releaseRecord(), record.allowsClusterCreation {
                 guard try await kubernetes.updateRecord(record.clearingSteps()) else {
                     throw InstallWait.NotReady("\(kubernetes.recordName) has changed")
                 }
@@ -61,7 +61,7 @@ struct PrepareCommand: AsyncParsableCommand {
             return false
         }
         guard createsCluster else { return FileHandles.print("A cluster exists, so this pod joins it.\n") }
-        try await volume.makeNode(by: command)
+        try await volume.makeNode(running: command)
         FileHandles.print("This pod has the first node of the cluster.\n")
     }
 

@@ -13,14 +13,14 @@ struct PodReconciler: Sendable {
     let plan: ChartPlan
     let failures: ReconcileFailures
 
-    /// Must be called before the node loads its certificate, so that no renewal is missed.
+    /// Starts the reconcile loop. Must be called before the node loads its certificate, so that no renewal is missed.
     func start() -> Task<Void, Never> {
-        let first = Self.certificate
+        let initialCertificate = Self.certificate
         return Task {
-            var loaded = first
+            var loadedCertificate = initialCertificate
             while (try? await Task.sleep(for: Self.interval)) != nil {
-                if let current = Self.certificate, current != loaded {
-                    loaded = current
+                if let current = Self.certificate, current != loadedCertificate {
+                    loadedCertificate = current
                     kill(getpid(), SIGHUP)
                 }
                 await failures.attempt("seal of node \(node.member.node.id)") { try await node.dropFileSeal(by: plan) }
@@ -41,8 +41,8 @@ extension NodeContext {
     /// Removes the file seal once the shared seal exists. This is safe because `seal remove` fails unless another seal
     /// can unseal the node at that moment.
     func dropFileSeal(by plan: ChartPlan) async throws {
-        guard let shared = plan.steps.compactMap(\.seal).first else { return }
-        guard Set(try sealNames()).isSuperset(of: [shared, SealLabel.first.name]) else { return }
-        try await ConclaveSubprocess.run(["operator", "seal", "remove", SealLabel.first.name])
+        guard let sharedSeal = plan.steps.compactMap(\.seal).first else { return }
+        guard Set(try sealNames()).isSuperset(of: [sharedSeal, SealLabel.initial.name]) else { return }
+        try await ConclaveSubprocess.run(["operator", "seal", "remove", SealLabel.initial.name])
     }
 }

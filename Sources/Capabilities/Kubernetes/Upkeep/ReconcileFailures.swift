@@ -17,30 +17,30 @@ final class ReconcileFailures: Sendable {
     init(logger: Logger) { self.logger = logger }
 
     /// Runs `work`, unless it failed less than `retryDelay` ago.
-    func attempt(_ subject: String, _ work: () async throws -> Void) async {
-        let previous = failures.withLock { $0[subject] }
+    func attempt(_ part: String, _ work: () async throws -> Void) async {
+        let previous = failures.withLock { $0[part] }
         if let previous, ContinuousClock.now < previous.retryAt { return }
         do {
             try await work()
-            failures.withLock { $0[subject] = nil }
+            failures.withLock { $0[part] = nil }
         } catch {
             guard !Task.isCancelled else { return }
             let reason = "\(error)"
             if reason != previous?.reason {
                 logger.warning(
-                    "the chart's values cannot be applied", metadata: ["part": "\(subject)", "error": "\(reason)"])
+                    "the chart's values cannot be applied", metadata: ["part": "\(part)", "error": "\(reason)"])
             }
-            failures.withLock { $0[subject] = Failure(reason: reason, retryAt: .now + Self.retryDelay) }
+            failures.withLock { $0[part] = Failure(reason: reason, retryAt: .now + Self.retryDelay) }
         }
     }
 
     func reset() { failures.withLock { $0 = [:] } }
 
     var findings: [Finding] {
-        failures.withLock { $0 }.sorted { $0.key < $1.key }.map { subject, failure in
+        failures.withLock { $0 }.sorted { $0.key < $1.key }.map { part, failure in
             Finding(
-                "chart-not-applied", .warning, subject: subject,
-                text: "The Helm chart's values are not applied (\(subject)): \(failure.reason).",
+                "chart-not-applied", .warning, subject: part,
+                text: "The Helm chart's values are not applied (\(part)): \(failure.reason).",
                 advice: "Fix the cause, or change the values with 'helm upgrade'. The node retries every ten seconds.",
                 grace: .seconds(15))
         }

@@ -28,20 +28,21 @@ struct ReleaseReconciler: LeaderTask {
     }
 
     private func reconcile() async throws {
-        let set = try await kubernetes.statefulSet()
-        let record = try await kubernetes.record()
-        await failures.attempt("replicas") { if let count = set.nodeCount { try await shrink(to: count) } }
+        let statefulSet = try await kubernetes.statefulSet()
+        let record = try await kubernetes.releaseRecord()
+        await failures.attempt("replicas") { if let count = statefulSet.nodeCount { try await shrink(to: count) } }
         await failures.attempt("region") { try plan.check(region: node.store.scope.region) }
         await failures.attempt("account") { try plan.check(accounts: try node.store.accounts().map(\.description)) }
         // During a rolling update this pod may have the earlier plan.
-        for step in plan.steps where set.planText == plan.text && !Task.isCancelled {
+        for step in plan.steps where statefulSet.planText == plan.text && !Task.isCancelled {
             await failures.attempt(step.name) { try await apply(step, lastDigest: record.digest(ofStep: step.name)) }
         }
         // Publish last, so that pods waiting for the certificate find the cluster ready for them.
-        guard let authority = try node.store.clusterRecord()?.trustedPEM, record.publishing(authority) != nil else {
+        guard let caCertificate = try node.store.clusterRecord()?.trustedPEM, record.publishing(caCertificate) != nil
+        else {
             return
         }
-        try await changeRecord { $0.publishing(authority) }
+        try await changeRecord { $0.publishing(caCertificate) }
     }
 
     private func shrink(to count: Int) async throws {
@@ -51,17 +52,18 @@ struct ReleaseReconciler: LeaderTask {
             }
             guard ordinals.contains(where: { ($1 ?? 0) >= count }) else { return }
             let status = try await node.status()
-            let serving = Set(status.nodes.filter { $0.voter && $0.role != "unreachable" }.map(\.id))
-            let members = ordinals.map { ScaleDown.Member(id: $0, ordinal: $1, isServing: serving.contains($0)) }
-            // Re-read the count: it was read before the members, so it may have been raised and a new pod may have
+            let servingNodeIDs = Set(status.nodes.filter { $0.voter && $0.role != "unreachable" }.map(\.id))
+            let members = ordinals.map { ScaleDown.Member(id: $0, ordinal: $1, isServing: servingNodeIDs.contains($0)) }
+            // Re-read the node count: it was read before the members, so it may have been raised and a new pod may have
             // joined in between.
             guard try await kubernetes.statefulSet().nodeCount == count,
-                let next = try ScaleDown.nextToRemove(of: members, nodeCount: count, leader: status.node)
+                let nodeToRemove = try ScaleDown.nextToRemove(of: members, nodeCount: count, leader: status.node)
             else { return }
             node.logger.notice(
-                "removing a node, as the chart asks for fewer", metadata: ["node": "\(next)", "replicas": "\(count)"])
-            try await ConclaveSubprocess.run(["cluster", "remove", "--node=\(next)"])
-            if next == status.node { return }
+                "removing a node, as the chart asks for fewer",
+                metadata: ["node": "\(nodeToRemove)", "replicas": "\(count)"])
+            try await ConclaveSubprocess.run(["cluster", "remove", "--node=\(nodeToRemove)"])
+            if nodeToRemove == status.node { return }
         }
     }
 
@@ -95,6 +97,6 @@ struct ReleaseReconciler: LeaderTask {
     }
 
     private func changeRecord(_ patch: (ReleaseRecord) -> ReleaseRecord?) async throws {
-        while let change = patch(try await kubernetes.record()), try await !kubernetes.updateRecord(change) {}
+        while let change = patch(try await kubernetes.releaseRecord()), try await !kubernetes.updateRecord(change) {}
     }
 }

@@ -22,8 +22,8 @@ enum ScaleDown {
             (member.id == leader ? 2 : member.isServing ? 1 : 0, member.id)
         }
         guard let next = members.filter(isSurplus).min(by: { removalOrder($0) < removalOrder($1) }) else { return nil }
-        let staying = members.filter { !isSurplus($0) }
-        guard 2 * staying.count(where: \.isServing) > staying.count else {
+        let remainingMembers = members.filter { !isSurplus($0) }
+        guard 2 * remainingMembers.count(where: \.isServing) > remainingMembers.count else {
             throw CommandFailure(
                 description: "node \(next.id) is removed only when a majority of the nodes that stay answers")
         }
@@ -42,9 +42,9 @@ struct LeaveCommand: AsyncParsableCommand {
             "Delay the stop of a pod until it gets no new connections and, if the cluster shrinks, its node is removed.",
         discussion: "Example:\n  conclave kubernetes leave")
 
-    /// Kubernetes stops all surplus pods at once, and they may be a majority, so they must keep voting until the leader
-    /// has removed them. A removed node exits, which ends its container and this command; otherwise the end of the
-    /// pod's grace period does.
+    /// Waits until the pod is drained and, during a scale-down, until its node is removed. Kubernetes stops all surplus
+    /// pods at once, and they may be a majority, so they must keep voting until the leader has removed them. A removed
+    /// node exits, which ends its container and this command; otherwise the end of the pod's grace period does.
     func run() async throws {
         let plan = try ChartPlan.required()
         let kubernetes = KubernetesClient(plan: plan)
@@ -54,8 +54,8 @@ struct LeaveCommand: AsyncParsableCommand {
         // not stop a voter.
         var isSurplus = false
         while isSurplus || ContinuousClock.now < drainDeadline {
-            if let set = try? await kubernetes.statefulSet() {
-                isSurplus = set.nodeCount.map { ordinal >= $0 } ?? false
+            if let statefulSet = try? await kubernetes.statefulSet() {
+                isSurplus = statefulSet.nodeCount.map { ordinal >= $0 } ?? false
             }
             try await Task.sleep(for: .seconds(1))
         }

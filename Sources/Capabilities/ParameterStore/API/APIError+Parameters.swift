@@ -9,7 +9,7 @@ extension APIError.Code {
 
 /// AWS's error messages, verbatim. None quotes a parameter value.
 extension APIError {
-    private static let tierLink =
+    private static let tierDocumentationLink =
         " For more information, see https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html"
 
     static func invalid(_ message: String) -> APIError { APIError(.validation, message) }
@@ -60,13 +60,13 @@ extension APIError {
     static let nestedParameter = invalid(
         "Parameter value failed to satisfy constraint: Parameter value can't nest another parameter. Do not use \"{{}}\" in the value."
     )
-    static let downgrade = invalid(
+    static let tierDowngrade = invalid(
         "This parameter uses the advanced-parameter tier. You can't downgrade a parameter from the advanced-parameter tier to the "
             + "standard-parameter tier. If necessary, you can delete the advanced parameter and recreate it as a standard parameter. Be aware "
             + "that standard parameters have a value limit of 4096 characters.")
     static let policiesInStandardTier = invalid(
         "You can't assign parameter policies to a standard-parameter tier. You must upgrade the parameter to use the advanced-parameter tier."
-            + tierLink)
+            + tierDocumentationLink)
     static let malformedPattern = APIError(
         .ssm("InvalidAllowedPatternException"), "The syntax of the allowedPattern parameter is invalid.")
     static let costlyPattern = APIError(
@@ -78,12 +78,12 @@ extension APIError {
         "Writing parameters works once every node of the cluster runs release 0.9 or later, and the upgrade is not held."
     )
 
-    static func tooLong(for tier: ParameterTier) -> APIError {
+    static func valueTooLong(for tier: ParameterTier) -> APIError {
         switch tier {
         case .standard:
             invalid(
                 "Standard tier parameters support a maximum parameter value of 4096 characters. To create a larger parameter value, upgrade the "
-                    + "parameter to use the advanced-parameter tier." + tierLink)
+                    + "parameter to use the advanced-parameter tier." + tierDocumentationLink)
         case .advanced:
             invalid(
                 "The specified parameter value is too large. Advanced-tier parameters support a maximum parameter value of 8192 characters."

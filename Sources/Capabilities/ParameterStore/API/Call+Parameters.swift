@@ -10,12 +10,12 @@ internal import State
 /// Helpers shared by the Parameter Store operations.
 extension Call {
     /// The parameters that the call touches.
-    var parameters: [ParameterID] { resource.as(ParameterResource.self)?.ids ?? [] }
+    var parameterIDs: [ParameterID] { resource.as(ParameterResource.self)?.ids ?? [] }
 
     /// Returns the call once queries see every write to these resources that was acknowledged before it. It does not
     /// wait for other changes.
     func whenVisible(_ keys: [ResourceKey]) throws(APIError) -> Reply<Call> {
-        var reply = try current()
+        var reply = try whenCurrent()
         for key in keys {
             reply = try reply.flatMap { call throws(APIError) in
                 try call.withAPIErrors { () throws(StateFailure) in try call.state.read(key) { _ in call } }
@@ -31,7 +31,8 @@ extension Call {
         Result<ParameterAnswer?, ParameterFailure>
     > {
         // Add the resources before proposing, because the proposal carries the audit record.
-        state.audit?.add { fields in for id in command.parameters { fields.add(.resource, id.arn(in: services.scope)) }
+        state.audit?.add { fields in
+            for id in command.parameterIDs { fields.add(.resource, id.arn(in: services.scope)) }
         }
         return try (view ?? state).propose(.parameters(command)).recover { error in
             throw error as? StateFailure == .log(.needsUpgrade) ? APIError.parametersNeedUpgrade : error
@@ -48,7 +49,7 @@ extension Call {
     // MARK: Pages
 
     /// Builds a page token that hides the cursor, since the cursor may name a parameter that the caller must not see.
-    func token(for cursor: String?, _ scope: [String]) -> String? {
+    func pageToken(for cursor: String?, _ scope: [String]) -> String? {
         cursor.map { services.pageTokens.token(hiding: $0, pageScope(scope), now: now) }
     }
 
@@ -83,7 +84,7 @@ extension Call {
     /// - Parameter generation: Nil selects the newest generation.
     func material(
         of name: KeyName, _ generation: KeyGeneration?, for action: Action, parameter arn: String,
-        _ rights: CallerRights
+        _ permissions: CallerPermissions
     ) throws(APIError) -> (key: LoadedKey, material: KeyMaterial) {
         func refusal(_ decision: Decision, on key: String) -> APIError {
             state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key)") }
@@ -99,7 +100,7 @@ extension Call {
         }
         let use = KeyUse(
             through: KeyUse.ViaService("ssm", in: region) { EncryptionContext(parameter: arn) }, alias: name.aliasName)
-        let verdict = try KeyCheck(self, rights, key, use).decide(action)
+        let verdict = try KeyCheck(self, permissions, key, use).decide(action)
         guard verdict.isAllowed else {
             throw refusal(
                 foreignARN == nil ? verdict.decision : .implicitlyDenied(lacking: .resource), on: foreignARN ?? key.arn)
@@ -109,9 +110,10 @@ extension Call {
 
     /// Wraps a KMS error in Parameter Store's `InvalidKeyId`. Other errors are returned unchanged.
     private func invalidKey(_ error: APIError) -> APIError {
-        guard let inner = error.code.name(in: "kms") else { return error }
+        guard let kmsErrorCode = error.code.name(in: "kms") else { return error }
         return APIError(
-            .ssm("InvalidKeyId"), "\(error.message ?? "null") \(KMS.messageSuffix(forError: inner, in: requestID))")
+            .ssm("InvalidKeyId"),
+            "\(error.message ?? "null") \(KMS.messageSuffix(forError: kmsErrorCode, in: requestID))")
     }
 }
 

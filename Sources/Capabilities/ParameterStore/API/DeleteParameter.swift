@@ -18,8 +18,8 @@ enum DeleteParameter: Operation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
-        try call.deleteParameters().map { deleted throws(APIError) in
-            guard !deleted.isEmpty else { throw .parameterNotFound }
+        try call.deleteParameters().map { deletedNames throws(APIError) in
+            guard !deletedNames.isEmpty else { throw .parameterNotFound }
             return NoOutput()
         }
     }
@@ -43,14 +43,14 @@ enum DeleteParameters: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource {
         let names = Set(input.names.compactMap(\.name)).sorted { $0.path < $1.path }
         return names.isEmpty
-            ? .any : .other(ParameterResource(names.map { ParameterID(account: call.account, name: $0) }))
+            ? .any : .capability(ParameterResource(names.map { ParameterID(account: call.account, name: $0) }))
     }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try call.deleteParameters().map { deleted in
-            PlainOutput { json in
-                json.list("DeletedParameters", input.names.filter { deleted.contains($0.name) }.map(\.text))
-                json.list("InvalidParameters", input.names.filter { !deleted.contains($0.name) }.map(\.text))
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        try call.deleteParameters().map { deletedNames in
+            ClosureOutput { json in
+                json.list("DeletedParameters", input.names.filter { deletedNames.contains($0.name) }.map(\.text))
+                json.list("InvalidParameters", input.names.filter { !deletedNames.contains($0.name) }.map(\.text))
             }
         }
     }
@@ -59,9 +59,9 @@ enum DeleteParameters: Operation {
 extension Call {
     /// - Returns: The names of the call's parameters that existed.
     fileprivate func deleteParameters() throws(APIError) -> Reply<[ParameterName?]> {
-        try propose(.delete(parameters)).map { result throws(APIError) in
+        try propose(.delete(parameterIDs)).map { result throws(APIError) in
             guard case .success(.deleted(let types)?) = result else { throw .internalFailure }
-            return zip(parameters, types).filter { $1 != nil }.map(\.0.name)
+            return zip(parameterIDs, types).filter { $1 != nil }.map(\.0.name)
         }
     }
 }

@@ -12,7 +12,7 @@ private enum GetParameterTarget: Sendable {
     case parameter(RequestedParameter)
     case secret(SecretParameter)
 
-    enum Found {
+    enum TargetOutput {
         case parameter(ParameterOutput)
         case secret(SecretParameterOutput)
 
@@ -56,7 +56,7 @@ private enum GetParameterTarget: Sendable {
     /// - Parameter text: The name as it was sent. If it is a plain name, the response echoes it with its surrounding
     ///   spaces.
     func read(for action: Action, decrypts: Bool, by reader: ParameterReader, sentAs text: String? = nil)
-        throws(APIError) -> Found
+        throws(APIError) -> TargetOutput
     {
         switch self {
         case .secret(let secret): return .secret(try secret.read(for: action, decrypts: decrypts, by: reader))
@@ -64,13 +64,14 @@ private enum GetParameterTarget: Sendable {
             let id = try requested.id(reader.call)
             let arn = id.arn(in: reader.call.services.scope)
             let version = try reader.query { txn in
-                guard let record = try reader.find(id, arn, for: action, in: txn),
+                guard let record = try reader.authorizedRecord(id, arn, for: action, in: txn),
                     let version = try reader.call.store.version(try requested.version(in: record), of: record, in: txn)
                 else { throw APIError.parameterNotFound }
                 return version
             }
             let value = try reader.readValue(version, of: arn, decrypts: decrypts)
-            let name = text.flatMap { $0.trimmingSpaces == requested.spelling ? $0 : nil } ?? requested.spelling
+            let name =
+                text.flatMap { $0.trimmingSpaces == requested.requestedName ? $0 : nil } ?? requested.requestedName
             return .parameter(
                 ParameterOutput(name: name, arn: arn, selector: requested.selector, version: version, value: value))
         }
@@ -99,15 +100,15 @@ enum GetParameter: ReadOperation {
         throw APIError(.parameterNotFound, "Conclave has none of AWS's public parameters. Ask AWS for them.")
     }
 
-    static func key(of input: Input, _ call: Call) -> ResourceKey? { try? input.target.get().key(call) }
+    static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { try? input.target.get().key(call) }
 
-    static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let found = try input.target.get().read(
-            for: .getParameter, decrypts: input.decrypts, by: ParameterReader(call, rights))
-        var json = JSONWriter(capacity: found.capacityHint)
+    static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError) -> ByteBuffer {
+        let result = try input.target.get().read(
+            for: .getParameter, decrypts: input.decrypts, by: ParameterReader(call, permissions))
+        var json = JSONWriter(capacity: result.capacityHint)
         json.beginObject()
         json.name("Parameter")
-        found.write(to: &json)
+        result.write(to: &json)
         json.endObject()
         return json.finish()
     }
@@ -133,21 +134,21 @@ enum GetParameters: Operation {
     }
 
     struct Output: OutputStructure {
-        fileprivate var found: [GetParameterTarget.Found] = []
-        var invalid: [String] = []
+        fileprivate var results: [GetParameterTarget.TargetOutput] = []
+        var invalidNames: [String] = []
 
-        var capacityHint: Int { found.reduce(512) { $0 + $1.capacityHint } }
+        var capacityHint: Int { results.reduce(512) { $0 + $1.capacityHint } }
 
         func write(to json: inout JSONWriter) {
-            json.list("InvalidParameters", invalid)
-            json.array("Parameters", found) { $1.write(to: &$0) }
+            json.list("InvalidParameters", invalidNames)
+            json.array("Parameters", results) { $1.write(to: &$0) }
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource {
         let resources = input.names.compactMap { try? $0.wanted?.resource(call) }
         let ids = resources.flatMap { $0.as(ParameterResource.self)?.ids ?? [] }
-        return ids.isEmpty ? resources.first ?? .any : .other(ParameterResource(ids))
+        return ids.isEmpty ? resources.first ?? .any : .capability(ParameterResource(ids))
     }
 
     /// If no name was well-formed, no permission was checked.
@@ -156,27 +157,27 @@ enum GetParameters: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let keys = input.names.compactMap { $0.wanted?.key(call) }
         return try call.whenVisible(keys).flatMap { call throws(APIError) in
-            try call.services.authorizer.read(keys.first, call) { call, rights throws(APIError) in
-                try read(input, by: ParameterReader(call, rights))
+            try call.services.authorizer.read(keys.first, call) { call, permissions throws(APIError) in
+                try read(input, by: ParameterReader(call, permissions))
             }
         }
     }
 
     private static func read(_ input: Input, by reader: ParameterReader) throws(APIError) -> Output {
         var output = Output()
-        for (text, wanted) in input.names {
+        for (text, target) in input.names {
             do throws(APIError) {
-                guard let wanted else { throw .parameterNotFound }
-                output.found.append(
-                    try wanted.read(for: .getParameters, decrypts: input.decrypts, by: reader, sentAs: text))
+                guard let target else { throw .parameterNotFound }
+                output.results.append(
+                    try target.read(for: .getParameters, decrypts: input.decrypts, by: reader, sentAs: text))
             } catch {
                 // For a parameter, a validation error at this point can only mean an ARN of another region. For a
                 // secret reference it has other causes.
-                let isForeignARN = if case .parameter? = wanted { error.code == .validation } else { false }
+                let isForeignARN = if case .parameter? = target { error.code == .validation } else { false }
                 guard error.code == .parameterNotFound || error.code == .versionNotFound || isForeignARN else {
                     throw error
                 }
-                output.invalid.append(text)
+                output.invalidNames.append(text)
             }
         }
         return output

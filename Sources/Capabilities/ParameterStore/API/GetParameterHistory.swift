@@ -26,22 +26,22 @@ enum GetParameterHistory: ReadOperation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         .parameter(try RequestedParameter(input.name, .nameOrARN).id(call))
     }
-    static func key(of input: Input, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
+    static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { call.parameterIDs.first?.resource }
 
-    static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let reader = ParameterReader(call, rights)
+    static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError) -> ByteBuffer {
+        let reader = ParameterReader(call, permissions)
         let id = try RequestedParameter(input.name, .nameOrARN).id(call)
         let arn = id.arn(in: call.services.scope)
         let (record, versions, scope) = try reader.query { txn in
-            guard let record = try reader.find(id, arn, for: .getParameterHistory, in: txn) else {
+            guard let record = try reader.authorizedRecord(id, arn, for: .getParameterHistory, in: txn) else {
                 throw APIError.parameterNotFound
             }
-            // The scope includes the parameter's number, so that a token is not valid for a later parameter with the
-            // same name.
-            let scope = [arn, String(record.number)]
-            let last = try call.cursor(in: input.token, scope).flatMap { Int64($0) } ?? 0
+            // The scope includes the parameter's internal number, so that a token is not valid for a later parameter
+            // with the same name.
+            let scope = [arn, String(record.parameterNumber)]
+            let cursor = try call.cursor(in: input.token, scope).flatMap { Int64($0) } ?? 0
             var versions: [ParameterVersion] = []
-            for number in record.versions.drop(while: { $0 <= last }).prefix(input.limit) {
+            for number in record.retainedVersions.drop(while: { $0 <= cursor }).prefix(input.limit) {
                 if let version = try call.store.version(number, of: record, in: txn) { versions.append(version) }
             }
             return (record, versions, scope)
@@ -50,14 +50,14 @@ enum GetParameterHistory: ReadOperation {
         for version in versions {
             entries.append((version, try reader.readValue(version, of: arn, decrypts: input.decrypts)))
         }
-        let last = versions.last.flatMap { $0.number < record.current.number ? String($0.number) : nil }
+        let cursor = versions.last.flatMap { $0.number < record.currentVersion.number ? String($0.number) : nil }
 
         var json = JSONWriter(capacity: entries.reduce(512) { $0 + 512 + $1.value.count })
         json.object { json in
-            json.member("NextToken", ifAny: call.token(for: last, scope))
+            json.member("NextToken", ifPresent: call.pageToken(for: cursor, scope))
             json.array("Parameters", entries) { json, entry in
                 json.object {
-                    $0.members(describing: entry.version, of: id.name)
+                    $0.metadataMembers(describing: entry.version, of: id.name)
                     $0.list("Labels", record.labels(of: entry.version.number))
                     $0.member("Value", secretText: entry.value)
                 }

@@ -29,11 +29,11 @@ struct ParameterOutput: Sendable {
 
 extension JSONWriter {
     /// Writes the members that AWS's `ParameterMetadata` and `ParameterHistory` share.
-    mutating func members(describing version: ParameterVersion, of name: ParameterName) {
-        member("AllowedPattern", ifAny: version.settings.allowedPattern)
+    mutating func metadataMembers(describing version: ParameterVersion, of name: ParameterName) {
+        member("AllowedPattern", ifPresent: version.settings.allowedPattern)
         member("DataType", version.settings.dataType.name)
-        member("Description", ifAny: version.description?.isEmpty == false ? version.description : nil)
-        member("KeyId", ifAny: version.settings.keyID)
+        member("Description", ifPresent: version.description?.isEmpty == false ? version.description : nil)
+        member("KeyId", ifPresent: version.settings.keyID)
         member("LastModifiedDate", version.createdAt)
         member("LastModifiedUser", version.author)
         member("Name", name.displayName)

@@ -4,7 +4,7 @@ internal import State
 
 /// AWS's `ParameterStringFilter`.
 struct FilterInput: InputStructure {
-    fileprivate static let values = StringListShape(count: 1...50, element: StringShape(1...1_024))
+    fileprivate static let valuesShape = StringListShape(count: 1...50, element: StringShape(1...1_024))
     private static let keyPattern = ShapePattern("tag:.+|Name|Type|KeyId|Path|Label|Tier|DataType") { bytes in
         ParameterFilters.Key(named: String(decoding: bytes, as: UTF8.self)) != nil
     }
@@ -21,7 +21,7 @@ extension FilterInput {
     init(reading members: inout Members) {
         key = members.required("Key", StringShape(1...132, pattern: Self.keyPattern))
         option = members.optional("Option", StringShape(1...10))
-        values = members.optional("Values", Self.values) ?? []
+        values = members.optional("Values", Self.valuesShape) ?? []
     }
 }
 
@@ -32,7 +32,8 @@ struct LegacyFilterInput: InputStructure {
     init(reading members: inout Members) {
         let key = members.required("Key", StringShape(oneOf: ["Name", "Type", "KeyId"]))
         filter = FilterInput(
-            key: key, option: key == "Name" ? "BeginsWith" : nil, values: members.required("Values", FilterInput.values)
+            key: key, option: key == "Name" ? "BeginsWith" : nil,
+            values: members.required("Values", FilterInput.valuesShape)
         )
     }
 }
@@ -87,25 +88,25 @@ struct ParameterFilters: Sendable {
 
     /// - Parameter keys: The filter keys that the operation accepts.
     init(_ inputs: [FilterInput], keys: [Key]) throws(APIError) {
-        var seen: Set<String> = []
+        var seenKeys: Set<String> = []
         for input in inputs {
             guard let key = Key(named: input.key), keys.contains(key) else {
-                let valid = keys.filter { $0 != .tag }.map(\.rawValue).joined(separator: ", ")
+                let validList = keys.filter { $0 != .tag }.map(\.rawValue).joined(separator: ", ")
                 throw APIError(
                     .ssm("InvalidFilterKey"),
-                    "The following filter key is not valid: \(input.key). Valid filter keys include: [\(valid)].")
+                    "The following filter key is not valid: \(input.key). Valid filter keys include: [\(validList)].")
             }
-            guard seen.insert(input.key).inserted else {
+            guard seenKeys.insert(input.key).inserted else {
                 throw APIError(
                     .ssm("InvalidFilterKey"),
                     "The following filter is duplicated in the request: \(input.key). A request can contain only one occurrence of a specific filter."
                 )
             }
             guard let option = key.options.last(where: { $0.rawValue == input.option ?? $0.rawValue }) else {
-                let valid = key.options.filter { $0 != .contains }.map(\.rawValue).joined(separator: ", ")
+                let validList = key.options.filter { $0 != .contains }.map(\.rawValue).joined(separator: ", ")
                 throw APIError(
                     .ssm("InvalidFilterOption"),
-                    "The following filter option is not valid: \(input.option ?? ""). Valid options include: [\(valid)]."
+                    "The following filter option is not valid: \(input.option ?? ""). Valid options include: [\(validList)]."
                 )
             }
             guard key == .tag || !input.values.isEmpty else {
@@ -158,12 +159,12 @@ struct ParameterFilters: Sendable {
     }
 
     /// The approximate factor by which these filters slow down the scan of a row.
-    var cost: Int { 1 + filters.reduce(0) { $0 + 1 + $1.values.count } / 50 }
+    var costFactor: Int { 1 + filters.reduce(0) { $0 + 1 + $1.values.count } / 50 }
 
     /// The version that the other filters apply to: the newest or, with a label filter, the one with the first listed
     /// label that the parameter has.
     func version(in record: ParameterRecord) -> Int64? {
-        guard let filter = filters.first(where: { $0.key == .label }) else { return record.current.number }
+        guard let filter = filters.first(where: { $0.key == .label }) else { return record.currentVersion.number }
         return filter.values.lazy.compactMap(record.version(labelled:)).first
     }
 

@@ -19,7 +19,7 @@ enum LabelParameterVersion: Operation {
         }
     }
 
-    static func isValid(_ label: String) -> Bool {
+    static func isValidLabel(_ label: String) -> Bool {
         label.utf8.allSatisfy(ParameterName.characters.contains)
             && label.utf8.first.map(RequestedParameter.digits.contains) == false
             && !["aws", "ssm"].contains(label.prefix(3).lowercased())
@@ -29,10 +29,10 @@ enum LabelParameterVersion: Operation {
         .parameter(try RequestedParameter(input.name, .name).id(call))
     }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         let id = try RequestedParameter(input.name, .name).id(call)
         let labels = input.labels.distinct
-        return try call.propose(.label(id, version: input.version, labels.filter(isValid))).map {
+        return try call.propose(.label(id, version: input.version, labels.filter(isValidLabel))).map {
             result throws(APIError) in
             guard
                 case .labelled(let version, _, _)? = try result.mapError({
@@ -41,8 +41,8 @@ enum LabelParameterVersion: Operation {
             else {
                 throw .internalFailure
             }
-            return PlainOutput { json in
-                json.list("InvalidLabels", labels.filter { !isValid($0) })
+            return ClosureOutput { json in
+                json.list("InvalidLabels", labels.filter { !isValidLabel($0) })
                 json.member("ParameterVersion", version)
             }
         }
@@ -70,21 +70,23 @@ enum UnlabelParameterVersion: Operation {
         .parameter(try RequestedParameter(input.name, .name).id(call))
     }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         let id = try RequestedParameter(input.name, .name).id(call)
         let labels = input.labels.distinct
-        let valid = labels.filter(LabelParameterVersion.isValid)
-        return try call.propose(.unlabel(id, version: input.version, valid)).map { result throws(APIError) in
+        let validLabels = labels.filter(LabelParameterVersion.isValidLabel)
+        return try call.propose(.unlabel(id, version: input.version, validLabels)).map { result throws(APIError) in
             guard
-                case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) })
-                    .get()
+                case .unlabelled(let wasRemoved)? = try result.mapError({
+                    $0.apiError(about: id.name, sentAs: input.name)
+                })
+                .get()
             else {
                 throw .internalFailure
             }
-            let removed = zip(valid, flags).filter(\.1).map(\.0)
-            return PlainOutput { json in
-                json.list("InvalidLabels", labels.filter { !removed.contains($0) })
-                json.list("RemovedLabels", removed)
+            let removedLabels = zip(validLabels, wasRemoved).filter(\.1).map(\.0)
+            return ClosureOutput { json in
+                json.list("InvalidLabels", labels.filter { !removedLabels.contains($0) })
+                json.list("RemovedLabels", removedLabels)
             }
         }
     }

@@ -34,20 +34,20 @@ enum GetParametersByPath: ReadOperation {
         return .identity(arn: arn, shown: arn)
     }
 
-    static func key(of input: Input, _ call: Call) -> ResourceKey? { nil }
+    static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { nil }
 
-    static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
+    static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError) -> ByteBuffer {
         guard let path = ParameterPath(input.path) else { throw .malformedPath }
-        let reader = ParameterReader(call, rights)
-        try reader.requireListing(of: input.path, isRecursive: input.isRecursive)
+        let reader = ParameterReader(call, permissions)
+        try reader.authorizeListing(of: input.path, isRecursive: input.isRecursive)
         // AWS accepts filters on tags here, and ignores them.
         let filters = try ParameterFilters(
             input.filters.filter { ParameterFilters.Key(named: $0.key) != .tag }, keys: [.type, .keyID, .label])
         let scope = [path.prefix, String(input.isRecursive)] + input.filters.flatMap(\.tokenScope)
-        var walk = ParameterScan(
+        var scan = ParameterScan(
             of: call.account, after: try call.cursor(in: input.token, scope), budget: scanBudget, in: call.store)
-        let (found, cursor) = try reader.query { txn in
-            try walk.page(
+        let (matches, cursor) = try reader.query { txn in
+            try scan.page(
                 of: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), limit: input.limit, in: txn
             ) {
                 record -> (id: ParameterID, version: ParameterVersion)? in
@@ -55,13 +55,13 @@ enum GetParametersByPath: ReadOperation {
                     let number = filters.version(in: record),
                     let version = try call.store.version(number, of: record, in: txn),
                     filters.matchesAll(version, of: record),
-                    try !reader.isWithheld(record.id, tags: record.tags, isRecursive: input.isRecursive)
+                    try !reader.isExcludedByDeny(record.id, tags: record.tags, isRecursive: input.isRecursive)
                 else { return nil }
                 return (record.id, version)
             }
         }
         var outputs: [ParameterOutput] = []
-        for (id, version) in found {
+        for (id, version) in matches {
             let arn = id.arn(in: call.services.scope)
             let value = try reader.readValue(version, of: arn, decrypts: input.decrypts)
             outputs.append(
@@ -69,7 +69,7 @@ enum GetParametersByPath: ReadOperation {
         }
         var json = JSONWriter(capacity: outputs.reduce(1_024) { $0 + $1.capacityHint })
         json.object { json in
-            json.member("NextToken", ifAny: call.token(for: cursor, scope))
+            json.member("NextToken", ifPresent: call.pageToken(for: cursor, scope))
             json.array("Parameters", outputs) { $1.write(to: &$0) }
         }
         return json.finish()
@@ -89,44 +89,45 @@ enum DescribeParameters: Operation {
         let legacyFilters: [FilterInput]
         let limit: Int
         let token: String?
-        let wantsShared: Bool
+        let listsSharedParameters: Bool
 
         init(reading members: inout Members) {
             legacyFilters = members.optional("Filters", StructureListShape(LegacyFilterInput.self))?.map(\.filter) ?? []
             filters = members.optional("ParameterFilters", StructureListShape(FilterInput.self)) ?? []
             limit = Int(members.optional("MaxResults", IntegerShape(range: 1...50)) ?? 10)
             token = members.optional("NextToken", ParameterShapes.token)
-            wantsShared = members.flag("Shared")
+            listsSharedParameters = members.flag("Shared")
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         guard input.filters.isEmpty || input.legacyFilters.isEmpty else {
             throw .invalid("You can use either Filters or ParameterFilters in a single request.")
         }
-        let given = input.filters + input.legacyFilters
-        let filters = try ParameterFilters(given, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag])
-        let scope = given.flatMap(\.tokenScope)
+        let filterInputs = input.filters + input.legacyFilters
+        let filters = try ParameterFilters(filterInputs, keys: [.path, .name, .type, .keyID, .tier, .dataType, .tag])
+        let scope = filterInputs.flatMap(\.tokenScope)
         let account = call.account
-        let last = try call.cursor(in: input.token, scope)
+        let startCursor = try call.cursor(in: input.token, scope)
         // Parameters cannot be shared between accounts, so the list of shared ones is empty.
-        let range = input.wantsShared ? .names([]) : filters.range
+        let range = input.listsSharedParameters ? .names([]) : filters.range
         return try call.readOffloaded { store in
-            var walk = ParameterScan(of: account, after: last, budget: scanBudget / filters.cost, in: store)
+            var scan = ParameterScan(
+                of: account, after: startCursor, budget: scanBudget / filters.costFactor, in: store)
             return try store.environment.read { txn in
-                try walk.page(of: range, limit: input.limit, in: txn) {
-                    filters.matchesAll($0.current, of: $0) ? $0 : nil
+                try scan.page(of: range, limit: input.limit, in: txn) {
+                    filters.matchesAll($0.currentVersion, of: $0) ? $0 : nil
                 }
             }
         }.map { records, cursor in
-            PlainOutput { json in
-                json.member("NextToken", ifAny: call.token(for: cursor, scope))
+            ClosureOutput { json in
+                json.member("NextToken", ifPresent: call.pageToken(for: cursor, scope))
                 json.array("Parameters", records) { json, record in
                     json.object {
                         $0.member("ARN", record.id.arn(in: call.services.scope))
-                        $0.members(describing: record.current, of: record.id.name)
+                        $0.metadataMembers(describing: record.currentVersion, of: record.id.name)
                     }
                 }
             }

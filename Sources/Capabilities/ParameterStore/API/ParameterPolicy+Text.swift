@@ -62,23 +62,27 @@ extension ParameterPolicy {
             guard entry["Version"]?.text == "1.0" else {
                 throw invalid("The Version of the policy \(type) must be \"1.0\".")
             }
-            guard let all = entry["Attributes"], case .object(let members) = all,
+            guard let attributesJSON = entry["Attributes"], case .object(let members) = attributesJSON,
                 members.map(\.name).sorted() == names.sorted()
             else {
                 throw invalid(
                     "The Attributes of the policy \(type) must be \(names.joined(separator: " and ")), and no others.")
             }
-            return all
+            return attributesJSON
         }
         func period(_ name: String) throws(APIError) -> Period {
-            let all = try attributes(name, "Unit")
-            guard let count = (all[name]?.text.flatMap { Int($0) } ?? all[name]?.integer(in: 1...999_999)),
+            let attributesJSON = try attributes(name, "Unit")
+            guard
+                let count =
+                    (attributesJSON[name]?.text.flatMap { Int($0) } ?? attributesJSON[name]?.integer(in: 1...999_999)),
                 (1...999_999).contains(count)
             else {
                 throw invalid("The attribute \(name) of the policy \(type) must be a whole number from 1 to 999999.")
             }
             guard
-                let unit = Period.Unit.allCases.first(where: { $0.name.lowercased() == all["Unit"]?.text?.lowercased() }
+                let unit = Period.Unit.allCases.first(where: {
+                    $0.name.lowercased() == attributesJSON["Unit"]?.text?.lowercased()
+                }
                 )
             else {
                 throw invalid("The attribute Unit of the policy \(type) must be Days or Hours.")

@@ -12,15 +12,15 @@ internal import State
 /// ``readValue(_:of:decrypts:)``.
 struct ParameterReader {
     let call: Call
-    let rights: CallerRights
+    let permissions: CallerPermissions
 
-    init(_ call: Call, _ rights: CallerRights) {
+    init(_ call: Call, _ permissions: CallerPermissions) {
         self.call = call
-        self.rights = rights
+        self.permissions = permissions
     }
 
     /// No policy can deny an account root access to its own parameters.
-    private var isRoot: Bool { call.principal.hasRootKey }
+    private var isRoot: Bool { call.principal.isSignedWithRootKey }
 
     /// Runs a query on one snapshot of the state. An `APIError` that `body` throws is passed through unchanged.
     func query<Value>(_ body: (borrowing ReadTransaction) throws -> Value) throws(APIError) -> Value {
@@ -33,7 +33,8 @@ struct ParameterReader {
     // MARK: Authorization
 
     /// Returns the parameter after authorizing `action` on it, or nil if it does not exist.
-    func find(_ id: ParameterID, _ arn: String, for action: Action, in txn: borrowing ReadTransaction) throws
+    func authorizedRecord(_ id: ParameterID, _ arn: String, for action: Action, in txn: borrowing ReadTransaction)
+        throws
         -> ParameterRecord?
     {
         let record = try call.store.parameter(id, in: txn)
@@ -49,7 +50,7 @@ struct ParameterReader {
 
     func require(_ action: Action, on arn: String, tags: [Tag]) throws(APIError) {
         guard !isRoot else { return }
-        try rights.require(
+        try permissions.require(
             action,
             on: ResourceDescription(
                 name: ResourceName(arn: arn), displayName: arn, conditions: tags.condition(ofParameter:)), call)
@@ -57,20 +58,20 @@ struct ParameterReader {
 
     /// - Parameter path: The path as the caller sent it. If it has a trailing slash, policies may name it with or
     ///   without that slash.
-    func requireListing(of path: String, isRecursive: Bool) throws(APIError) {
+    func authorizeListing(of path: String, isRecursive: Bool) throws(APIError) {
         guard !isRoot else { return }
         let arn = call.services.scope.parameterARN(account: call.account, path)
         let description = ResourceDescription(name: ResourceName(parameterPath: arn), displayName: arn) {
             $0 == .recursive ? .flag(isRecursive) : nil
         }
-        try rights.require(.getParametersByPath, on: description, call)
+        try permissions.require(.getParametersByPath, on: description, call)
     }
 
     /// Whether an explicit Deny excludes a parameter from GetParametersByPath. AWS checks only the path, and would
     /// return the parameter.
-    func isWithheld(_ id: ParameterID, tags: [Tag], isRecursive: Bool) throws(APIError) -> Bool {
+    func isExcludedByDeny(_ id: ParameterID, tags: [Tag], isRecursive: Bool) throws(APIError) -> Bool {
         guard !isRoot else { return false }
-        let check = try AccessCheck(call, rights, on: .other(ParameterResource([id], tags: tags))) {
+        let check = try AccessCheck(call, permissions, on: .capability(ParameterResource([id], tags: tags))) {
             $0 == .recursive ? .flag(isRecursive) : nil
         }
         for action in [Action.getParametersByPath, .getParameter, .getParameters] where try check.isDenied(action) {
@@ -93,8 +94,8 @@ struct ParameterReader {
         }
         let ancestors = path.indices.filter { path[$0] == "/" }.map { String(path[...$0]) }
         for (prefix, isRecursive) in ancestors.suffix(1).map({ ($0, false) }) + ancestors.map({ ($0, true) }) {
-            guard (try? requireListing(of: prefix, isRecursive: isRecursive)) != nil else { continue }
-            if try !isWithheld(id, tags: tags, isRecursive: isRecursive) { return true }
+            guard (try? authorizeListing(of: prefix, isRecursive: isRecursive)) != nil else { continue }
+            if try !isExcludedByDeny(id, tags: tags, isRecursive: isRecursive) { return true }
         }
         return false
     }
@@ -111,8 +112,10 @@ struct ParameterReader {
         let generation = version.value.generation
         var material: KeyMaterial?
         if let generation {
-            material = try call.material(of: .key(generation.key), generation, for: .decrypt, parameter: arn, rights)
-                .material
+            material = try call.material(
+                of: .key(generation.key), generation, for: .decrypt, parameter: arn, permissions
+            )
+            .material
         }
         let plaintext = try call.store.runQuery { try version.plaintext(of: arn, under: material, $0.keyring) }
         call.state.audit?.add { fields in

@@ -27,25 +27,29 @@ final class ParameterResource: CapabilityResource {
 
     /// Authorizes as if the parameters did not exist. Only if a policy tests their tags does it read them and evaluate
     /// again.
-    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
+    func authorize(_ requirement: AccessRequirement, _ permissions: CallerPermissions, _ call: Call) throws(APIError)
+        -> Reply<Call>
+    {
         @Sendable func refusal(of resource: ParameterResource) -> APIError? {
-            do throws(APIError) { try claim.require(of: rights, on: .other(resource), call) } catch { return error }
+            do throws(APIError) { try requirement.require(of: permissions, on: .capability(resource), call) } catch {
+                return error
+            }
             return nil
         }
-        let probes = ids.map { ParameterResource([$0]) }
-        let refusals = probes.map(refusal)
-        guard probes.contains(where: { $0.didPolicyReadTags.load(ordering: .relaxed) }) else {
-            for case let refusal? in refusals { throw refusal }
+        let untaggedResources = ids.map { ParameterResource([$0]) }
+        let untaggedRefusals = untaggedResources.map(refusal)
+        guard untaggedResources.contains(where: { $0.didPolicyReadTags.load(ordering: .relaxed) }) else {
+            for case let refusal? in untaggedRefusals { throw refusal }
             return .now(call)
         }
-        let settled = claim.isOptimistic ? .now(call) : try call.whenVisible(ids.map(\.resource))
-        return try settled.map { [ids] _ throws(APIError) in
+        let upToDateCall = requirement.isOptimistic ? .now(call) : try call.whenVisible(ids.map(\.resource))
+        return try upToDateCall.map { [ids] _ throws(APIError) in
             let tagLists = try call.store.runQuery { store in try ids.map { try store.parameter($0)?.tags ?? [] } }
             for (index, id) in ids.enumerated() {
                 // A caller that would also be denied for a missing parameter gets that error, so the message does not
                 // reveal that the parameter exists.
                 if let error = refusal(of: ParameterResource([id], tags: tagLists[index])) {
-                    throw refusals[index] ?? error
+                    throw untaggedRefusals[index] ?? error
                 }
             }
             var call = call
@@ -54,26 +58,27 @@ final class ParameterResource: CapabilityResource {
         }
     }
 
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+    func describe(_ call: Call, _ permissions: CallerPermissions, inputConditions: @escaping ConditionValues)
+        throws(APIError)
         -> ResourceDescription
     {
         guard let arn = ids.first?.arn(in: call.services.scope) else { throw .internalFailure }
         return ResourceDescription(name: ResourceName(arn: arn), displayName: arn) { [self] key in
-            guard key.parameterTag != nil else { return input(key) }
+            guard key.parameterTag != nil else { return inputConditions(key) }
             didPolicyReadTags.store(true, ordering: .relaxed)
             return tags.condition(ofParameter: key)
         }
     }
 
     /// Adds the parameters to the audit record, unless the operation has already done so.
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
+    func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?) {
         guard !fields.has(.resource) else { return }
         for id in ids { fields.add(.resource, id.arn(in: scope)) }
     }
 }
 
 extension Resource {
-    static func parameter(_ id: ParameterID) -> Resource { .other(ParameterResource([id])) }
+    static func parameter(_ id: ParameterID) -> Resource { .capability(ParameterResource([id])) }
 }
 
 extension Action {

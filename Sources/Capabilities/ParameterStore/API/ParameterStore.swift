@@ -11,12 +11,12 @@ extension Service {
             DeleteParameter.self, DeleteParameters.self, LabelParameterVersion.self, UnlabelParameterVersion.self,
             AddTagsToResource.self,
             RemoveTagsFromResource.self, ListTagsForResource.self,
-        ], writes: .optimistic,
-        recorded: RecordedParameters(
+        ], writeMode: .optimistic,
+        recordedParameters: RecordedParameters(
             """
             Name Names WithDecryption Path Recursive MaxResults Overwrite Type Tier DataType KeyId Policies Labels ParameterVersion ResourceType
             ResourceId TagKeys
-            """), secretMembers: ["Value"], components: secretComponents, quotesWholeValues: true)
+            """), secretMembers: ["Value"], requiredComponents: secretComponents, quotesWholeValues: true)
 }
 
 /// Input constraints from the SSM API model.

@@ -14,13 +14,13 @@ struct ParameterTagInput: InputStructure {
         var placeholder: String { "" }
 
         func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> String? {
-            let text: JSONValue = if case .secret(let bytes) = value { .string(bytes.revealed) } else { value }
+            let text: JSONValue = if case .secret(let bytes) = value { .string(bytes.unwipedString) } else { value }
             return StringShape(0...256, pattern: ParameterTagInput.pattern).read(text, at: path, &problems)
         }
     }
 
-    static let list = StructureListShape(Self.self, count: 0...1_000)
-    static let key = StringShape(1...128, pattern: pattern)
+    static let listShape = StructureListShape(Self.self, count: 0...1_000)
+    static let keyShape = StringShape(1...128, pattern: pattern)
     private static let pattern = ShapePattern(#"^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$"#) { bytes in
         String(decoding: bytes, as: UTF8.self).unicodeScalars.allSatisfy { scalar in
             switch scalar.properties.generalCategory {
@@ -36,14 +36,14 @@ struct ParameterTagInput: InputStructure {
     let tag: Tag
 
     init(reading members: inout Members) {
-        tag = Tag(key: TagKey(members.required("Key", Self.key)), value: members.required("Value", ValueShape()))
+        tag = Tag(key: TagKey(members.required("Key", Self.keyShape)), value: members.required("Value", ValueShape()))
     }
 }
 
 extension [ParameterTagInput] {
     /// The tags to store. A repeated key keeps its last value. A list that exceeds the limit is cut after the first
     /// excess tag.
-    private var effective: [Tag] {
+    private var effectiveTags: [Tag] {
         var tags: [Tag] = []
         for input in self where tags.count <= ParameterRecord.tagsMax { tags = tags.setting([input.tag]) }
         return tags
@@ -53,13 +53,13 @@ extension [ParameterTagInput] {
     func condition(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.tagKeys), .requestTag:
-            effective.map { TagInput(key: $0.key.rawValue, value: $0.value) }.condition(key)
+            effectiveTags.map { TagInput(key: $0.key.rawValue, value: $0.value) }.condition(key)
         default: nil
         }
     }
 
     func validated() throws(APIError) -> [Tag] {
-        let tags = effective
+        let tags = effectiveTags
         try refuseSystemTags(tags.map(\.key.rawValue))
         guard tags.count <= ParameterRecord.tagsMax else { throw ParameterFailure.tooManyTags.apiError }
         return tags
@@ -81,17 +81,18 @@ struct TaggedResource: InputStructure {
     ])
 
     private let type: String
-    private let text: String
+    private let resourceID: String
 
     init(reading members: inout Members) {
         type = members.required("ResourceType", Self.types)
-        text = members.required("ResourceId", StringShape())
+        resourceID = members.required("ResourceId", StringShape())
     }
 
     func id(_ call: Call) throws(APIError) -> ParameterID {
         // A name taken from an ARN after `parameter/` has no leading slash, so also try it with one.
-        guard type == "Parameter", ParameterShapes.name.isSatisfied(by: text),
-            let requested = (try? RequestedParameter(text, .nameOrARN)) ?? (try? RequestedParameter("/" + text, .name))
+        guard type == "Parameter", ParameterShapes.name.isSatisfied(by: resourceID),
+            let requested = (try? RequestedParameter(resourceID, .nameOrARN))
+                ?? (try? RequestedParameter("/" + resourceID, .name))
         else { throw .invalidResourceID }
         return try requested.id(call)
     }
@@ -108,7 +109,7 @@ enum AddTagsToResource: Operation {
 
         init(reading members: inout Members) {
             resource = TaggedResource(reading: &members)
-            tags = members.required("Tags", ParameterTagInput.list)
+            tags = members.required("Tags", ParameterTagInput.listShape)
         }
     }
 
@@ -120,7 +121,7 @@ enum AddTagsToResource: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         let tags = try input.tags.validated()
         call.record(tags: tags)
-        return try call.retag(.tag(try input.resource.id(call), tags))
+        return try call.proposeTagChange(.tag(try input.resource.id(call), tags))
     }
 }
 
@@ -135,7 +136,7 @@ enum RemoveTagsFromResource: Operation {
 
         init(reading members: inout Members) {
             resource = TaggedResource(reading: &members)
-            keys = members.required("TagKeys", StringListShape(count: 0...500, element: ParameterTagInput.key))
+            keys = members.required("TagKeys", StringListShape(count: 0...500, element: ParameterTagInput.keyShape))
         }
     }
 
@@ -148,7 +149,7 @@ enum RemoveTagsFromResource: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try refuseSystemTags(input.keys)
-        return try call.retag(.untag(try input.resource.id(call), input.keys.map(TagKey.init)))
+        return try call.proposeTagChange(.untag(try input.resource.id(call), input.keys.map(TagKey.init)))
     }
 }
 
@@ -158,16 +159,20 @@ enum ListTagsForResource: ReadOperation {
     static func resource(of input: TaggedResource, _ call: Call) throws(APIError) -> Resource {
         .parameter(try input.id(call))
     }
-    static func key(of input: TaggedResource, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
+    static func resourceKey(of input: TaggedResource, _ call: Call) -> ResourceKey? {
+        call.parameterIDs.first?.resource
+    }
 
-    static func read(_ input: TaggedResource, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let reader = ParameterReader(call, rights)
+    static func read(_ input: TaggedResource, _ call: Call, _ permissions: CallerPermissions) throws(APIError)
+        -> ByteBuffer
+    {
+        let reader = ParameterReader(call, permissions)
         let id = try input.id(call)
         let record = try reader.query { txn in
-            try reader.find(id, id.arn(in: call.services.scope), for: .listTagsForResource, in: txn)
+            try reader.authorizedRecord(id, id.arn(in: call.services.scope), for: .listTagsForResource, in: txn)
         }
         guard let tags = record?.tags else { throw .invalidResourceID }
-        return PlainOutput { $0.member("TagList", tags) }.encoded
+        return ClosureOutput { $0.member("TagList", tags) }.encoded
     }
 }
 
@@ -176,7 +181,7 @@ extension Call {
     /// `Value`.
     func record(tags: [Tag]) { for tag in tags { state.audit?.add { $0.add(.detail, "tag=\(tag.key)=\(tag.value)") } } }
 
-    fileprivate func retag(_ command: ParameterCommand) throws(APIError) -> Reply<NoOutput> {
+    fileprivate func proposeTagChange(_ command: ParameterCommand) throws(APIError) -> Reply<NoOutput> {
         try propose(command).map { result throws(APIError) in
             if case .failure(let failure) = result {
                 throw failure == .notFound ? .invalidResourceID : failure.apiError

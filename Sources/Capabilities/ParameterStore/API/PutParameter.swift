@@ -19,13 +19,14 @@ enum PutParameter: Operation {
     private static let attemptsMax = 8
 
     struct Input: InputStructure {
-        private static let value = SecretTextShape(length: 1...Int.max)
-        private static let text = StringShape(0...1_024)
-        private static let type = StringShape(oneOf: ["SecureString", "StringList", "String"])
-        private static let tier = StringShape(oneOf: ["Standard", "Advanced", "Intelligent-Tiering"])
-        private static let keyID = StringShape(
+        private static let valueShape = SecretTextShape(length: 1...Int.max)
+        private static let textShape = StringShape(0...1_024)
+        private static let typeShape = StringShape(oneOf: ["SecureString", "StringList", "String"])
+        private static let tierShape = StringShape(oneOf: ["Standard", "Advanced", "Intelligent-Tiering"])
+        private static let keyIDShape = StringShape(
             1...256,
-            pattern: ShapePattern("^([a-zA-Z0-9:/_-]+)$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
+            pattern: ShapePattern(
+                "^([a-zA-Z0-9:/_-]+)$", of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + ":/_-")))
 
         let name: String
         let description: String?
@@ -41,14 +42,14 @@ enum PutParameter: Operation {
 
         init(reading members: inout Members) {
             name = members.required("Name", ParameterShapes.name)
-            description = members.optional("Description", Self.text)
-            value = members.required("Value", Self.value)
-            type = members.optional("Type", Self.type)
-            keyID = members.optional("KeyId", Self.keyID)
+            description = members.optional("Description", Self.textShape)
+            value = members.required("Value", Self.valueShape)
+            type = members.optional("Type", Self.typeShape)
+            keyID = members.optional("KeyId", Self.keyIDShape)
             overwrites = members.flag("Overwrite")
-            allowedPattern = members.optional("AllowedPattern", Self.text)
-            tags = members.optional("Tags", ParameterTagInput.list) ?? []
-            tier = members.optional("Tier", Self.tier)
+            allowedPattern = members.optional("AllowedPattern", Self.textShape)
+            tags = members.optional("Tags", ParameterTagInput.listShape) ?? []
+            tier = members.optional("Tier", Self.tierShape)
             policies = members.optional("Policies", StringShape(1...4_096))
             dataType = members.optional("DataType", StringShape(0...128))
         }
@@ -82,7 +83,7 @@ enum PutParameter: Operation {
     /// The first attempt uses this node's state without a read barrier, since `apply` detects if that state was stale.
     /// Only a failed attempt waits for the latest state.
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        guard let id = call.parameters.first else { throw .internalFailure }
+        guard let id = call.parameterIDs.first else { throw .internalFailure }
         let request = try PutRequest(input, id, now: call.now)
         call.record(tags: request.tags)
         return try attempt(request, call, attemptsLeft: attemptsMax)
@@ -91,26 +92,26 @@ enum PutParameter: Operation {
     private static func attempt(_ request: PutRequest, _ call: Call, attemptsLeft: Int) throws(APIError) -> Reply<
         Output
     > {
-        let isCurrent =
+        let hasLatestState =
             attemptsLeft < attemptsMax || call.state.isCurrent && call.services.state.applier.isEverythingVisible
         @Sendable func retry() throws(APIError) -> Reply<Output> {
             // Intelligent-Tiering depends on the account's counts, which a write to any of its parameters can change.
-            let settled =
+            let upToDateCall =
                 if request.tier == .intelligent {
-                    try call.current().flatMap { call throws(APIError) in try call.read { _ in call } }
+                    try call.whenCurrent().flatMap { call throws(APIError) in try call.read { _ in call } }
                 } else {
                     try call.whenVisible([request.id.resource])
                 }
-            return try settled.flatMap { call throws(APIError) in
+            return try upToDateCall.flatMap { call throws(APIError) in
                 try attempt(request, call, attemptsLeft: attemptsLeft - 1)
             }
         }
         // The permit does not cover the check for a Deny on deletion, so that check needs the latest state.
-        guard isCurrent || !request.setsExpiration else { return try retry() }
-        return try Reply.result { () throws(APIError) in try prepare(request, call) }.flatMap {
-            prepared throws(APIError) in
-            guard isCurrent || (try? prepared.get()) != nil else { return try retry() }
-            let (put, key) = try prepared.get()
+        guard hasLatestState || !request.setsExpiration else { return try retry() }
+        return try Reply.result { () throws(APIError) in try buildCommand(request, call) }.flatMap {
+            buildResult throws(APIError) in
+            guard hasLatestState || (try? buildResult.get()) != nil else { return try retry() }
+            let (put, key) = try buildResult.get()
             return try call.propose(.put(put), by: call.state.relying(on: key)).flatMap { result throws(APIError) in
                 switch result {
                 case .success(let answer):
@@ -128,11 +129,11 @@ enum PutParameter: Operation {
     }
 
     /// Validates the value against its new settings, and encrypts it.
-    private static func prepare(_ request: PutRequest, _ call: Call) throws(APIError) -> Reply<
+    private static func buildCommand(_ request: PutRequest, _ call: Call) throws(APIError) -> Reply<
         (ParameterCommand.Put, LoadedKey?)
     > {
-        let rights = try call.services.authorizer.rights(of: call)
-        let (found, counts) = try call.store.runQuery { store in
+        let permissions = try call.services.authorizer.permissions(of: call)
+        let (existingRecord, counts) = try call.store.runQuery { store in
             try store.environment.read { txn in
                 let counts =
                     request.tier == .intelligent
@@ -140,35 +141,38 @@ enum PutParameter: Operation {
                 return (try store.parameter(request.id, in: txn), counts)
             }
         }
-        // The tags changed after the call was authorized. An error from here on could reveal a parameter that the
-        // caller may no longer access.
-        if let known = call.state.permit?.resourceFingerprint, known != Digest(tagsOfParameters: [found?.tags ?? []]) {
+        // Fail if the tags have changed since the call was authorized, because an error from here on could reveal a
+        // parameter that the caller may no longer access.
+        if let authorizedFingerprint = call.state.permit?.resourceFingerprint,
+            authorizedFingerprint != Digest(tagsOfParameters: [existingRecord?.tags ?? []])
+        {
             throw .accessChanged
         }
-        let previous = found?.current.settings
-        let settings = try request.settings(after: previous, counts)
+        let previousSettings = existingRecord?.currentVersion.settings
+        let settings = try request.settings(after: previousSettings, counts)
         if request.setsExpiration {
-            try requireNoDenyOfDeletion(request.id, tags: found?.tags ?? request.tags, rights, call)
+            try requireNoDenyOfDeletion(request.id, tags: existingRecord?.tags ?? request.tags, permissions, call)
         }
-        let isSameList =
-            settings.type == .stringList && previous?.type == .stringList
-            && previous?.allowedPattern == settings.allowedPattern
-        @Sendable func check() throws {
-            let list =
-                isSameList
-                ? try found?.current.plaintext(
+        let isListWithSamePattern =
+            settings.type == .stringList && previousSettings?.type == .stringList
+            && previousSettings?.allowedPattern == settings.allowedPattern
+        @Sendable func validateValue() throws {
+            let previousList =
+                isListWithSamePattern
+                ? try existingRecord?.currentVersion.plaintext(
                     of: request.id.arn(in: call.services.scope), under: nil, call.store.keyring) : nil
-            try settings.check(request.input.value, previousList: list)
+            try settings.validate(request.input.value, previousList: previousList)
         }
-        let checked = settings.needsValueCheck ? try call.offload(check) : .now(())
-        return try checked.map { _ throws(APIError) in
+        let validation = settings.needsValueCheck ? try call.offload(validateValue) : .now(())
+        return try validation.map { _ throws(APIError) in
             let arn = request.id.arn(in: call.services.scope)
             var key: (key: LoadedKey, material: KeyMaterial)?
             if let text = settings.keyID, let name = try call.parameterKey(named: text) {
-                key = try call.material(of: name, nil, for: settings.keyAction, parameter: arn, rights)
+                key = try call.material(of: name, nil, for: settings.keyAction, parameter: arn, permissions)
             }
             let put = ParameterCommand.Put(
-                id: request.id, overwrites: request.input.overwrites, previousSettings: previous, settings: settings,
+                id: request.id, overwrites: request.input.overwrites, previousSettings: previousSettings,
+                settings: settings,
                 value: ParameterValue(
                     encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
                 author: call.principal.arn, description: request.input.description, policies: request.policies,
@@ -179,10 +183,13 @@ enum PutParameter: Operation {
 
     /// An Expiration policy deletes the parameter with all its versions. AWS requires no delete permission for that, so
     /// only an explicit Deny is enforced.
-    private static func requireNoDenyOfDeletion(_ id: ParameterID, tags: [Tag], _ rights: CallerRights, _ call: Call)
+    private static func requireNoDenyOfDeletion(
+        _ id: ParameterID, tags: [Tag], _ permissions: CallerPermissions, _ call: Call
+    )
         throws(APIError)
     {
-        let check = try AccessCheck(call, rights, on: .other(ParameterResource([id], tags: tags))) { _ in nil }
+        let check = try AccessCheck(call, permissions, on: .capability(ParameterResource([id], tags: tags))) { _ in nil
+        }
         for action in [Action("ssm:DeleteParameter"), Action("ssm:DeleteParameters")] where try check.isDenied(action) {
             throw APIError(
                 .accessDenied,

@@ -38,21 +38,25 @@ struct PutRequest: Sendable {
                 "The following data type is not supported: \(dataTypeName) (Data type names are all lowercase.)")
         }
         characterCount = input.value.withUnsafeBytes { $0.count { $0 & 0xC0 != 0x80 } }
-        guard !input.value.withUnsafeBytes(Self.nestsParameter) else { throw .nestedParameter }
+        guard !input.value.withUnsafeBytes(Self.containsParameterReference) else { throw .nestedParameter }
     }
 
     var setsExpiration: Bool { policies?.contains { if case .expiration = $0.rule { true } else { false } } ?? false }
 
     /// Whether the value contains `{{ssm:` or `{{ssm-secure:`, optionally with spaces after the braces, and a later
     /// `}}`.
-    static func nestsParameter(_ value: UnsafeRawBufferPointer) -> Bool {
+    static func containsParameterReference(_ value: UnsafeRawBufferPointer) -> Bool {
         var rest = value[...]
         while let brace = rest.firstIndex(of: UInt8(ascii: "{")) {
             rest = value[(brace + 1)...]
             guard rest.first == UInt8(ascii: "{") else { continue }
-            let inside = rest.dropFirst().drop { $0 == UInt8(ascii: " ") }
-            guard inside.starts(with: "ssm:".utf8) || inside.starts(with: "ssm-secure:".utf8) else { continue }
-            return zip(inside, inside.dropFirst()).contains { $0 == UInt8(ascii: "}") && $1 == UInt8(ascii: "}") }
+            let afterBraces = rest.dropFirst().drop { $0 == UInt8(ascii: " ") }
+            guard afterBraces.starts(with: "ssm:".utf8) || afterBraces.starts(with: "ssm-secure:".utf8) else {
+                continue
+            }
+            return zip(afterBraces, afterBraces.dropFirst()).contains {
+                $0 == UInt8(ascii: "}") && $1 == UInt8(ascii: "}")
+            }
         }
         return false
     }
@@ -68,27 +72,27 @@ struct PutRequest: Sendable {
         guard input.keyID == nil || type == .secureString else { throw .keyWithoutSecureString }
 
         let hasPolicies = policies?.isEmpty == false
-        var chosen = previous?.tier ?? .standard
+        var newTier = previous?.tier ?? .standard
         switch tier {
-        case .fixed(.standard) where chosen == .advanced: throw .downgrade
-        case .fixed(let tier): chosen = tier
+        case .fixed(.standard) where newTier == .advanced: throw .tierDowngrade
+        case .fixed(let tier): newTier = tier
         case .intelligent:
             let isFull = previous == nil && counts.standard >= ParameterTier.standard.parametersMax
-            if isFull || hasPolicies || characterCount > chosen.charactersMax { chosen = .advanced }
+            if isFull || hasPolicies || characterCount > newTier.charactersMax { newTier = .advanced }
         case nil: break
         }
-        guard characterCount <= chosen.charactersMax else { throw .tooLong(for: chosen) }
-        guard chosen == .advanced || !hasPolicies else { throw .policiesInStandardTier }
+        guard characterCount <= newTier.charactersMax else { throw .valueTooLong(for: newTier) }
+        guard newTier == .advanced || !hasPolicies else { throw .policiesInStandardTier }
 
         let pattern = input.allowedPattern ?? previous?.allowedPattern
         let settings = ParameterSettings(
-            type: type, tier: chosen,
+            type: type, tier: newTier,
             keyID: type == .secureString ? input.keyID ?? previous?.keyID ?? ParameterSettings.defaultKeyID : nil,
             allowedPattern: pattern == "" ? nil : pattern, dataType: dataType ?? previous?.dataType ?? .text)
-        if let needed: ParameterType = settings.dataType == .image
-            ? .string : settings.dataType == .integration ? .secureString : nil, type != needed
+        if let requiredType: ParameterType = settings.dataType == .image
+            ? .string : settings.dataType == .integration ? .secureString : nil, type != requiredType
         {
-            throw .invalid("The data type \(settings.dataType.name) needs the parameter type \(needed.name).")
+            throw .invalid("The data type \(settings.dataType.name) needs the parameter type \(requiredType.name).")
         }
         return settings
     }
@@ -97,13 +101,13 @@ struct PutRequest: Sendable {
 extension ParameterSettings {
     var needsValueCheck: Bool { allowedPattern != nil || dataType != .text }
 
-    /// Validates a value against the allowed pattern and the data type. Do not call it on an event loop: see
-    /// ``JavaPattern/match(on:isList:)``.
+    /// Validates a value against the allowed pattern and the data type. Do not call it on an event loop, because
+    /// ``JavaPattern/match(on:isList:)`` can take up to 200 ms.
     ///
     /// - Parameter previousList: The current value, if it is a list under the same pattern. Release 0.9.0 matched a
     ///   list as a whole. A list that it stored with non-matching items is still checked that way, until a value is
     ///   written whose items all match.
-    func check(_ value: SecretBytes, previousList: SecretBytes? = nil) throws(APIError) {
+    func validate(_ value: SecretBytes, previousList: SecretBytes? = nil) throws(APIError) {
         if let allowedPattern {
             func verdict(on value: SecretBytes, isList: Bool) -> PatternVerdict {
                 value.withUnsafeBytes { JavaPattern(allowedPattern)?.match(on: $0, isList: isList) } ?? .malformed

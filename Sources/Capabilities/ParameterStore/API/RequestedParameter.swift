@@ -14,7 +14,7 @@ struct RequestedParameter: Sendable {
 
     let name: ParameterName
     /// The name as the caller spelled it.
-    let spelling: String
+    let requestedName: String
     /// The version or label, without the colon.
     let selector: String?
     private let arn: (text: String, partition: String, region: String, account: String)?
@@ -39,7 +39,7 @@ struct RequestedParameter: Sendable {
         }
         guard let name = try? ParameterName(text), !name.begins(with: "ssm") else { throw .malformedName }
         self.name = name
-        spelling = arn == nil ? text : name.displayName
+        requestedName = arn == nil ? text : name.displayName
         self.selector = selector
         self.arn = arn
     }
@@ -62,20 +62,20 @@ struct RequestedParameter: Sendable {
 
     /// Resolves the selector to a version number.
     func version(in record: ParameterRecord) throws(APIError) -> Int64 {
-        guard let selector else { return record.current.number }
+        guard let selector else { return record.currentVersion.number }
         guard selector.utf8.allSatisfy(Self.digits.contains) else {
             guard let version = record.version(labelled: selector) else {
                 throw .labelNotFound(selector, of: name.displayName)
             }
             return version
         }
-        guard let version = Int64(selector), record.versions.contains(version) else {
+        guard let version = Int64(selector), record.retainedVersions.contains(version) else {
             throw .versionNotFound(selector, of: name.displayName)
         }
         return version
     }
 
-    static let digits = CharacterSet128(CharacterSet128.digits)
+    static let digits = ASCIICharacterSet(ASCIICharacterSet.digits)
 }
 
 extension ParameterID {
@@ -122,9 +122,9 @@ extension ParameterID {
 
 extension String {
     var trimmingSpaces: String {
-        let blank = UInt8(ascii: " ")
-        guard utf8.first == blank || utf8.last == blank else { return self }
-        return String(decoding: utf8.drop { $0 == blank }.reversed().drop { $0 == blank }.reversed(), as: UTF8.self)
+        let space = UInt8(ascii: " ")
+        guard utf8.first == space || utf8.last == space else { return self }
+        return String(decoding: utf8.drop { $0 == space }.reversed().drop { $0 == space }.reversed(), as: UTF8.self)
     }
 
     /// Splits at colons into at most `count` fields. The last field holds the remainder.

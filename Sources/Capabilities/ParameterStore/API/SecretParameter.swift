@@ -44,7 +44,7 @@ struct SecretParameter: Sendable {
         }
         do throws(APIError) {
             return SecretParameterOutput(
-                self, try reader.call.value(ofSecret: secretID, versionSelector, reader.rights))
+                self, try reader.call.value(ofSecret: secretID, versionSelector, reader.permissions))
         } catch {
             throw parameterError(error)
         }
@@ -130,8 +130,8 @@ enum JavaDate {
         // `text` has the form "Sun, 06 Nov 1994 08:49:37 GMT".
         let words = text.split(separator: " ")
         let hour = Int(words[4].prefix(2)) ?? 0
-        let rest = words[4].dropFirst(2)
+        let minutesAndSeconds = words[4].dropFirst(2)
         return
-            "\(words[2]) \(Int(words[1]) ?? 0), \(words[3]), \(hour % 12 == 0 ? 12 : hour % 12)\(rest) \(hour < 12 ? "AM" : "PM")"
+            "\(words[2]) \(Int(words[1]) ?? 0), \(words[3]), \(hour % 12 == 0 ? 12 : hour % 12)\(minutesAndSeconds) \(hour < 12 ? "AM" : "PM")"
     }
 }

@@ -14,7 +14,7 @@ package struct ChangedParameter: ChangedResource {
         let labels: [ParameterLabel]
     }
 
-    package static var removals: TableDescription { .parameterRemovals }
+    package static var removalsTable: TableDescription { .parameterRemovals }
 
     package let index: UInt64
     package let changedAt: Timestamp
@@ -45,10 +45,10 @@ package struct ChangedParameter: ChangedResource {
 
 /// The row of a deleted parameter: `format | index | time | id | tags`.
 extension ChangedParameter {
-    private static let format: UInt8 = 1
+    private static let formatVersion: UInt8 = 1
 
     package func encode(to bytes: inout [UInt8]) {
-        bytes.write(Self.format)
+        bytes.write(Self.formatVersion)
         bytes.write(index)
         bytes.write(changedAt)
         bytes.write(id)
@@ -57,7 +57,7 @@ extension ChangedParameter {
 
     package init(decodingRemoved bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            try reader.expect(Self.formatVersion)
             return ChangedParameter(
                 index: try reader.number(), changedAt: try reader.timestamp(), id: try reader.parameterID(),
                 tags: try reader.parameterTags(),
@@ -91,7 +91,7 @@ package struct WatchedParameters: WatchedResources {
         }
     }
 
-    package func includes(_ removed: ChangedParameter) -> Bool { filter.matches(removed.resource) }
+    package func includes(_ removedParameter: ChangedParameter) -> Bool { filter.matches(removedParameter.resource) }
 
     package func changeIndex(ofRow row: RawSpan) throws(DecodingFailure) -> UInt64? {
         let record = try ParameterRecord(decoding: row)
@@ -104,7 +104,9 @@ package struct WatchedParameters: WatchedResources {
         try store.parameter(at: key.span.bytes, in: txn).map { record in
             ChangedParameter(
                 index: record.changeIndex, changedAt: record.changedAt, id: record.id, tags: record.tags,
-                state: .init(type: record.current.settings.type, version: record.current.number, labels: record.labels))
+                state: .init(
+                    type: record.currentVersion.settings.type, version: record.currentVersion.number,
+                    labels: record.labels))
         }
     }
 }
@@ -112,15 +114,16 @@ package struct WatchedParameters: WatchedResources {
 extension Call {
     /// Whether GetParameter, GetParameters or GetParametersByPath would return the parameter to the caller, or would
     /// have before its deletion.
-    package func mayRead(_ parameter: ChangedParameter, by rights: CallerRights) throws(APIError) -> Bool {
-        try ParameterReader(self, rights).canRead(parameter.id, tags: parameter.tags)
+    package func mayRead(_ parameter: ChangedParameter, by permissions: CallerPermissions) throws(APIError) -> Bool {
+        try ParameterReader(self, permissions).canRead(parameter.id, tags: parameter.tags)
     }
 }
 
-extension CallerRights {
-    /// The resource prefixes under which the caller's policies may allow reading parameters: see
-    /// ``CallerPolicies/allowedResourcePrefixes(of:)``.
-    package var parameterReach: Set<[UInt8]> {
+extension CallerPermissions {
+    /// The resource prefixes under which the caller's policies may allow reading parameters, as
+    /// ``CallerPolicies/allowedResourcePrefixes(of:)`` computes them. Root gets the empty prefix, which covers
+    /// everything.
+    package var readableParameterPrefixes: Set<[UInt8]> {
         caller.kind == .root
             ? [[]]
             : Set(

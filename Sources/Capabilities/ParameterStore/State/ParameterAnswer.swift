@@ -23,11 +23,11 @@ enum ParameterAnswer: StateAnswer {
         case .deleted(let types):
             bytes.write(UInt8(2))
             bytes.write(list: types) { $0.write(optional: $1) { $0.write($1.rawValue) } }
-        case .labelled(let version, let type, let former):
+        case .labelled(let version, let type, let previousVersions):
             bytes.write(UInt8(3))
             bytes.write(version)
             bytes.write(type.rawValue)
-            bytes.write(list: former) { $0.write(optional: $1) { $0.write($1) } }
+            bytes.write(list: previousVersions) { $0.write(optional: $1) { $0.write($1) } }
         case .unlabelled(let flags):
             bytes.write(UInt8(4))
             bytes.write(list: flags) { $0.write($1) }

@@ -2,17 +2,17 @@ internal import ByteCodec
 internal import Keyring
 internal import State
 
-/// A parameter's row: `format | id | number | log index | time | newest version | labels | tags`.
+/// A parameter's row: `format | id | parameter number | log index | time | newest version | labels | tags`.
 extension ParameterRecord {
-    private static let format: UInt8 = 1
+    private static let formatVersion: UInt8 = 1
 
     func encode(to bytes: inout [UInt8]) {
-        bytes.write(Self.format)
+        bytes.write(Self.formatVersion)
         bytes.write(id)
-        bytes.write(number)
+        bytes.write(parameterNumber)
         bytes.write(changeIndex)
         bytes.write(changedAt)
-        bytes.write(current)
+        bytes.write(currentVersion)
         bytes.write(list: labels) {
             $0.write($1.name)
             $0.write($1.version)
@@ -22,11 +22,11 @@ extension ParameterRecord {
 
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            try reader.expect(Self.formatVersion)
             return ParameterRecord(
-                id: try reader.parameterID(), number: try reader.number(), changeIndex: try reader.number(),
+                id: try reader.parameterID(), parameterNumber: try reader.number(), changeIndex: try reader.number(),
                 changedAt: try reader.timestamp(),
-                current: try reader.parameterVersion(),
+                currentVersion: try reader.parameterVersion(),
                 labels: try reader.list(max: Int(Self.versionsMax) * Self.labelsPerVersionMax) {
                     reader throws(DecodingFailure) in
                     ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
@@ -38,7 +38,7 @@ extension ParameterRecord {
 /// The row of an older version: `format | id | version`. The id is there because the value is bound to the parameter's
 /// ARN.
 struct OlderVersion: Equatable {
-    private static let format: UInt8 = 1
+    private static let formatVersion: UInt8 = 1
     /// The placeholder row for a version that a salvage could not read, needed because version numbers have no gaps.
     /// Used from ``FeatureLevel/v0_10`` on.
     static let lostRow: [UInt8] = [0]
@@ -46,15 +46,15 @@ struct OlderVersion: Equatable {
     let id: ParameterID
     var version: ParameterVersion
 
-    static func key(of parameter: UInt64, _ version: Int64) -> ShortBytes {
+    static func key(of parameterNumber: UInt64, _ version: Int64) -> ShortBytes {
         ShortBytes {
-            $0.write(parameter)
+            $0.write(parameterNumber)
             $0.write(version)
         }
     }
 
     func encode(to bytes: inout [UInt8]) {
-        bytes.write(Self.format)
+        bytes.write(Self.formatVersion)
         bytes.write(id)
         bytes.write(version)
     }
@@ -63,7 +63,7 @@ struct OlderVersion: Equatable {
 extension OlderVersion {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            try reader.expect(Self.formatVersion)
             return OlderVersion(id: try reader.parameterID(), version: try reader.parameterVersion())
         }
     }
@@ -71,11 +71,11 @@ extension OlderVersion {
 
 /// An account's row: `format | standard (4) | advanced (4)`.
 extension ParameterCounts {
-    private static let format: UInt8 = 1
+    private static let formatVersion: UInt8 = 1
 
     var encoded: ShortBytes {
         ShortBytes {
-            $0.write(Self.format)
+            $0.write(Self.formatVersion)
             $0.write(standard)
             $0.write(advanced)
         }
@@ -83,7 +83,7 @@ extension ParameterCounts {
 
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            try reader.expect(Self.formatVersion)
             return ParameterCounts(standard: try reader.number(), advanced: try reader.number())
         }
     }

@@ -18,10 +18,10 @@ extension ParameterCommand: StateCommand {
     }
 
     func effects(in schema: Schema) -> CommandEffects {
-        let all = parameters
+        let ids = parameterIDs
         return CommandEffects(
-            resource: all.first?.name.path, others: all.dropFirst().map(\.resource),
-            rights: changesTags ? .ofResource : .unchanged, commit: .whenDue)
+            resource: ids.first?.name.path, otherResources: ids.dropFirst().map(\.resource),
+            permissions: changesTags ? .resourceAttributes : .unchanged, commit: .batched)
     }
 
     var revocation: Revocation? { changesTags ? .policy : nil }
@@ -34,9 +34,9 @@ extension ParameterCommand: StateCommand {
     }
 
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
-        var lists: [[Tag]] = []
-        for id in parameters { lists.append(try transition.store.parameter(id, in: txn)?.tags ?? []) }
-        return Digest(tagsOfParameters: lists)
+        var tagLists: [[Tag]] = []
+        for id in parameterIDs { tagLists.append(try transition.store.parameter(id, in: txn)?.tags ?? []) }
+        return Digest(tagsOfParameters: tagLists)
     }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
@@ -57,8 +57,8 @@ extension ParameterCommand: StateCommand {
 
     func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
 
-    /// The audit record already names the parameters: see ``ParameterResource``. The details added here match what
-    /// AWS's events report about a change.
+    /// Adds the details that AWS's events report about a change. The audit record already names the parameters, because
+    /// the call or its ``ParameterResource`` adds them.
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {
         guard case .answer(let answer as ParameterAnswer) = outcome else { return }
         switch (self, answer) {
@@ -71,11 +71,13 @@ extension ParameterCommand: StateCommand {
             for case (let id, let type?) in zip(ids, types) {
                 fields.add(.detail, "deleted=\(id.name.displayName) \(type.name)")
             }
-        case (.label(_, _, let labels), .labelled(let version, let type, let former)):
+        case (.label(_, _, let labels), .labelled(let version, let type, let previousVersions)):
             fields.add(.versionWritten, String(version))
             for label in labels { fields.add(.label, label) }
             fields.add(.detail, "type=" + type.name)
-            for case (let label, let from?) in zip(labels, former) { fields.add(.detail, "moved=\(label) \(from)") }
+            for case (let label, let previousVersion?) in zip(labels, previousVersions) {
+                fields.add(.detail, "moved=\(label) \(previousVersion)")
+            }
         default: break
         }
     }

@@ -33,7 +33,7 @@ enum ParameterCommand: Equatable, Sendable {
     /// Drops the account's records of deleted parameters that no watcher can still request.
     case forgetRemovals
 
-    var parameters: [ParameterID] {
+    var parameterIDs: [ParameterID] {
         switch self {
         case .put(let put): [put.id]
         case .delete(let ids): ids
@@ -54,14 +54,14 @@ extension ParameterCommand: TaggedValue {
     static let tags = [36]
 
     func write(to bytes: inout [UInt8]) {
-        func begin(_ kind: Case, _ id: ParameterID? = nil) {
+        func writeHeader(_ kind: Case, _ id: ParameterID? = nil) {
             bytes.write(UInt8(Self.tags[0]))
             bytes.write(kind.rawValue)
             if let id { bytes.write(id) }
         }
         switch self {
         case .put(let put):
-            begin(.put, put.id)
+            writeHeader(.put, put.id)
             bytes.write(put.overwrites)
             bytes.write(optional: put.previousSettings) { $0.write($1) }
             bytes.write(put.settings)
@@ -71,24 +71,24 @@ extension ParameterCommand: TaggedValue {
             bytes.write(optional: put.policies) { $0.write(list: $1) { $0.write($1) } }
             bytes.write(list: put.tags) { $0.write($1) }
         case .delete(let ids):
-            begin(.delete)
+            writeHeader(.delete)
             bytes.write(list: ids) { $0.write($1) }
         case .label(let id, let version, let labels):
-            begin(.label, id)
+            writeHeader(.label, id)
             bytes.write(optional: version) { $0.write($1) }
             bytes.write(list: labels) { $0.write($1) }
         case .unlabel(let id, let version, let labels):
-            begin(.unlabel, id)
+            writeHeader(.unlabel, id)
             bytes.write(version)
             bytes.write(list: labels) { $0.write($1) }
         case .tag(let id, let tags):
-            begin(.tag, id)
+            writeHeader(.tag, id)
             bytes.write(list: tags) { $0.write($1) }
         case .untag(let id, let keys):
-            begin(.untag, id)
+            writeHeader(.untag, id)
             bytes.write(list: keys) { $0.write($1) }
-        case .enforcePolicies(let id): begin(.enforcePolicies, id)
-        case .forgetRemovals: begin(.forgetRemovals)
+        case .enforcePolicies(let id): writeHeader(.enforcePolicies, id)
+        case .forgetRemovals: writeHeader(.forgetRemovals)
         }
     }
 

@@ -16,20 +16,22 @@ package struct ParameterName: Hashable, Sendable {
     static let byteCountMax = 2_049
     static let slash = UInt8(ascii: "/")
     /// The characters allowed in a level and in a label.
-    static let characters = CharacterSet128(CharacterSet128.alphanumerics + "_.-")
+    static let characters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "_.-")
 
     package let path: String
 
     init(_ text: String) throws(ParseError) {
-        var last = UInt8(0)
+        var previousByte = UInt8(0)
         var hasLevels = false
         for byte in text.utf8 {
-            guard byte == Self.slash ? last != Self.slash : Self.characters.contains(byte) else { throw .malformed }
-            last = byte
+            guard byte == Self.slash ? previousByte != Self.slash : Self.characters.contains(byte) else {
+                throw .malformed
+            }
+            previousByte = byte
             hasLevels = hasLevels || byte == Self.slash
         }
-        guard last != 0 else { throw .malformed }
-        guard last != Self.slash else { throw .endsWithSlash }
+        guard previousByte != 0 else { throw .malformed }
+        guard previousByte != Self.slash else { throw .endsWithSlash }
         guard !hasLevels || text.utf8.first == Self.slash else { throw .notQualified }
         path = hasLevels ? text : "/" + text
     }
@@ -38,8 +40,10 @@ package struct ParameterName: Hashable, Sendable {
     /// The name as lists show it: a single-level name has no leading slash.
     package var displayName: String { levelCount == 1 ? String(path.dropFirst()) : path }
 
-    /// Whether the first level begins with `word`, ignoring case. `word` must be in lower case.
-    func begins(with word: String) -> Bool { path.utf8.dropFirst().starts(with: word.utf8) { $0 | 0x20 == $1 } }
+    /// Whether the first level begins with `lowercasePrefix`, ignoring case.
+    func begins(with lowercasePrefix: String) -> Bool {
+        path.utf8.dropFirst().starts(with: lowercasePrefix.utf8) { $0 | 0x20 == $1 }
+    }
 }
 
 /// A path in the parameter hierarchy. The parameter `/a` is not under the path `/a`.

@@ -37,7 +37,7 @@ struct ParameterPolicy: Equatable, Sendable {
     var isFinished = false
 
     /// The policy as the next version inherits it. A no-change notification starts over.
-    var inherited: ParameterPolicy {
+    var forNextVersion: ParameterPolicy {
         if case .noChangeNotification = rule { ParameterPolicy(rule: rule) } else { self }
     }
 }
@@ -49,7 +49,7 @@ extension ParameterVersion {
     }
 
     /// When a rule fires; nil for an expiration notification if the parameter has no expiration.
-    func time(of rule: ParameterPolicy.Rule) -> Timestamp? {
+    func dueTime(of rule: ParameterPolicy.Rule) -> Timestamp? {
         switch rule {
         case .expiration(let time): time
         case .expirationNotification(let period): expiration?.adding(milliseconds: -period.milliseconds)

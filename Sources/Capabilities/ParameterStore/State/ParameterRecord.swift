@@ -26,8 +26,8 @@ enum ParameterTier: UInt8, CaseIterable, Sendable {
     var parametersMax: UInt32 { self == .standard ? 10_000 : 100_000 }
 }
 
-/// How a value is validated and encrypted. Only the proposer has the plaintext, so a write carries the settings that it
-/// was based on.
+/// How a value is validated and encrypted. Only the proposer has the plaintext to validate, so a write also carries the
+/// previous settings that it read, and `apply` rejects it if they have changed.
 struct ParameterSettings: Equatable, Sendable {
     var type: ParameterType
     var tier: ParameterTier
@@ -63,16 +63,18 @@ struct ParameterRecord: Equatable, Sendable {
 
     let id: ParameterID
     /// A unique number that keys the rows of the parameter's older versions.
-    let number: UInt64
+    let parameterNumber: UInt64
     /// The log index and time of the last change of any kind, for watchers.
     var changeIndex: UInt64
     var changedAt: Timestamp
-    var current: ParameterVersion
+    var currentVersion: ParameterVersion
     var labels: [ParameterLabel]
     var tags: [Tag]
 
     /// The numbers of the retained versions.
-    var versions: ClosedRange<Int64> { max(1, current.number - Self.versionsMax + 1)...current.number }
+    var retainedVersions: ClosedRange<Int64> {
+        max(1, currentVersion.number - Self.versionsMax + 1)...currentVersion.number
+    }
 
     func version(labelled label: String) -> Int64? { labels.first { $0.name == label }?.version }
     func labels(of version: Int64) -> [String] { labels.filter { $0.version == version }.map(\.name) }

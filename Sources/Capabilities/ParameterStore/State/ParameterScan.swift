@@ -27,7 +27,7 @@ struct ParameterScan {
     private let accountKey: [UInt8]
     private var budgetLeft: Int
     /// All keys up to and including this one have been processed.
-    private var last: [UInt8]
+    private var lastKey: [UInt8]
 
     /// - Parameter cursor: The cursor returned with the previous page.
     init(of account: AccountID, after cursor: String?, budget: Int, in store: StateStore) {
@@ -35,50 +35,50 @@ struct ParameterScan {
         self.account = account
         budgetLeft = budget
         accountKey = StateKeys.account(account).array
-        last = accountKey + (cursor ?? "").utf8
+        lastKey = accountKey + (cursor ?? "").utf8
     }
 
-    /// - Parameter pick: Maps a parameter to its item, or to nil to omit it. It must return nil for parameters outside
-    ///   `range`.
+    /// - Parameter transform: Maps a parameter to its item, or to nil to omit it. It must return nil for parameters
+    ///   outside `range`.
     /// - Returns: The items, and a cursor unless the scan has ended.
     mutating func page<Item>(
-        of range: Range, limit: Int, in txn: borrowing ReadTransaction, _ pick: (ParameterRecord) throws -> Item?
+        of range: Range, limit: Int, in txn: borrowing ReadTransaction, _ transform: (ParameterRecord) throws -> Item?
     ) throws -> (items: [Item], cursor: String?) {
         var items: [Item] = []
         for prefix in prefixes(of: range) {
-            while let (key, record) = try next(startingWith: prefix, of: range, in: txn) {
-                if let record, let item = try pick(record) {
+            while let (key, record) = try nextRow(startingWith: prefix, of: range, in: txn) {
+                if let record, let item = try transform(record) {
                     // Stop only after finding one more item, which proves that the next page is not empty.
                     guard items.count < limit else { return (items, cursor) }
                     items.append(item)
                 }
-                last = key
+                lastKey = key
                 guard budgetLeft > 0 else { return (items, cursor) }
             }
         }
         return (items, nil)
     }
 
-    private var cursor: String { String(decoding: last.dropFirst(accountKey.count), as: UTF8.self) }
+    private var cursor: String { String(decoding: lastKey.dropFirst(accountKey.count), as: UTF8.self) }
 
     /// The key prefixes for `range`, in table order.
     private func prefixes(of range: Range) -> [[UInt8]] {
-        let all =
+        let keyPrefixes =
             switch range {
             case .names(let names): names.map { ParameterID(account: account, name: $0).key.array }
             case .startingWith(let starts): starts.map { ParameterID.keyPrefix(of: account, startingWith: $0) }
             case .oneLevel(let path): [ParameterID.keyPrefix(of: account, startingWith: path.prefix)]
             }
-        return all.sorted { $0.lexicographicallyPrecedes($1) }
+        return keyPrefixes.sorted { $0.lexicographicallyPrecedes($1) }
     }
 
-    /// Returns the first row after ``last``. For a row that is nested deeper than requested, it returns no record, and
-    /// a key that skips the whole subtree.
-    private mutating func next(
+    /// Returns the first row after ``lastKey``. For a row that is nested deeper than requested, it returns no record,
+    /// and a key that skips the whole subtree.
+    private mutating func nextRow(
         startingWith prefix: [UInt8], of range: Range, in txn: borrowing ReadTransaction
     ) throws -> (key: [UInt8], record: ParameterRecord?)? {
-        var found: (key: [UInt8], record: ParameterRecord?)?
-        let start: Start<[UInt8]> = last.lexicographicallyPrecedes(prefix) ? .edge : .after(last)
+        var result: (key: [UInt8], record: ParameterRecord?)?
+        let start: Start<[UInt8]> = lastKey.lexicographicallyPrecedes(prefix) ? .edge : .after(lastKey)
         try store.tables.parameters.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { row, sealed in
             let key = row.withUnsafeBytes { [UInt8]($0) }
             budgetLeft -= Cost.visitKey
@@ -86,13 +86,13 @@ struct ParameterScan {
             if case .oneLevel(let path) = range, path.prefix.utf8.count <= ParameterID.truncatedNameByteCount,
                 let slash = key[prefix.count...].firstIndex(of: ParameterName.slash)
             {
-                found = (Array(key[...slash]) + [0x7F], nil)
+                result = (Array(key[...slash]) + [0x7F], nil)
             } else {
                 budgetLeft -= Cost.decryptRow + sealed.byteCount / Cost.bytesPerUnit
-                found = (key, try store.parameter(sealed: sealed, at: row))
+                result = (key, try store.parameter(sealed: sealed, at: row))
             }
             return .stop
         }
-        return found
+        return result
     }
 }

@@ -25,7 +25,7 @@ struct ParameterSearch: Sendable {
 
     private let account: AccountID
     private let prefix: [UInt8]
-    private let part: NameSubstring
+    private let substring: NameSubstring
     private let groupsByFolder: Bool
     private let limit: Int
 
@@ -43,23 +43,23 @@ struct ParameterSearch: Sendable {
         self.groupsByFolder = groupsByFolder
         self.limit = limit
         self.prefix = Array((prefix.utf8.first == ParameterName.slash ? prefix : "/" + prefix).utf8)
-        part = NameSubstring(text)
+        substring = NameSubstring(text)
         position = Array((cursor ?? "").utf8)
     }
 
     /// Continues the search in its own read transaction, until the page is complete or the step's budget is spent.
     ///
-    /// - Parameter reach: The prefixes outside which the caller has no permissions: see
+    /// - Parameter allowedPrefixes: The prefixes outside which the caller has no permissions, from
     ///   ``CallerPolicies/allowedResourcePrefixes(of:)``.
     /// - Parameter isVisible: Nil if the caller can see every parameter. A folder's parameters are then counted from
     ///   their keys alone.
     mutating func step(
-        within reach: Set<[UInt8]>, of store: StateStore, where isVisible: ((ParameterRecord) throws -> Bool)?
+        within allowedPrefixes: Set<[UInt8]>, of store: StateStore, where isVisible: ((ParameterRecord) throws -> Bool)?
     ) throws {
         budgetLeft = Cost.stepBudget
         let accountKey = StateKeys.account(account).array
         try store.environment.read { txn in
-            for range in Self.ranges(within: reach, under: prefix)
+            for range in Self.ranges(within: allowedPrefixes, under: prefix)
             where position.starts(with: range) || position.lexicographicallyPrecedes(range) {
                 let start = accountKey + range
                 try store.tables.parameters.raw.forEach(
@@ -79,11 +79,15 @@ struct ParameterSearch: Sendable {
     }
 
     /// The key prefixes that have to be scanned, in table order.
-    static func ranges(within reach: Set<[UInt8]>, under prefix: [UInt8]) -> [[UInt8]] {
-        let granted = reach.filter { $0.starts(with: Self.arnResourceType) || Self.arnResourceType.starts(with: $0) }
-            .map { Array($0.dropFirst(Self.arnResourceType.count)) }
-        let common = granted.compactMap { $0.starts(with: prefix) ? $0 : prefix.starts(with: $0) ? prefix : nil }
-        return common.map { Array($0.prefix(ParameterID.truncatedNameByteCount)) }.sorted {
+    static func ranges(within allowedPrefixes: Set<[UInt8]>, under prefix: [UInt8]) -> [[UInt8]] {
+        let allowedNamePrefixes = allowedPrefixes.filter {
+            $0.starts(with: Self.arnResourceType) || Self.arnResourceType.starts(with: $0)
+        }
+        .map { Array($0.dropFirst(Self.arnResourceType.count)) }
+        let intersections = allowedNamePrefixes.compactMap {
+            $0.starts(with: prefix) ? $0 : prefix.starts(with: $0) ? prefix : nil
+        }
+        return intersections.map { Array($0.prefix(ParameterID.truncatedNameByteCount)) }.sorted {
             $0.lexicographicallyPrecedes($1)
         }
     }
@@ -100,9 +104,11 @@ struct ParameterSearch: Sendable {
         var record: ParameterRecord?
         if isTruncated || slash == nil || isVisible != nil {
             budgetLeft -= Cost.decryptRow
-            let opened = try open()
-            guard matches(Array(opened.id.name.path.utf8)), try isVisible?(opened) ?? true else { return }
-            record = opened
+            let decryptedRecord = try open()
+            guard matches(Array(decryptedRecord.id.name.path.utf8)), try isVisible?(decryptedRecord) ?? true else {
+                return
+            }
+            record = decryptedRecord
         }
         if let slash, folders.last?.name.utf8.elementsEqual(key[...slash]) == true {
             folders[folders.count - 1].count += 1
@@ -116,5 +122,7 @@ struct ParameterSearch: Sendable {
         }
     }
 
-    private func matches(_ name: [UInt8]) -> Bool { name.starts(with: prefix) && name.withUnsafeBytes(part.occurs) }
+    private func matches(_ name: [UInt8]) -> Bool {
+        name.starts(with: prefix) && name.withUnsafeBytes(substring.occurs)
+    }
 }

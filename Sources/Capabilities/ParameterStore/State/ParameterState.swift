@@ -5,7 +5,7 @@ package enum ParameterState {
     package static let description = StateDescription(
         commands: [ParameterCommand.self], answers: [ParameterAnswer.self], refusals: [ParameterFailure.self],
         tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals],
-        salvage: { try $0.salvageParameters() }, overdue: { try $0.expiredParameters(by: $1, limit: $2) })
+        salvage: { try $0.salvageParameters() }, listOverdueDeletions: { try $0.expiredParameters(by: $1, limit: $2) })
 }
 
 extension StateTables {
@@ -21,13 +21,13 @@ extension TableDescription {
         "parameters", snapshotOrder: 28, sweep: .parameters, verify: { try $0.verifyAllParameters() })
     /// Parameter number, version -> sealed ``OlderVersion``. Verified with its parameter.
     static let parameterVersions = TableDescription(
-        "parameterVersions", snapshotOrder: 29, sweep: .parameterVersions, verify: nil, isMirrored: false)
+        "parameterVersions", snapshotOrder: 29, sweep: .parameterVersions, verify: nil, hasRowChecksums: false)
     /// Account -> ``ParameterCounts``.
     static let parameterCounts = TableDescription("parameterCounts", snapshotOrder: 30, sweep: nil, verify: nil)
-    /// Account and name -> 1, for each parameter that has policies. The due times are in the sealed records. See
-    /// ``PolicyGroup``.
+    /// Account and name -> 1, for each parameter that has policies. The due times are in the sealed records, and
+    /// ``PolicyGroup`` indexes them in memory.
     static let parameterPolicies = TableDescription("parameterPolicies", snapshotOrder: 31, sweep: nil, verify: nil)
-    /// Records of deleted parameters, kept for watchers: see ``RemovalsHeader``.
+    /// Records of deleted parameters, kept for watchers in the layout that ``RemovalsHeader`` describes.
     static let parameterRemovals = TableDescription(
         "parameterRemovals", snapshotOrder: 32, sweep: .sealed(.parameterRemovals), verify: nil)
 }

@@ -8,22 +8,22 @@ extension Salvage {
         let tables = store.tables
         reportLostRows(of: tables.parameters, content: "parameters")
         try clear(tables.parameterCounts, tables.parameterPolicies)
-        if !lost(tables[.parameterRemovals]).isEmpty { try clear(tables[.parameterRemovals]) }
+        if !missingRows(tables[.parameterRemovals]).isEmpty { try clear(tables[.parameterRemovals]) }
         var counts = [AccountID: ParameterCounts]()
-        var numbers = Set<UInt64>()
-        try update(tables.parameters) { key, txn in
+        var parameterNumbers = Set<UInt64>()
+        try forEachKey(tables.parameters) { key, txn in
             guard let record = try store.parameter(at: key.span.bytes, in: txn) else { return }
-            guard (try? store.checkValue(of: record.current, in: record, txn)) != nil else {
+            guard (try? store.checkValue(of: record.currentVersion, in: record, txn)) != nil else {
                 try tables.parameters.raw.delete(key.span.bytes, in: &txn)
-                return report(record.id.arn(in: store.scope), "is lost with the material of its KMS key")
+                return reportLoss(record.id.arn(in: store.scope), "is lost with the material of its KMS key")
             }
-            numbers.insert(record.number)
-            counts[record.id.account, default: ParameterCounts()][record.current.settings.tier] += 1
-            if !record.current.policies.isEmpty {
+            parameterNumbers.insert(record.parameterNumber)
+            counts[record.id.account, default: ParameterCounts()][record.currentVersion.settings.tier] += 1
+            if !record.currentVersion.policies.isEmpty {
                 try tables.parameterPolicies.raw.put(
                     key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
             }
-            for number in record.versions.dropLast() {
+            for number in record.retainedVersions.dropLast() {
                 do {
                     if let version = try store.version(number, of: record, in: txn) {
                         _ = try store.checkValue(of: version, in: record, txn)
@@ -31,8 +31,8 @@ extension Salvage {
                 } catch {
                     try seal(
                         OlderVersion.lostRow, in: tables.parameterVersions,
-                        key: OlderVersion.key(of: record.number, number).array, &txn)
-                    report(record.id.arn(in: store.scope), "version \(number) is lost")
+                        key: OlderVersion.key(of: record.parameterNumber, number).array, &txn)
+                    reportLoss(record.id.arn(in: store.scope), "version \(number) is lost")
                 }
             }
         }
@@ -43,7 +43,7 @@ extension Salvage {
                 try recreateAccountRow(account, in: &txn)
             }
         }
-        try deleteRows(of: tables.parameterVersions, exceptNumbers: numbers)
-        resourceNumbers.formUnion(numbers)
+        try deleteRows(of: tables.parameterVersions, exceptNumbers: parameterNumbers)
+        resourceNumbers.formUnion(parameterNumbers)
     }
 }

@@ -24,14 +24,16 @@ extension StateStore {
         return try decode(table) { try ParameterRecord(decoding: row.span.bytes) }
     }
 
-    /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/versions``, and for a lost version.
+    /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/retainedVersions``, and for a lost
+    ///   version.
     func version(_ number: Int64, of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws
         -> ParameterVersion?
     {
-        guard number != record.current.number else { return record.current }
-        guard record.versions.contains(number) else { return nil }
+        guard number != record.currentVersion.number else { return record.currentVersion }
+        guard record.retainedVersions.contains(number) else { return nil }
         let table = tables.parameterVersions
-        guard let row = try open(table, key: OlderVersion.key(of: record.number, number).span.bytes, in: txn) else {
+        guard let row = try open(table, key: OlderVersion.key(of: record.parameterNumber, number).span.bytes, in: txn)
+        else {
             throw StoreError.corrupted(table: table.name)
         }
         guard row != OlderVersion.lostRow else { return nil }
@@ -49,16 +51,16 @@ extension StateStore {
 
     /// Returns the counts of every account that has ever had a parameter.
     func parameterCounts() throws -> [(account: AccountID, counts: ParameterCounts)] {
-        var all: [(account: AccountID, counts: ParameterCounts)] = []
+        var results: [(account: AccountID, counts: ParameterCounts)] = []
         try environment.read { txn in
             try tables.parameterCounts.raw.forEach(in: txn) { key, row in
                 guard let account = StateKeys.number(decoding: key).flatMap(AccountID.init(rawValue:)) else {
                     throw StoreError.corrupted(table: tables.parameterCounts.name)
                 }
-                all.append((account, try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }))
+                results.append((account, try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }))
                 return .continue
             }
         }
-        return all
+        return results
     }
 }

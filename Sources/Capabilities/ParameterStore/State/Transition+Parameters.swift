@@ -6,39 +6,44 @@ internal import State
 /// Applies parameter commands to the state.
 extension Transition {
     mutating func putParameter(_ put: ParameterCommand.Put, in txn: inout WriteTransaction) throws -> ParameterAnswer {
-        let found = try store.parameter(put.id, in: txn)
-        guard found == nil || put.overwrites else { throw StoreFailure.parameter(.alreadyExists) }
-        let old = found?.current
-        guard old?.settings == put.previousSettings else { throw StoreFailure.parameter(.outdated) }
+        let existingRecord = try store.parameter(put.id, in: txn)
+        guard existingRecord == nil || put.overwrites else { throw StoreFailure.parameter(.alreadyExists) }
+        let previousVersion = existingRecord?.currentVersion
+        guard previousVersion?.settings == put.previousSettings else { throw StoreFailure.parameter(.outdated) }
         let version = ParameterVersion(
-            number: (old?.number ?? 0) + 1, createdAt: mutation.at, author: put.author, settings: put.settings,
-            description: put.description ?? old?.description,
-            policies: put.policies ?? old?.policies.map(\.inherited) ?? [], value: put.value)
-        let dropped = version.number - ParameterRecord.versionsMax
-        guard found?.labels.contains(where: { $0.version == dropped }) != true else {
-            throw StoreFailure.parameter(.oldestVersionHasLabel(dropped))
+            number: (previousVersion?.number ?? 0) + 1, createdAt: mutation.at, author: put.author,
+            settings: put.settings,
+            description: put.description ?? previousVersion?.description,
+            policies: put.policies ?? previousVersion?.policies.map(\.forNextVersion) ?? [], value: put.value)
+        let droppedVersion = version.number - ParameterRecord.versionsMax
+        guard existingRecord?.labels.contains(where: { $0.version == droppedVersion }) != true else {
+            throw StoreFailure.parameter(.oldestVersionHasLabel(droppedVersion))
         }
-        try updateCounts(in: put.id.account, from: old?.settings.tier, to: version.settings.tier, in: &txn)
+        try updateCounts(in: put.id.account, from: previousVersion?.settings.tier, to: version.settings.tier, in: &txn)
 
-        guard var record = found else {
+        guard var record = existingRecord else {
             let record = ParameterRecord(
-                id: put.id, number: takeResourceNumber(), changeIndex: index, changedAt: mutation.at, current: version,
+                id: put.id, parameterNumber: takeResourceNumber(), changeIndex: index, changedAt: mutation.at,
+                currentVersion: version,
                 labels: [], tags: put.tags)
-            try save(record, hadPolicies: false, in: &txn)
+            try saveAndNotify(record, hadPolicies: false, in: &txn)
             return .version(version.number)
         }
-        let older = OlderVersion(id: record.id, version: record.current)
+        let older = OlderVersion(id: record.id, version: record.currentVersion)
         try seal(
-            tables.parameterVersions, key: OlderVersion.key(of: record.number, older.version.number).span.bytes,
+            tables.parameterVersions,
+            key: OlderVersion.key(of: record.parameterNumber, older.version.number).span.bytes,
             in: &txn
         ) {
             older.encode(to: &$0)
         }
-        if dropped >= 1 {
-            try delete(tables.parameterVersions, key: OlderVersion.key(of: record.number, dropped).span.bytes, in: &txn)
+        if droppedVersion >= 1 {
+            try delete(
+                tables.parameterVersions, key: OlderVersion.key(of: record.parameterNumber, droppedVersion).span.bytes,
+                in: &txn)
         }
-        record.current = version
-        try save(record, hadPolicies: !older.version.policies.isEmpty, in: &txn)
+        record.currentVersion = version
+        try saveAndNotify(record, hadPolicies: !older.version.policies.isEmpty, in: &txn)
         return .version(version.number)
     }
 
@@ -47,7 +52,7 @@ extension Transition {
         for id in ids {
             let record = try store.parameter(id, in: txn)
             if let record { try remove(record, in: &txn) }
-            types.append(record?.current.settings.type)
+            types.append(record?.currentVersion.settings.type)
         }
         return .deleted(types)
     }
@@ -55,9 +60,9 @@ extension Transition {
     mutating func label(_ id: ParameterID, version: Int64?, _ labels: [String], in txn: inout WriteTransaction) throws
         -> ParameterAnswer
     {
-        var record = try require(id, version: version, in: txn)
-        let version = version ?? record.current.number
-        let previous = labels.map(record.version(labelled:))
+        var record = try requireParameter(id, version: version, in: txn)
+        let version = version ?? record.currentVersion.number
+        let previousVersions = labels.map(record.version(labelled:))
         for label in labels where record.version(labelled: label) != version {
             record.labels.removeAll { $0.name == label }
             record.labels.append(ParameterLabel(name: label, version: version))
@@ -65,37 +70,37 @@ extension Transition {
         guard record.labels(of: version).count <= ParameterRecord.labelsPerVersionMax else {
             throw StoreFailure.parameter(.tooManyLabels)
         }
-        if previous.contains(where: { $0 != version }) { try save(record, in: &txn) }
-        return .labelled(version: version, record.current.settings.type, from: previous)
+        if previousVersions.contains(where: { $0 != version }) { try saveAndNotify(record, in: &txn) }
+        return .labelled(version: version, record.currentVersion.settings.type, from: previousVersions)
     }
 
     mutating func unlabel(_ id: ParameterID, version: Int64, _ labels: [String], in txn: inout WriteTransaction) throws
         -> ParameterAnswer
     {
-        var record = try require(id, version: version, in: txn)
-        let found = labels.map { record.version(labelled: $0) == version }
+        var record = try requireParameter(id, version: version, in: txn)
+        let hadLabel = labels.map { record.version(labelled: $0) == version }
         record.labels.removeAll { $0.version == version && labels.contains($0.name) }
-        if found.contains(true) { try save(record, in: &txn) }
-        return .unlabelled(found)
+        if hadLabel.contains(true) { try saveAndNotify(record, in: &txn) }
+        return .unlabelled(hadLabel)
     }
 
     mutating func retag(_ id: ParameterID, adding tags: [Tag], removing keys: [TagKey], in txn: inout WriteTransaction)
         throws
     {
-        var record = try require(id, version: nil, in: txn)
-        let old = record.tags
-        record.tags = old.filter { !keys.contains($0.key) }.setting(tags)
+        var record = try requireParameter(id, version: nil, in: txn)
+        let oldTags = record.tags
+        record.tags = oldTags.filter { !keys.contains($0.key) }.setting(tags)
         guard record.tags.count <= ParameterRecord.tagsMax else { throw StoreFailure.parameter(.tooManyTags) }
-        if record.tags != old { try save(record, in: &txn) }
+        if record.tags != oldTags { try saveAndNotify(record, in: &txn) }
     }
 
     mutating func enforcePolicies(of id: ParameterID, in txn: inout WriteTransaction) throws {
-        var record = try require(id, version: nil, in: txn)
-        let version = record.current
+        var record = try requireParameter(id, version: nil, in: txn)
+        let version = record.currentVersion
         var expiration: ParameterPolicy?
         for (offset, policy) in version.policies.enumerated() where !policy.isFinished {
-            guard let time = version.time(of: policy.rule), time <= mutation.at else { continue }
-            record.current.policies[offset].isFinished = true
+            guard let time = version.dueTime(of: policy.rule), time <= mutation.at else { continue }
+            record.currentVersion.policies[offset].isFinished = true
             if case .expiration = policy.rule {
                 expiration = policy
             } else {
@@ -105,7 +110,7 @@ extension Transition {
         if let expiration {
             recordPolicyEvent("ExpireParameter", expiration, of: record)
             try remove(record, in: &txn)
-        } else if record.current != version {
+        } else if record.currentVersion != version {
             // Only `isFinished` changed, so watchers are not notified.
             try write(record, hadPolicies: true, in: &txn)
         }
@@ -115,7 +120,7 @@ extension Transition {
         let id = record.id
         let scope = store.scope
         let details: KeyValuePairs<String, String?> = [
-            "type": record.current.settings.type.name, "policyType": policy.rule.typeName, "policy": policy.text,
+            "type": record.currentVersion.settings.type.name, "policyType": policy.rule.typeName, "policy": policy.text,
         ]
         recordSystemEvent(action, of: "ssm", details) {
             $0.add(.account, id.account.description)
@@ -125,29 +130,33 @@ extension Transition {
 
     // MARK: Rows
 
-    private func require(_ id: ParameterID, version: Int64?, in txn: borrowing WriteTransaction) throws
+    private func requireParameter(_ id: ParameterID, version: Int64?, in txn: borrowing WriteTransaction) throws
         -> ParameterRecord
     {
         guard let record = try store.parameter(id, in: txn) else { throw StoreFailure.parameter(.notFound) }
-        if let version, !record.versions.contains(version) { throw StoreFailure.parameter(.versionNotFound(version)) }
+        if let version, !record.retainedVersions.contains(version) {
+            throw StoreFailure.parameter(.versionNotFound(version))
+        }
         return record
     }
 
     /// Stores a change and notifies watchers.
-    private mutating func save(_ changed: ParameterRecord, hadPolicies: Bool? = nil, in txn: inout WriteTransaction)
+    private mutating func saveAndNotify(
+        _ changedRecord: ParameterRecord, hadPolicies: Bool? = nil, in txn: inout WriteTransaction
+    )
         throws
     {
-        var record = changed
+        var record = changedRecord
         record.changeIndex = index
         record.changedAt = mutation.at
-        try write(record, hadPolicies: hadPolicies ?? !record.current.policies.isEmpty, in: &txn)
+        try write(record, hadPolicies: hadPolicies ?? !record.currentVersion.policies.isEmpty, in: &txn)
         store.changeFeed.recordChange(record.id.resource, at: index)
     }
 
     private mutating func write(_ record: ParameterRecord, hadPolicies: Bool, in txn: inout WriteTransaction) throws {
         let key = record.id.key
         try seal(tables.parameters, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
-        if !record.current.policies.isEmpty {
+        if !record.currentVersion.policies.isEmpty {
             // Write the row even if it exists: that makes the index of due times re-read the record.
             try put(
                 tables.parameterPolicies, key: key.span.bytes, value: ShortBytes { $0.write(UInt8(1)) }.span.bytes,
@@ -159,15 +168,17 @@ extension Transition {
 
     private mutating func remove(_ record: ParameterRecord, in txn: inout WriteTransaction) throws {
         let key = record.id.key
-        for version in record.versions.dropLast() {
-            try delete(tables.parameterVersions, key: OlderVersion.key(of: record.number, version).span.bytes, in: &txn)
+        for version in record.retainedVersions.dropLast() {
+            try delete(
+                tables.parameterVersions, key: OlderVersion.key(of: record.parameterNumber, version).span.bytes,
+                in: &txn)
         }
         try delete(tables.parameters, key: key.span.bytes, in: &txn)
         try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn)
-        try updateCounts(in: record.id.account, from: record.current.settings.tier, to: nil, in: &txn)
+        try updateCounts(in: record.id.account, from: record.currentVersion.settings.tier, to: nil, in: &txn)
         let removed = ChangedParameter(
             index: index, changedAt: mutation.at, id: record.id, tags: record.tags, state: nil)
-        try recordRemoval(removed: removed, number: record.number, in: &txn)
+        try recordRemoval(removed: removed, resourceNumber: record.parameterNumber, in: &txn)
     }
 
     /// Moves one parameter between the tier counts. A nil `old` means creation, and a nil `new` means deletion.

@@ -2,8 +2,8 @@ internal import LMDB
 internal import Operator
 internal import State
 
-/// Reports upcoming expirations, notifications whose cause persists, and nearly full tiers. Only the parameters that
-/// are listed are read.
+/// Reports upcoming expirations, parameters that are unchanged for longer than their policy allows, and nearly full
+/// tiers. It reads only the records of parameters that get a finding of their own.
 struct ParameterFindings {
     static let codes = Set(PolicyGroup.Notice.allCases.map(\.code))
 
@@ -11,9 +11,9 @@ struct ParameterFindings {
     let now: Timestamp
     var scope = FindingScope.summary
 
-    func all() throws -> [Finding] { try notices() + fullTiers() }
+    func all() throws -> [Finding] { try policyFindings() + nearlyFullTierFindings() }
 
-    private func notices() throws -> [Finding] {
+    private func policyFindings() throws -> [Finding] {
         try store.withIndex(PolicyGroup.self) { index, txn in
             var accounts: Set<AccountID> = []
             for case .notice(_, let account) in index.entries.keys where scope.includes(account) {
@@ -21,21 +21,21 @@ struct ParameterFindings {
             }
             var findings: [Finding] = []
             for notice in PolicyGroup.Notice.allCases {
-                var remaining = scope.listedTotalMax
+                var remainingCount = scope.listedTotalMax
                 for account in accounts.sorted() {
-                    let due = index.entries(of: .notice(notice, account), before: now)
-                    let listed = due.prefix(min(remaining, scope.listedMax))
-                    remaining -= listed.count
-                    for entry in listed {
+                    let dueEntries = index.entries(of: .notice(notice, account), before: now)
+                    let listedEntries = dueEntries.prefix(min(remainingCount, scope.listedMax))
+                    remainingCount -= listedEntries.count
+                    for entry in listedEntries {
                         if let record = try store.parameter(at: entry.key.span.bytes, in: txn) {
                             findings.append(finding(notice, record, entry.time))
                         }
                     }
-                    guard due.count > listed.count else { continue }
-                    let rest = Finding(
+                    guard dueEntries.count > listedEntries.count else { continue }
+                    let overflowTemplate = Finding(
                         notice.code, notice.severity, owner: .account(account), text: "", advice: "",
                         isConfidential: true)
-                    findings.append(rest.overflow(due.count - listed.count))
+                    findings.append(overflowTemplate.overflow(dueEntries.count - listedEntries.count))
                 }
             }
             return findings
@@ -44,33 +44,35 @@ struct ParameterFindings {
 
     private func finding(_ notice: PolicyGroup.Notice, _ record: ParameterRecord, _ since: Timestamp) -> Finding {
         let arn = record.id.arn(in: store.scope)
-        let put = ["ssm", "put-parameter", "--name", record.id.name.path, "--overwrite", "--value", "file://FILE"]
-        let isOverdue = record.current.expiration.map { $0 <= now } ?? false
-        let (text, words) =
+        let putArguments = [
+            "ssm", "put-parameter", "--name", record.id.name.path, "--overwrite", "--value", "file://FILE",
+        ]
+        let isOverdue = record.currentVersion.expiration.map { $0 <= now } ?? false
+        let (text, commandArguments) =
             switch notice {
             case .expiresSoon where isOverdue:
                 (
                     "The parameter has expired. If the cluster was restored, its deletion only waits.",
-                    put + ["--policies", "file://POLICIES"]
+                    putArguments + ["--policies", "file://POLICIES"]
                 )
             case .expiresSoon:
                 (
-                    "The parameter will be deleted at \(record.current.expiration?.isoText ?? "its expiration").",
-                    put + ["--policies", "file://POLICIES"]
+                    "The parameter will be deleted at \(record.currentVersion.expiration?.isoText ?? "its expiration").",
+                    putArguments + ["--policies", "file://POLICIES"]
                 )
             case .unchanged:
                 (
-                    "The parameter has not changed since \(record.current.createdAt.isoText), which is longer than its policy allows.",
-                    put
+                    "The parameter has not changed since \(record.currentVersion.createdAt.isoText), which is longer than its policy allows.",
+                    putArguments
                 )
             }
         return Finding(
             notice.code, notice.severity, subject: arn, owner: .resource(record.id.account, arn: arn),
-            text: text, advice: AWSCommand.text(in: record.id.account, words), since: since,
-            expires: notice == .expiresSoon ? record.current.expiration : nil, isConfidential: true)
+            text: text, advice: AWSCommand.text(in: record.id.account, commandArguments), since: since,
+            expires: notice == .expiresSoon ? record.currentVersion.expiration : nil, isConfidential: true)
     }
 
-    private func fullTiers() throws -> [Finding] {
+    private func nearlyFullTierFindings() throws -> [Finding] {
         try store.parameterCounts().flatMap { account, counts in
             ParameterTier.allCases.filter { counts[$0] >= $0.parametersMax / 10 * 9 }.map { tier in
                 Finding(

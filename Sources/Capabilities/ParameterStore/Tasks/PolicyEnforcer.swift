@@ -19,19 +19,19 @@ struct PolicyEnforcer: LeaderTask {
         for round in 0... {
             let store = state.store
             let now = state.now
-            var applied = 0
+            var appliedCount = 0
             do {
                 let commands = try await runBlocking {
                     try Self.commands(in: store, at: now, prunesRemovals: round.isMultiple(of: Self.roundsPerPrune))
                 }
-                applied = await state.propose(all: commands, at: now)
+                appliedCount = await state.propose(all: commands, at: now)
             } catch {
                 logger.warning("the policies of parameters cannot be read", metadata: ["error": "\(error)"])
                 await state.sleep(Self.interval * 60)
             }
             // Until queries see the changes, the next round would find the same parameters.
-            if applied > 0 { await state.waitUntilVisibleOrStalled() }
-            if applied < Self.commandsMax { await state.sleep(Self.interval) }
+            if appliedCount > 0 { await state.waitUntilVisibleOrStalled() }
+            if appliedCount < Self.commandsMax { await state.sleep(Self.interval) }
             if Task.isCancelled { return }
         }
     }
@@ -40,18 +40,18 @@ struct PolicyEnforcer: LeaderTask {
         account: AccountID, command: Command
     )] {
         let hold = try store.deletionHold(at: now)
-        let due = try store.withIndex(PolicyGroup.self) { index, txn in
+        let dueIDs = try store.withIndex(PolicyGroup.self) { index, txn in
             let entries = index.entries(of: .pending, before: now).filter { entry in
                 guard let hold, let expiration = index.time(of: entry.key, in: .expiration) else { return true }
-                return expiration > hold.through
+                return expiration > hold.dueUpTo
             }
             return try entries.prefix(commandsMax).compactMap {
                 try store.parameter(at: $0.key.span.bytes, in: txn)?.id
             }
         }
-        let removed =
+        let expiredRemovals =
             prunesRemovals ? try store.expiredRemovals(of: ChangedParameter.self, by: now, limit: commandsMax) : []
-        return due.map { ($0.account, .parameters(.enforcePolicies($0))) }
-            + removed.map { ($0.id.account, .parameters(.forgetRemovals)) }
+        return dueIDs.map { ($0.account, .parameters(.enforcePolicies($0))) }
+            + expiredRemovals.map { ($0.id.account, .parameters(.forgetRemovals)) }
     }
 }

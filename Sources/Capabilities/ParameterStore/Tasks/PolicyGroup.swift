@@ -4,6 +4,7 @@ internal import State
 /// Indexes parameters by the due times of their policies. The index is in memory only, since an LMDB key would expose
 /// the time in plaintext.
 enum PolicyGroup: RowGroup {
+    /// A kind of finding that a parameter's policies can cause.
     enum Notice: CaseIterable {
         case expiresSoon
         case unchanged
@@ -29,13 +30,14 @@ enum PolicyGroup: RowGroup {
             throw StoreError.corrupted(table: table.name)
         }
         var times: [(Self, Timestamp)] = []
-        for policy in record.current.policies {
-            guard let time = record.current.time(of: policy.rule) else { continue }
+        for policy in record.currentVersion.policies {
+            guard let time = record.currentVersion.dueTime(of: policy.rule) else { continue }
             if !policy.isFinished { times.append((.pending, time)) }
             if case .expiration = policy.rule {
-                let life = max(0, time.millisecondsSince1970 - record.current.createdAt.millisecondsSince1970)
-                let notice = time.adding(milliseconds: -min(life / 4, noticeMillisecondsMax))
-                times += [(.expiration, time), (.notice(.expiresSoon, record.id.account), notice)]
+                let lifetimeMilliseconds = max(
+                    0, time.millisecondsSince1970 - record.currentVersion.createdAt.millisecondsSince1970)
+                let noticeTime = time.adding(milliseconds: -min(lifetimeMilliseconds / 4, noticeMillisecondsMax))
+                times += [(.expiration, time), (.notice(.expiresSoon, record.id.account), noticeTime)]
             }
             if case .expirationNotification = policy.rule {
                 times.append((.notice(.expiresSoon, record.id.account), time))

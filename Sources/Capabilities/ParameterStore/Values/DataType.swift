@@ -44,7 +44,7 @@ enum DataType: UInt8, CaseIterable, Sendable {
     private func accepts(_ text: UnsafeRawBufferPointer) -> Bool {
         func matches(_ pattern: String) -> Bool { JavaPattern(pattern)?.match(on: text) == .matches }
         // RFC 1123, section 2.1.
-        let host = #"(?=.{1,253}\z)(?:(?!-)[A-Za-z0-9-]{1,63}(?<!-)(?:\.|\z))+"#
+        let hostnamePattern = #"(?=.{1,253}\z)(?:(?!-)[A-Za-z0-9-]{1,63}(?<!-)(?:\.|\z))+"#
         return switch self {
         case .text, .integration: true
         case .image: matches("ami-[0-9a-f]{8}(?:[0-9a-f]{9})?")
@@ -54,8 +54,8 @@ enum DataType: UInt8, CaseIterable, Sendable {
         case .integer: matches("[+-]?[0-9]+")
         case .float: matches(#"[+-]?(?:[0-9]++\.?[0-9]*+|\.[0-9]++)(?:[eE][+-]?[0-9]+)?"#)
         case .binary: text.count.isMultiple(of: 4) && matches("[A-Za-z0-9+/]++={0,2}")
-        case .hostname: matches(host)
-        case .email: matches(#"[\w.!#$%&'*+/=?^`{|}~-]{1,64}@"# + host)
+        case .hostname: matches(hostnamePattern)
+        case .email: matches(#"[\w.!#$%&'*+/=?^`{|}~-]{1,64}@"# + hostnamePattern)
         case .ipv4Address: Self.isAddress(text, of: AF_INET)
         case .ipv6Address: Self.isAddress(text, of: AF_INET6)
         case .url: matches(#"[A-Za-z][A-Za-z0-9+.-]*+://[^\s/?#]++\S*+"#)
@@ -66,9 +66,9 @@ enum DataType: UInt8, CaseIterable, Sendable {
 
     private static func isAddress(_ text: UnsafeRawBufferPointer, of family: Int32) -> Bool {
         var address = in6_addr()
-        let terminated = SecretBytes(count: text.count + 1) { $0.copyMemory(from: text) }
+        let cString = SecretBytes(count: text.count + 1) { $0.copyMemory(from: text) }
         return !text.contains(0)
-            && terminated.withUnsafeBytes {
+            && cString.withUnsafeBytes {
                 inet_pton(family, $0.assumingMemoryBound(to: CChar.self).baseAddress, &address)
             } == 1
     }
@@ -80,9 +80,9 @@ enum DataType: UInt8, CaseIterable, Sendable {
             json.copyMemory(from: text)
             var offset = 0
             var isInString = false
-            var comma = Int?.none
+            var pendingCommaOffset = Int?.none
             func isAt(_ word: String) -> Bool { offset < text.count && text[offset...].starts(with: word.utf8) }
-            func blank(_ count: Int) {
+            func replaceWithSpaces(_ count: Int) {
                 for _ in 0..<count {
                     json[offset] = UInt8(ascii: " ")
                     offset += 1
@@ -93,14 +93,14 @@ enum DataType: UInt8, CaseIterable, Sendable {
                     isInString = !isAt("\"")
                     offset += isAt("\\") ? 2 : 1
                 } else if isAt("//") {
-                    while offset < text.count, !isAt("\n") { blank(1) }
+                    while offset < text.count, !isAt("\n") { replaceWithSpaces(1) }
                 } else if isAt("/*") {
-                    blank(2)
-                    while offset < text.count, !isAt("*/") { blank(1) }
-                    if isAt("*/") { blank(2) } else { isComplete = false }
+                    replaceWithSpaces(2)
+                    while offset < text.count, !isAt("*/") { replaceWithSpaces(1) }
+                    if isAt("*/") { replaceWithSpaces(2) } else { isComplete = false }
                 } else {
-                    if let comma, isAt("]") || isAt("}") { json[comma] = UInt8(ascii: " ") }
-                    if text[offset] > UInt8(ascii: " ") { comma = isAt(",") ? offset : nil }
+                    if let pendingCommaOffset, isAt("]") || isAt("}") { json[pendingCommaOffset] = UInt8(ascii: " ") }
+                    if text[offset] > UInt8(ascii: " ") { pendingCommaOffset = isAt(",") ? offset : nil }
                     isInString = isAt("\"")
                     offset += 1
                 }

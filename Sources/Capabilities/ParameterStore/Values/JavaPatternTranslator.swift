@@ -7,13 +7,13 @@ struct JavaPatternTranslator {
         "Space",
     ]
     /// Properties that PCRE2 knows by another name.
-    private static let properties = [
+    private static let propertyAliases = [
         "Letter": "L", "Digit": "Nd", "Punctuation": "P", "Control": "Cc", "javaLowerCase": "Lowercase",
         "javaUpperCase": "Uppercase",
         "javaLetter": "L", "javaDigit": "Nd",
     ]
     /// Unicode blocks, which PCRE2 does not support. Keyed by name in lower case, without separators.
-    private static let blocks: [String: ClosedRange<UInt32>] = [
+    private static let unicodeBlocks: [String: ClosedRange<UInt32>] = [
         "basiclatin": 0...0x7F, "latin1supplement": 0x80...0xFF, "latinextendeda": 0x100...0x17F,
         "latinextendedb": 0x180...0x24F,
         "greek": 0x370...0x3FF, "cyrillic": 0x400...0x4FF, "hebrew": 0x590...0x5FF, "arabic": 0x600...0x6FF,
@@ -27,7 +27,7 @@ struct JavaPatternTranslator {
 
     private var rest: Substring.UnicodeScalarView
     /// A stack with the whole pattern and each open group. Items are characters, classes, groups, quantifiers and `|`.
-    private var levels: [(opening: String, items: [String])] = [("", [])]
+    private var groupStack: [(opening: String, items: [String])] = [("", [])]
     private var usesUnicodeClasses = false
     private var subroutineCount = 0
     /// A subroutine adds a capture group, which would change the numbers that backreferences use.
@@ -43,8 +43,8 @@ struct JavaPatternTranslator {
             if take("(*") { return nil }
             if take("(") {
                 let opening = groupOpening()
-                if opening.hasSuffix(")") { append(opening) } else { levels.append((opening, [])) }
-            } else if next == ")", levels.count > 1 {
+                if opening.hasSuffix(")") { append(opening) } else { groupStack.append((opening, [])) }
+            } else if next == ")", groupStack.count > 1 {
                 rest.removeFirst()
                 closeGroup()
             } else if next == "[" {
@@ -57,10 +57,10 @@ struct JavaPatternTranslator {
                 append(takeQuantifier()?.text ?? String(rest.removeFirst()))
             }
         }
-        return (usesUnicodeClasses ? "(*UCP)" : "") + levels.map { $0.opening + $0.items.joined() }.joined()
+        return (usesUnicodeClasses ? "(*UCP)" : "") + groupStack.map { $0.opening + $0.items.joined() }.joined()
     }
 
-    private mutating func append(_ item: String) { levels[levels.count - 1].items.append(item) }
+    private mutating func append(_ item: String) { groupStack[groupStack.count - 1].items.append(item) }
 
     private mutating func take(_ word: String) -> Bool {
         guard rest.starts(with: word.unicodeScalars) else { return false }
@@ -104,32 +104,32 @@ struct JavaPatternTranslator {
     }
 
     private mutating func closeGroup() {
-        let (opening, items) = levels.removeLast()
+        let (opening, items) = groupStack.removeLast()
         let isLookbehind = opening == "(?<=" || opening == "(?<!"
         let group = opening + (isLookbehind ? Self.expandToFixedLengths(items) ?? items.joined() : items.joined()) + ")"
-        guard let count = takeQuantifier() else { return append(group) }
-        guard count.range.upperBound > Self.copiesMax, !hasBackreference else {
+        guard let quantifier = takeQuantifier() else { return append(group) }
+        guard quantifier.range.upperBound > Self.copiesMax, !hasBackreference else {
             append(group)
-            return append(count.text)
+            return append(quantifier.text)
         }
         subroutineCount += 1
         append("(?<conclave\(subroutineCount)>\(group)){0}(?&conclave\(subroutineCount))")
-        append(count.text)
+        append(quantifier.text)
     }
 
     /// PCRE2 needs a fixed length for each alternative of a lookbehind, so `a{1,3}` becomes `a{1}|a{2}|a{3}`.
     private static func expandToFixedLengths(_ items: [String]) -> String? {
-        var all: [String] = []
+        var alternatives: [String] = []
         for branch in items.split(separator: "|", omittingEmptySubsequences: false) {
             var variants = [""]
             for item in branch {
                 let range = repetitionRange(item)
-                guard variants.count * (range?.count ?? 1) + all.count <= alternativesMax else { return nil }
+                guard variants.count * (range?.count ?? 1) + alternatives.count <= alternativesMax else { return nil }
                 variants = variants.flatMap { start in range?.map { "\(start){\($0)}" } ?? [start + item] }
             }
-            all += variants
+            alternatives += variants
         }
-        return all.joined(separator: "|")
+        return alternatives.joined(separator: "|")
     }
 
     // MARK: Classes and escapes
@@ -158,11 +158,11 @@ struct JavaPatternTranslator {
             return (text + "\\E", false)
         }
         if rest.starts(with: "\\u".unicodeScalars) {
-            guard var number = takeCodeUnit() else { return nil }
-            if (0xD800..<0xDC00).contains(number), let low = takeCodeUnit() {
-                number = 0x10000 + ((number & 0x3FF) << 10) + (low & 0x3FF)
+            guard var codePoint = takeCodeUnit() else { return nil }
+            if (0xD800..<0xDC00).contains(codePoint), let low = takeCodeUnit() {
+                codePoint = 0x10000 + ((codePoint & 0x3FF) << 10) + (low & 0x3FF)
             }
-            return ("\\x{\(String(number, radix: 16))}", false)
+            return ("\\x{\(String(codePoint, radix: 16))}", false)
         }
         if take("\\0") {
             let digits = rest.prefix(rest.first.map { $0 <= "3" } == true ? 3 : 2).prefix { ("0"..."7").contains($0) }
@@ -195,15 +195,15 @@ struct JavaPatternTranslator {
         func range(_ low: UInt32, _ high: UInt32) -> String {
             "\\x{\(String(low, radix: 16))}-\\x{\(String(high, radix: 16))}"
         }
-        let plain = name.hasPrefix("Is") ? String(name.dropFirst(2)) : name
+        let baseName = name.hasPrefix("Is") ? String(name.dropFirst(2)) : name
         if posixClasses.contains(name) { return inClass("[:\(isNegated ? "^" : "")\(name.lowercased()):]") }
         if name.hasPrefix("In"),
-            let block = blocks[name.dropFirst(2).lowercased().filter { $0.isLetter || $0.isNumber }]
+            let block = unicodeBlocks[name.dropFirst(2).lowercased().filter { $0.isLetter || $0.isNumber }]
         {
             guard isNegated else { return inClass(range(block.lowerBound, block.upperBound)) }
             return inClass(
                 (block.lowerBound > 0 ? range(0, block.lowerBound - 1) : "") + range(block.upperBound + 1, 0x10FFFF))
         }
-        return "\\\(isNegated ? "P" : "p"){\(properties[plain] ?? plain)}"
+        return "\\\(isNegated ? "P" : "p"){\(propertyAliases[baseName] ?? baseName)}"
     }
 }

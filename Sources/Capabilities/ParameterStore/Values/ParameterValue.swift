@@ -21,7 +21,7 @@ enum ParameterValue: Equatable, Sendable {
         if let material {
             self = .underKMSKey(
                 reference: material.reference,
-                blob: material.encrypt(plaintext, context: EncryptionContext(parameter: arn).texts))
+                blob: material.encrypt(plaintext, context: EncryptionContext(parameter: arn).flattenedPairs))
         } else {
             self = .underDefaultKey(keyring.encrypt(plaintext, for: ValueContext(parameter: arn, createdAt: time)))
         }
@@ -57,17 +57,20 @@ extension ParameterVersion {
             return try keyring.decrypt(value, for: ValueContext(parameter: arn, createdAt: createdAt))
         case .underKMSKey(let reference, let blob):
             guard let material else { throw .unknownKey(reference: reference) }
-            return try material.decrypt(blob, context: EncryptionContext(parameter: arn).texts)
+            return try material.decrypt(blob, context: EncryptionContext(parameter: arn).flattenedPairs)
         }
     }
 
     /// Rewraps the data key under the cluster's current keys. KMS key material is rewrapped separately.
-    fileprivate mutating func rewrapDataKey(of id: ParameterID, in step: Transition) throws {
-        guard case .underDefaultKey(let old) = value, step.isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes) else {
+    fileprivate mutating func rewrapDataKey(of id: ParameterID, in transition: Transition) throws {
+        guard case .underDefaultKey(let encryptedValue) = value,
+            transition.isWrappedUnderOldTerm(encryptedValue.wrappedDataKey.span.bytes)
+        else {
             return
         }
-        let context = ValueContext(parameter: id.arn(in: step.store.scope), createdAt: createdAt)
-        value = .underDefaultKey(try step.store.keyring.rewrap(old, for: context, term: step.keyTerm))
+        let context = ValueContext(parameter: id.arn(in: transition.store.scope), createdAt: createdAt)
+        value = .underDefaultKey(
+            try transition.store.keyring.rewrap(encryptedValue, for: context, term: transition.keyTerm))
     }
 }
 
@@ -85,28 +88,28 @@ extension ValueContext {
 
 /// Rewraps the data keys of values during a rotation of the cluster's keys.
 extension SweepRule {
-    static let parameters = rewrapping(.parameters) { row, step, bytes in
+    static let parameters = rewrapping(.parameters) { row, transition, bytes in
         var record = try ParameterRecord(decoding: row.span.bytes)
-        try record.current.rewrapDataKey(of: record.id, in: step)
+        try record.currentVersion.rewrapDataKey(of: record.id, in: transition)
         record.encode(to: &bytes)
     }
 
-    static let parameterVersions = rewrapping(.parameterVersions) { row, step, bytes in
+    static let parameterVersions = rewrapping(.parameterVersions) { row, transition, bytes in
         guard row != OlderVersion.lostRow else { return bytes += row }
         var older = try OlderVersion(decoding: row.span.bytes)
-        try older.version.rewrapDataKey(of: older.id, in: step)
+        try older.version.rewrapDataKey(of: older.id, in: transition)
         older.encode(to: &bytes)
     }
 
     private static func rewrapping(
-        _ table: SweptTable, _ renew: @escaping @Sendable ([UInt8], Transition, inout [UInt8]) throws -> Void
+        _ table: SweptTable, _ rewrap: @escaping @Sendable ([UInt8], Transition, inout [UInt8]) throws -> Void
     ) -> SweepRule {
         SweepRule(table, allowsConcurrentReads: true) { row, transition, txn in
-            try transition.reseal(row, in: &txn) { plaintext, step in
+            try transition.reseal(row, in: &txn) { plaintext, currentTransition in
                 var bytes: [UInt8] = []
-                try renew(plaintext, step, &bytes)
+                try rewrap(plaintext, currentTransition, &bytes)
                 return bytes
-            }.effort
+            }.cost
         }
     }
 }
@@ -129,17 +132,17 @@ extension StateStore {
 
     /// Decrypts every version of every parameter.
     func verifyAllParameters() throws -> TableCheck {
-        var check = TableCheck(rowCount: 0, valueCount: 0, lostValueCount: 0)
+        var check = TableCheck(rowCount: 0, valueCount: 0, destroyedValueCount: 0)
         try environment.read { txn in
             try tables.parameters.raw.forEach(in: txn) { key, sealed in
                 let record = try parameter(sealed: sealed, at: key)
                 check.rowCount += 1
-                for number in record.versions {
+                for number in record.retainedVersions {
                     guard let version = try version(number, of: record, in: txn) else { continue }
                     if try checkValue(of: version, in: record, txn) {
                         check.valueCount += 1
                     } else {
-                        check.lostValueCount += 1
+                        check.destroyedValueCount += 1
                     }
                 }
                 return .continue

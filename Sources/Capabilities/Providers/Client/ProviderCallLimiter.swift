@@ -3,7 +3,7 @@
 struct ProviderCallLimiter: Sendable {
     static let inFlightCountMax = 64
     /// The sustained rate is one call per this interval.
-    static let spacing = Duration.milliseconds(50)
+    static let callInterval = Duration.milliseconds(50)
     static let burstCount = 100
 
     private var inFlightCount = 0
@@ -12,10 +12,12 @@ struct ProviderCallLimiter: Sendable {
 
     /// - Returns: Whether the call may be made. If so, ``end()`` must be called afterwards.
     mutating func begin(at now: ContinuousClock.Instant) -> Bool {
-        let due = max(refilledAt ?? now, now) + Self.spacing
-        guard inFlightCount < Self.inFlightCountMax, due <= now + Self.spacing * Self.burstCount else { return false }
+        let nextRefilledAt = max(refilledAt ?? now, now) + Self.callInterval
+        guard inFlightCount < Self.inFlightCountMax, nextRefilledAt <= now + Self.callInterval * Self.burstCount else {
+            return false
+        }
         inFlightCount += 1
-        refilledAt = due
+        refilledAt = nextRefilledAt
         return true
     }
 

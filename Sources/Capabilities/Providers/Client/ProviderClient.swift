@@ -7,7 +7,7 @@ internal import NIOCore
 internal import TLS
 
 /// An identity provider's HTTP response. It is never a redirect.
-package struct ProviderAnswer: Sendable {
+package struct ProviderResponse: Sendable {
     package let status: Int
     package let body: SecretBytes
 
@@ -20,7 +20,7 @@ package struct ProviderAnswer: Sendable {
 struct ProviderClient: Sendable {
     /// The timeout for a whole request, from DNS lookup to the last byte. AWS allows providers the same time.
     static let timeoutSeconds: Int64 = 5
-    static let answerByteCountMax = 256 << 10
+    static let responseByteCountMax = 256 << 10
 
     let rule: ProviderRule
 
@@ -33,17 +33,19 @@ struct ProviderClient: Sendable {
                 ? "; it needs a token that it accepts, in --token-file" : ""
             throw ProviderFailure(.badAnswer, "\(url) answers with status \(answer.status)\(advice)")
         }
-        return answer.body.revealed
+        return answer.body.unwipedString
     }
 
     /// Sends a POST if there is a form, and otherwise a GET.
     func send(to text: String, authorization: String?, form: [(name: String, value: String)]?)
-        async throws(ProviderFailure) -> ProviderAnswer
+        async throws(ProviderFailure) -> ProviderResponse
     {
         let url = try rule.requireAllowed(text)
         // Kubernetes answers 406 unless the type of a key set is accepted (RFC 7517, section 8.5).
-        let types = "application/json, application/jwk-set+json"
-        var headers = [(name: "host", value: url.endpoint.hostHeader), ("accept", types), ("user-agent", "conclave")]
+        let acceptedTypes = "application/json, application/jwk-set+json"
+        var headers = [
+            (name: "host", value: url.endpoint.hostHeader), ("accept", acceptedTypes), ("user-agent", "conclave"),
+        ]
         if let authorization {
             // An access token comes from the provider, so it may contain any characters.
             guard authorization.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
@@ -57,8 +59,8 @@ struct ProviderClient: Sendable {
         let answer: ClientResponse
         switch await Self.withTimeout({ [headers] in try await exchange(with: url, headers: headers, body: body) }) {
         case .success(let received)?: answer = received
-        case .failure(let error as ClientFailure)? where error.isTooLong:
-            throw ProviderFailure(.badAnswer, "\(text) answers with more than \(Self.answerByteCountMax >> 10) KiB")
+        case .failure(let error as ClientFailure)? where error.isResponseTooLong:
+            throw ProviderFailure(.badAnswer, "\(text) answers with more than \(Self.responseByteCountMax >> 10) KiB")
         case .failure(let error)?: throw ProviderFailure(.unreachable, "\(error)")
         case nil:
             throw ProviderFailure(
@@ -68,7 +70,7 @@ struct ProviderClient: Sendable {
             throw ProviderFailure(
                 .badAnswer, "\(text) answers with a redirect (status \(answer.status)), and nodes follow none")
         }
-        return ProviderAnswer(status: answer.status, body: answer.body)
+        return ProviderResponse(status: answer.status, body: answer.body)
     }
 
     private func exchange(with url: HTTPSURL, headers: [(name: String, value: String)], body: String?) async throws
@@ -77,8 +79,8 @@ struct ProviderClient: Sendable {
         let connection = try await HTTPSConnection.open(
             url.endpoint, dialing: url.endpoint.address.host,
             context: try TLSContext.apiClient(trusting: rule.authorities),
-            advice: "give the provider's CA with --ca-file", answerTimeout: .seconds(2 * Self.timeoutSeconds),
-            answerByteCountMax: Self.answerByteCountMax)
+            advice: "give the provider's CA with --ca-file", responseTimeout: .seconds(2 * Self.timeoutSeconds),
+            responseByteCountMax: Self.responseByteCountMax)
         do {
             try Task.checkCancellation()
             let answer =
@@ -119,14 +121,14 @@ struct ProviderClient: Sendable {
     /// cannot leak another secret.
     private func bearerToken() throws(ProviderFailure) -> String? {
         guard let file = rule.tokenFile else { return nil }
-        let words: [Substring]
-        do { words = try PrivateFile.readText(file).revealed.split(whereSeparator: \.isWhitespace) } catch {
+        let tokens: [Substring]
+        do { tokens = try PrivateFile.readText(file).unwipedString.split(whereSeparator: \.isWhitespace) } catch {
             throw ProviderFailure(.unreachable, "the node cannot read --token-file: \(error)")
         }
-        guard words.count == 1, words[0].hasPrefix("eyJ"), words[0].split(separator: ".").count == 3 else {
+        guard tokens.count == 1, tokens[0].hasPrefix("eyJ"), tokens[0].split(separator: ".").count == 3 else {
             throw ProviderFailure(
                 .unreachable, "'\(file)' of --token-file holds no JWT, such as the token of a service account")
         }
-        return String(words[0])
+        return String(tokens[0])
     }
 }

@@ -11,14 +11,15 @@ struct ProviderRule: Codable, Equatable, Sendable {
     static let refreshSecondsDefault: Int64 = 300
     static let hostCountMax = 16
     static let issuerByteCountMax = 255
+    /// Maximum size of a URL, host or file path.
     static let textByteCountMax = 1_024
-    static let authoritiesByteCountMax = 256 << 10
+    static let caByteCountMax = 256 << 10
 
     /// The provider's URL.
     var issuer: String
     /// Allowed `HOST:PORT` addresses, in addition to those of ``issuer`` and ``keysURL``.
     var hosts: [String] = []
-    /// CA certificates in PEM format; nil uses the system's CAs.
+    /// The CA certificates in PEM format; nil uses the system's CAs. The property's name is also its JSON key.
     var authorities: String?
     /// The path of a bearer token file on every node. The token is sent only with requests for this issuer's discovery
     /// document and keys.
@@ -31,12 +32,12 @@ struct ProviderRule: Codable, Equatable, Sendable {
 
     /// The canonical name of an issuer, which is the same for all its spellings; nil if the issuer is invalid or too
     /// long.
-    static func name(of issuer: String) -> String? {
+    static func canonicalName(of issuer: String) -> String? {
         issuer.utf8.count <= issuerByteCountMax ? Issuer(url: issuer)?.name : nil
     }
 
     /// Parses `HOST` or `HOST:PORT`.
-    static func address(_ text: String) -> NodeAddress? {
+    static func parseAddress(_ text: String) -> NodeAddress? {
         NodeAddress(text.lowercased()) ?? NodeAddress("\(text.lowercased()):443")
     }
 
@@ -44,16 +45,16 @@ struct ProviderRule: Codable, Equatable, Sendable {
 
     /// All addresses that nodes may connect to, without duplicates.
     var addresses: [NodeAddress] {
-        let own = [issuer, keysURL].compactMap { $0.flatMap { HTTPSURL($0) }?.endpoint.address.description }
+        let issuerAddresses = [issuer, keysURL].compactMap { $0.flatMap { HTTPSURL($0) }?.endpoint.address.description }
         var seen: Set<NodeAddress> = []
-        return (own + hosts).compactMap(Self.address).filter { seen.insert($0).inserted }
+        return (issuerAddresses + hosts).compactMap(Self.parseAddress).filter { seen.insert($0).inserted }
     }
 
     /// Returns the URL if nodes may call it. Hosts are compared as text: names are not resolved, and a name does not
     /// cover its subdomains.
     func requireAllowed(_ text: String) throws(ProviderFailure) -> HTTPSURL {
         guard text.utf8.count <= Self.textByteCountMax, let url = HTTPSURL(text),
-            let address = Self.address(url.endpoint.address.description)
+            let address = Self.parseAddress(url.endpoint.address.description)
         else {
             throw ProviderFailure(
                 .notAllowed, "\(issuer) names '\(text.prefix(200))', which is not a URL like https://HOST:PORT/PATH")
@@ -65,13 +66,13 @@ struct ProviderRule: Codable, Equatable, Sendable {
         return url
     }
 
-    /// - Parameter takesShortSchedules: Allows refresh intervals below one minute, for testing.
+    /// - Parameter allowsShortIntervals: Allows refresh intervals below one minute, for testing.
     /// - Returns: What is wrong with the rule, in terms of the command-line flags; nil if the rule is valid.
-    func validationError(takesShortSchedules: Bool) -> String? {
-        guard Self.name(of: issuer) != nil, issuer.hasPrefix("https://"), HTTPSURL(issuer) != nil else {
+    func validationError(allowsShortIntervals: Bool) -> String? {
+        guard Self.canonicalName(of: issuer) != nil, issuer.hasPrefix("https://"), HTTPSURL(issuer) != nil else {
             return "the issuer must be a URL of at most 255 characters without a query, like https://gitlab.example.org"
         }
-        if let host = hosts.first(where: { Self.address($0) == nil }) {
+        if let host = hosts.first(where: { Self.parseAddress($0) == nil }) {
             return
                 "--allow-host takes HOST or HOST:PORT, without https:// and without wildcards, not '\(host.prefix(100))'"
         }
@@ -84,10 +85,10 @@ struct ProviderRule: Codable, Equatable, Sendable {
         if let tokenFile, !tokenFile.hasPrefix("/") || tokenFile.utf8.count > Self.textByteCountMax {
             return "--token-file must be an absolute path, which every node reads"
         }
-        if authorities?.utf8.count ?? 0 > Self.authoritiesByteCountMax {
+        if authorities?.utf8.count ?? 0 > Self.caByteCountMax {
             return "--ca-file has more than 256 KiB; give the provider's CA alone"
         }
-        return ((takesShortSchedules ? 1 : 60)...86_400).contains(refreshSeconds)
+        return ((allowsShortIntervals ? 1 : 60)...86_400).contains(refreshSeconds)
             ? nil : "--every must be between 1m and 24h"
     }
 }

@@ -8,12 +8,16 @@ extension IdentityProviders {
     /// hosts and CA from `settings`.
     package func allowForSignIn(_ issuer: String, _ settings: ProviderConnectionSettings) async throws {
         var rule = ProviderRule(issuer: issuer, isImplied: true)
-        if let own = try ProviderRule.name(of: issuer).flatMap(handle.store.providerRule), !own.isImplied { rule = own }
+        if let operatorRule = try ProviderRule.canonicalName(of: issuer).flatMap(handle.store.providerRule),
+            !operatorRule.isImplied
+        {
+            rule = operatorRule
+        }
         guard rule.keysURL == nil else { throw OperatorError("\(ProviderFailure.skipsDiscovery(issuer: issuer))") }
         rule.hosts += settings.hosts.filter { !rule.hosts.contains($0) }
         rule.authorities = settings.authorities ?? rule.authorities
-        // The interval is either the default or has already been validated.
-        if let problem = rule.validationError(takesShortSchedules: true) { throw OperatorError(problem) }
+        // Skips the minimum refresh interval, because the interval is either the default or has already been validated.
+        if let problem = rule.validationError(allowsShortIntervals: true) { throw OperatorError(problem) }
         try await allow(rule, published: nil)
     }
 
@@ -21,13 +25,15 @@ extension IdentityProviders {
     /// operator rule instead.
     ///
     /// - Parameter issuer: The issuer that sign-in uses now, if any.
-    package func releaseSignInIssuers(except issuer: String?, _ directory: IdentityDirectory) async throws {
-        for (name, _) in try handle.store.providerRecords() where name != issuer.flatMap(ProviderRule.name) {
+    package func removeUnusedSignInRules(except issuer: String?, _ identities: IdentityCache) async throws {
+        for (name, _) in try handle.store.providerRecords() where name != issuer.flatMap(ProviderRule.canonicalName) {
             guard var rule = try handle.store.providerRule(name), rule.isImplied else { continue }
             let servesPods =
-                try handle.store.podTrust().map { $0.usesFetchedKeys && ProviderRule.name(of: $0.issuer) == name }
+                try handle.store.podTrust().map {
+                    $0.usesFetchedKeys && ProviderRule.canonicalName(of: $0.issuer) == name
+                }
                 ?? false
-            if try servesPods || directory.providers(ofIssuer: rule.issuer).contains(where: { $0.keySet == nil }) {
+            if try servesPods || identities.providers(ofIssuer: rule.issuer).contains(where: { $0.keySet == nil }) {
                 rule.isImplied = false
                 try await allow(rule, published: nil)
             } else {
@@ -38,7 +44,7 @@ extension IdentityProviders {
 
     /// - Parameter rule: Must already be validated.
     func allow(_ rule: ProviderRule, published: PublishedDocuments?) async throws {
-        guard let name = ProviderRule.name(of: rule.issuer) else {
+        guard let name = ProviderRule.canonicalName(of: rule.issuer) else {
             throw OperatorError("'\(rule.issuer)' is not the URL of an issuer")
         }
         guard try await handle.proposeAndWait(Command(ProviderCommand.allow(name, rule, published))) == .done else {
@@ -49,7 +55,7 @@ extension IdentityProviders {
     }
 }
 
-extension IdentityDirectory {
+extension IdentityCache {
     /// Returns the providers for this issuer in all accounts.
     func providers(ofIssuer issuer: String) throws -> [OpenIDProvider] {
         try accountIDs().compactMap { try account($0)?.identities.openIDProvider(ofIssuer: issuer) }

@@ -33,39 +33,39 @@ enum IssuerRequest: AdminRequest {
         }
     }
 
-    func answer(_ providers: IdentityProviders, on node: NodeContext) async throws -> AdminHandler.Answer {
+    func answer(_ providers: IdentityProviders, on node: NodeContext) async throws -> AdminHandler.Response {
         let services = try node.services()
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         func summary(_ issuer: String) throws -> AllowedIssuer {
             try AllowedIssuer(try providers.rule(of: issuer), try providers.record(of: issuer).record, services)
         }
         do {
             switch self {
             case .list:
-                return AdminHandler.Answer(
+                return AdminHandler.Response(
                     json: AllowedIssuers(providers: try node.store.providerRecords().map { try summary($1.issuer) }))
             case .allow(let rule):
-                if let problem = rule.validationError(takesShortSchedules: services.takesShortSchedules) {
+                if let problem = rule.validationError(allowsShortIntervals: services.allowsShortSchedules) {
                     throw OperatorError(problem)
                 }
                 // Fetch first, so that a faulty rule does not replace a working one.
                 try await providers.allow(rule, published: try await FetchedProviderDocuments(by: rule).published)
-                return try await afterPropagation(AdminHandler.Answer(json: try summary(rule.issuer)), on: node)
+                return try await afterPropagation(AdminHandler.Response(json: try summary(rule.issuer)), on: node)
             case .refresh(let issuer):
                 _ = try await providers.refresh(issuer)
-                return try await afterPropagation(AdminHandler.Answer(json: try summary(issuer)), on: node)
+                return try await afterPropagation(AdminHandler.Response(json: try summary(issuer)), on: node)
             case .remove(let issuer):
-                _ = try await services.handle.proposeAndWait(
+                _ = try await services.stateHandle.proposeAndWait(
                     Command(ProviderCommand.remove(try providers.record(of: issuer).name)))
-                return try await afterPropagation(AdminHandler.Answer(), on: node)
+                return try await afterPropagation(AdminHandler.Response(), on: node)
             }
         } catch let failure as ProviderFailure { throw OperatorError("\(failure)") }
     }
 
-    private func afterPropagation(_ answer: AdminHandler.Answer, on node: NodeContext) async throws
-        -> AdminHandler.Answer
+    private func afterPropagation(_ answer: AdminHandler.Response, on node: NodeContext) async throws
+        -> AdminHandler.Response
     {
-        try await node.waitForPropagation().map { AdminHandler.Answer(error: $0) } ?? answer
+        try await node.waitForPropagation().map { AdminHandler.Response(error: $0) } ?? answer
     }
 }
 

@@ -20,7 +20,7 @@ struct ProviderCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the allowed providers, and their keys.",
             discussion: "Example:\n  conclave provider list")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             let json = try node.sendRequest(IssuerRequest.list)
@@ -42,7 +42,7 @@ struct ProviderCommands: AsyncParsableCommand {
                 Example:
                   conclave provider allow https://gitlab.example.org --ca-file company.pem
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: issuerHelp)
         var issuer: String
         @OptionGroup var options: ProviderOptions
@@ -64,10 +64,10 @@ struct ProviderCommands: AsyncParsableCommand {
                 refreshSeconds: try DurationText.seconds(every))
             // The node validates the interval's lower limit. The rest is validated here, so that the request is small
             // enough to reach the node.
-            if let problem = rule.validationError(takesShortSchedules: true) {
+            if let problem = rule.validationError(allowsShortIntervals: true) {
                 throw CommandFailure(description: problem)
             }
-            try show(.allow(rule), on: node)
+            try sendAndPrint(.allow(rule), on: node)
         }
     }
 
@@ -77,11 +77,11 @@ struct ProviderCommands: AsyncParsableCommand {
             abstract:
                 "Fetch a provider's keys now, from this node. A key that the provider has withdrawn stops working.",
             discussion: "Example:\n  conclave provider refresh https://gitlab.example.org")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: issuerHelp)
         var issuer: String
 
-        func run() async throws { try show(.refresh(issuer), on: node) }
+        func run() async throws { try sendAndPrint(.refresh(issuer), on: node) }
     }
 
     struct Remove: AsyncParsableCommand {
@@ -89,7 +89,7 @@ struct ProviderCommands: AsyncParsableCommand {
             commandName: "remove",
             abstract: "Stop calling a provider, and delete its fetched keys. Sessions that have begun go on.",
             discussion: "Example:\n  conclave provider remove https://gitlab.example.org")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: issuerHelp)
         var issuer: String
 
@@ -99,7 +99,7 @@ struct ProviderCommands: AsyncParsableCommand {
         }
     }
 
-    private static func show(_ request: IssuerRequest, on node: RunningNode) throws {
+    private static func sendAndPrint(_ request: IssuerRequest, on node: LocalNodeOptions) throws {
         let json = try node.sendRequest(request)
         if node.format == .json { return FileHandles.print(json) }
         FileHandles.print(try JSONText.value(AllowedIssuer.self, from: json).text)

@@ -6,7 +6,7 @@ internal import TLS
 package struct ProviderConnectionSettings: Codable, Equatable, Sendable {
     /// Allowed hosts in addition to the issuer's own.
     package var hosts: [String]
-    /// CA certificates in PEM format; nil uses the system's CAs.
+    /// The CA certificates in PEM format; nil uses the system's CAs. The property's name is also its JSON key.
     var authorities: String?
 }
 
@@ -31,11 +31,11 @@ package struct ProviderOptions: ParsableArguments {
         let begin = "-----BEGIN CERTIFICATE-----"
         let end = "-----END CERTIFICATE-----"
         var pem = ""
-        var isInside = false
+        var isInCertificate = false
         for line in try TextFile.readPEM(caFile).split(whereSeparator: \.isNewline).map({ String($0).trimmed }) {
-            if line == begin { isInside = true }
-            if isInside { pem += line + "\n" }
-            if line == end { isInside = false }
+            if line == begin { isInCertificate = true }
+            if isInCertificate { pem += line + "\n" }
+            if line == end { isInCertificate = false }
         }
         guard !pem.isEmpty, (try? TLSContext.apiClient(trusting: pem)) != nil else {
             throw CommandFailure(

@@ -21,7 +21,7 @@ package struct DiscoveryDocument: Sendable {
         guard let members = try? JSONReader.read(text.utf8.span.bytes), let issuer = members["issuer"]?.text else {
             throw failure("is no JSON object with an 'issuer'; check the issuer's URL")
         }
-        guard ProviderRule.name(of: issuer) == ProviderRule.name(of: rule.issuer) else {
+        guard ProviderRule.canonicalName(of: issuer) == ProviderRule.canonicalName(of: rule.issuer) else {
             throw failure("names another issuer, '\(issuer.prefix(255))'; give the URL that the provider's tokens have")
         }
         guard let keysURL = members["jwks_uri"]?.text else { throw failure("has no 'jwks_uri'") }
@@ -35,7 +35,7 @@ package struct DiscoveryDocument: Sendable {
     package var userinfoEndpoint: String? { url("userinfo_endpoint") }
 
     /// Returns the strings of an array member, or nil if the document has no such array.
-    package func list(_ name: String) -> [String]? {
+    package func stringArray(_ name: String) -> [String]? {
         if case .array(let values)? = members[name] { values.compactMap(\.text) } else { nil }
     }
 

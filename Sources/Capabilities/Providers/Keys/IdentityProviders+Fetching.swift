@@ -12,16 +12,18 @@ struct FetchedProviderDocuments: Sendable {
     /// - Throws: If a fetch fails or the set has no usable key, so that a broken provider cannot replace working keys.
     init(by rule: ProviderRule) async throws(ProviderFailure) {
         let client = ProviderClient(rule: rule)
-        let url = rule.keysURL
-        discovery = url == nil ? try DiscoveryDocument(try await client.document(at: rule.discoveryURL), of: rule) : nil
-        let keysURL = url ?? discovery?.keysURL ?? ""
+        let configuredKeysURL = rule.keysURL
+        discovery =
+            configuredKeysURL == nil
+            ? try DiscoveryDocument(try await client.document(at: rule.discoveryURL), of: rule) : nil
+        let keysURL = configuredKeysURL ?? discovery?.keysURL ?? ""
         let text = try await client.document(at: keysURL)
         do throws(JSONWebKeySetError) { keys = try JSONWebKeySet(text) } catch {
             throw ProviderFailure(.badAnswer, "\(keysURL): \(error)")
         }
     }
 
-    var published: PublishedDocuments { PublishedDocuments(discovery: discovery?.text, keySet: keys.text) }
+    var published: PublishedDocuments { PublishedDocuments(discovery: discovery?.text, keySet: keys.json) }
 }
 
 extension IdentityProviders {
@@ -43,7 +45,7 @@ extension IdentityProviders {
         // newer than both.
         for _ in 0..<3 {
             do { try await state.catchUpUnlessStalled() } catch { throw .unavailable(error) }
-            let (name, before) = try record(of: issuer)
+            let (name, recordBeforeFetch) = try record(of: issuer)
             let rule = try rule(of: issuer)
             let fetched: FetchedProviderDocuments
             do { fetched = try await FetchedProviderDocuments(by: rule) } catch {
@@ -52,19 +54,21 @@ extension IdentityProviders {
                 logger.warning(
                     "the keys of a provider cannot be fetched",
                     metadata: ["issuer": "\(rule.issuer)", "error": "\(error)"])
-                if recordsAttempt, before.failure != error.description {
+                if recordsAttempt, recordBeforeFetch.failure != error.description {
                     _ = try? await state.proposeAndWait(
-                        Command(ProviderCommand.attempted(name, basis: before.revision, failure: error.description)))
+                        Command(
+                            ProviderCommand.recordAttempt(
+                                name, basis: recordBeforeFetch.revision, failure: error.description)))
                 }
                 throw error
             }
             fetchCounts.withLock { $0.succeeded += 1 }
-            let hasChanged = fetched.published != before.published
+            let hasChanged = fetched.published != recordBeforeFetch.published
             guard hasChanged || recordsAttempt else { return fetched }
             let command: ProviderCommand =
                 hasChanged
-                ? .store(name, basis: before.revision, fetched.published)
-                : .attempted(name, basis: before.revision, failure: nil)
+                ? .storeDocuments(name, basis: recordBeforeFetch.revision, fetched.published)
+                : .recordAttempt(name, basis: recordBeforeFetch.revision, failure: nil)
             do {
                 if try await state.proposeAndWait(Command(command)) == .done { return fetched }
             } catch { throw .unavailable(error) }

@@ -13,7 +13,7 @@ package final class IdentityProviders: Component {
     let handle: StateHandle
     let logger: Logger
     let fetchCounts = Mutex((succeeded: 0, failed: 0))
-    private let pacer = FetchPacer()
+    private let fetchLimiter = FetchRateLimiter()
     private let callLimiter = Mutex(ProviderCallLimiter())
     /// Parsed key sets by issuer name. They are cached because unauthenticated requests use them.
     private let keySets = Mutex<[String: JSONWebKeySet]>([:])
@@ -27,7 +27,7 @@ package final class IdentityProviders: Component {
 
     /// Whether the operator has allowed the issuer in this region.
     package func allows(_ issuer: String) throws -> Bool {
-        try ProviderRule.name(of: issuer).flatMap(handle.store.providerRecord) != nil
+        try ProviderRule.canonicalName(of: issuer).flatMap(handle.store.providerRecord) != nil
     }
 
     // MARK: Keys
@@ -68,7 +68,7 @@ package final class IdentityProviders: Component {
     private func storedKeys(of issuer: String) throws(ProviderFailure) -> JSONWebKeySet? {
         let (name, record) = try record(of: issuer)
         guard let text = record.published?.keySet else { return nil }
-        if let known = keySets.withLock({ $0[name] }), known.text == text { return known }
+        if let cachedKeys = keySets.withLock({ $0[name] }), cachedKeys.json == text { return cachedKeys }
         let keys = try? JSONWebKeySet(text)
         keySets.withLock { $0[name] = keys }
         return keys
@@ -100,7 +100,7 @@ package final class IdentityProviders: Component {
     }
 
     /// Throws unless nodes may call the URL for this issuer. It makes no connection.
-    package func check(_ url: String, of issuer: String) throws(ProviderFailure) {
+    package func checkEndpoint(_ url: String, of issuer: String) throws(ProviderFailure) {
         _ = try rule(of: issuer).requireAllowed(url)
     }
 
@@ -109,7 +109,7 @@ package final class IdentityProviders: Component {
     /// - Parameter authorization: The value of the `Authorization` header.
     package func call(
         _ url: String, of issuer: String, authorization: String? = nil, form: [(name: String, value: String)]? = nil
-    ) async throws(ProviderFailure) -> ProviderAnswer {
+    ) async throws(ProviderFailure) -> ProviderResponse {
         let client = ProviderClient(rule: try rule(of: issuer))
         guard callLimiter.withLock({ $0.begin(at: .now) }) else {
             throw ProviderFailure(
@@ -119,17 +119,18 @@ package final class IdentityProviders: Component {
         return try await client.send(to: url, authorization: authorization, form: form)
     }
 
-    // MARK: The state
+    // MARK: Fetching and stored state
 
     private func fetchRateLimited(_ issuer: String) async throws(ProviderFailure) {
-        try await pacer.runOrJoin(for: try record(of: issuer).name) { () async throws(ProviderFailure) in
+        try await fetchLimiter.runOrJoin(for: try record(of: issuer).name) { () async throws(ProviderFailure) in
             try await self.fetch(issuer, through: self.handle, recordsAttempt: false)
         }
     }
 
     func rule(of issuer: String) throws(ProviderFailure) -> ProviderRule {
         do {
-            guard let name = ProviderRule.name(of: issuer), let rule = try handle.store.providerRule(name) else {
+            guard let name = ProviderRule.canonicalName(of: issuer), let rule = try handle.store.providerRule(name)
+            else {
                 throw ProviderFailure.notAllowed(issuer: issuer)
             }
             return rule
@@ -138,7 +139,8 @@ package final class IdentityProviders: Component {
 
     func record(of issuer: String) throws(ProviderFailure) -> (name: String, record: ProviderRecord) {
         do {
-            guard let name = ProviderRule.name(of: issuer), let record = try handle.store.providerRecord(name) else {
+            guard let name = ProviderRule.canonicalName(of: issuer), let record = try handle.store.providerRecord(name)
+            else {
                 throw ProviderFailure.notAllowed(issuer: issuer)
             }
             return (name, record)

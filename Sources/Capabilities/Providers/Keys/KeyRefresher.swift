@@ -7,24 +7,25 @@ struct KeyRefresher: LeaderTask {
     private static let retrySecondsMax: Int64 = 30
 
     /// The earliest time of the next attempt, keyed by record revision and issuer name. No entry means immediately.
-    private final class Attempts: Sendable {
+    private final class FetchSchedule: Sendable {
         let notBefore = Mutex<[String: ContinuousClock.Instant]>([:])
     }
 
     let providers: IdentityProviders
 
     func run(with state: StateHandle) async {
-        let attempts = Attempts()
+        let schedule = FetchSchedule()
         // Each issuer has its own task, so that one that hangs does not delay the others.
         await withDiscardingTaskGroup { group in
             while !Task.isCancelled {
-                // An unreadable state is already reported as a finding.
-                for (name, record) in (try? state.store.providerRecords()) ?? [] where record.isDue(at: state.now) {
+                // Ignores a read error, because `conclave status` already reports an unreadable state.
+                for (name, record) in (try? state.store.providerRecords()) ?? []
+                where record.isRefreshDue(at: state.now) {
                     let key = "\(record.revision) \(name)"
-                    guard begin(key, in: attempts) else { continue }
+                    guard tryBeginFetch(key, in: schedule) else { continue }
                     group.addTask {
                         _ = try? await providers.fetch(record.issuer, through: state, recordsAttempt: true)
-                        attempts.notBefore.withLock {
+                        schedule.notBefore.withLock {
                             $0[key] = .now + .seconds(min(record.refreshSeconds, Self.retrySecondsMax))
                         }
                     }
@@ -34,12 +35,15 @@ struct KeyRefresher: LeaderTask {
         }
     }
 
+    /// Returns whether a fetch may start now, and if so, marks it as running.
+    ///
     /// - Parameter key: Includes the record's revision, so that a corrected rule is tried immediately.
-    private func begin(_ key: String, in attempts: Attempts) -> Bool {
-        attempts.notBefore.withLock { notBefore in
+    private func tryBeginFetch(_ key: String, in schedule: FetchSchedule) -> Bool {
+        schedule.notBefore.withLock { notBefore in
             notBefore = notBefore.filter { $0.value > .now }
             guard notBefore[key] == nil else { return false }
-            // Blocks other attempts while this one runs. It finishes much sooner, and then replaces this value.
+            // Blocks other attempts for this key while the fetch runs. The fetch ends long before this time, and then
+            // replaces it.
             notBefore[key] = .now + .seconds(600)
             return true
         }

@@ -7,7 +7,7 @@ extension ProviderRecord {
     private static let staleIntervalCount: Int64 = 3
 
     /// Whether a refresh is due. That includes the case where a wrong clock dated the last fetch in the future.
-    func isDue(at now: Timestamp) -> Bool {
+    func isRefreshDue(at now: Timestamp) -> Bool {
         guard let fetchedAt, failure == nil else { return true }
         return abs(now.millisecondsSince1970 - fetchedAt.millisecondsSince1970) >= refreshSeconds * 1_000
     }

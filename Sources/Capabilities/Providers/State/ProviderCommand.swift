@@ -4,7 +4,7 @@ internal import Crypto
 internal import LMDB
 internal import State
 
-/// Changes an issuer's stored rule or keys. Each case names the issuer by ``ProviderRule/name(of:)``. The mutation's
+/// Changes an issuer's stored rule or keys. Each case names the issuer by ``ProviderRule/canonicalName(of:)``. The mutation's
 /// account is ignored.
 ///
 /// `basis` is the ``ProviderRecord/revision`` from before the fetch. If the revision has changed, the command is
@@ -15,9 +15,9 @@ enum ProviderCommand: Equatable, Sendable {
     case allow(String, ProviderRule, PublishedDocuments?)
     /// Removes the rule and the issuer's keys.
     case remove(String)
-    case store(String, basis: UInt64, PublishedDocuments)
+    case storeDocuments(String, basis: UInt64, PublishedDocuments)
     /// Records a fetch that failed or found no change.
-    case attempted(String, basis: UInt64, failure: String?)
+    case recordAttempt(String, basis: UInt64, failure: String?)
 }
 
 extension ProviderCommand: StateCommand {
@@ -27,8 +27,8 @@ extension ProviderCommand: StateCommand {
     private enum Kind: UInt8 {
         case allow = 1
         case remove = 2
-        case store = 3
-        case attempted = 4
+        case storeDocuments = 3
+        case recordAttempt = 4
     }
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
@@ -38,31 +38,32 @@ extension ProviderCommand: StateCommand {
         case .allow:
             self = .allow(
                 name, try reader.providerRule(),
-                try reader.optional { reader throws(DecodingFailure) in try reader.published() })
+                try reader.optional { reader throws(DecodingFailure) in try reader.publishedDocuments() })
         case .remove: self = .remove(name)
-        case .store: self = .store(name, basis: try reader.number(), try reader.published())
-        case .attempted: self = .attempted(name, basis: try reader.number(), failure: try reader.providerFailure())
+        case .storeDocuments: self = .storeDocuments(name, basis: try reader.number(), try reader.publishedDocuments())
+        case .recordAttempt:
+            self = .recordAttempt(name, basis: try reader.number(), failure: try reader.providerFailure())
         }
     }
 
     func write(to bytes: inout [UInt8]) {
-        func begin(_ kind: Kind, _ name: String) {
+        func writeHeader(_ kind: Kind, _ name: String) {
             bytes.write(UInt8(Self.tags[0]))
             bytes.write(kind.rawValue)
             bytes.write(name)
         }
         switch self {
         case .allow(let name, let rule, let published):
-            begin(.allow, name)
+            writeHeader(.allow, name)
             bytes.write(rule)
             bytes.write(optional: published) { $0.write($1) }
-        case .remove(let name): begin(.remove, name)
-        case .store(let name, let basis, let published):
-            begin(.store, name)
+        case .remove(let name): writeHeader(.remove, name)
+        case .storeDocuments(let name, let basis, let published):
+            writeHeader(.storeDocuments, name)
             bytes.write(basis)
             bytes.write(published)
-        case .attempted(let name, let basis, let failure):
-            begin(.attempted, name)
+        case .recordAttempt(let name, let basis, let failure):
+            writeHeader(.recordAttempt, name)
             bytes.write(basis)
             bytes.write(optional: failure) { $0.write($1) }
         }
@@ -70,14 +71,14 @@ extension ProviderCommand: StateCommand {
 
     var level: FeatureLevel { .v0_9 }
     func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer)
+        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }
 
     var revocation: Revocation? {
         switch self {
         case .remove: .credential
-        case .store: .policy
-        case .allow, .attempted: nil
+        case .storeDocuments: .policy
+        case .allow, .recordAttempt: nil
         }
     }
 
@@ -87,13 +88,13 @@ extension ProviderCommand: StateCommand {
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
-        case .allow(let name, let rule, let published): try transition.allow(name, rule, published, in: &txn)
+        case .allow(let name, let rule, let published): try transition.allowProvider(name, rule, published, in: &txn)
         case .remove(let name):
             for key in [ProviderRow.rule.key(name), ProviderRow.record.key(name)] {
                 try transition.delete(transition.tables.cluster, key: key.span.bytes, in: &txn)
             }
-        case .store(let name, let basis, let published):
-            var record = try transition.provider(name, at: basis, in: txn)
+        case .storeDocuments(let name, let basis, let published):
+            var record = try transition.requireProviderRecord(name, at: basis, in: txn)
             if record.published?.keySet != published.keySet {
                 transition.recordSystemEvent("ProviderKeysChanged", ["issuer": record.issuer])
             }
@@ -102,8 +103,8 @@ extension ProviderCommand: StateCommand {
             record.fetchedAt = transition.mutation.at
             record.failure = nil
             try transition.save(record, as: name, in: &txn)
-        case .attempted(let name, let basis, let failure):
-            var record = try transition.provider(name, at: basis, in: txn)
+        case .recordAttempt(let name, let basis, let failure):
+            var record = try transition.requireProviderRecord(name, at: basis, in: txn)
             record.failure = failure
             if failure == nil { record.fetchedAt = transition.mutation.at }
             try transition.save(record, as: name, in: &txn)
@@ -117,23 +118,24 @@ extension ProviderCommand: StateCommand {
 }
 
 extension Transition {
-    fileprivate mutating func allow(
+    fileprivate mutating func allowProvider(
         _ name: String, _ rule: ProviderRule, _ published: PublishedDocuments?, in txn: inout WriteTransaction
     ) throws {
-        let old = try store.providerRecord(name, in: txn)
-        guard try old != nil || store.providerNames(in: txn).count < ProviderRule.countMax else {
+        let existingRecord = try store.providerRecord(name, in: txn)
+        guard try existingRecord != nil || store.providerNames(in: txn).count < ProviderRule.countMax else {
             throw StoreFailure.expired
         }
         let key = ProviderRow.rule.key(name)
         try seal(tables.cluster, key: key.span.bytes, in: &txn) { $0.write(rule) }
         let record = ProviderRecord(
             issuer: rule.issuer, refreshSeconds: rule.refreshSeconds, revision: index,
-            published: published ?? old?.published,
-            fetchedAt: published == nil ? old?.fetchedAt : mutation.at, failure: published == nil ? old?.failure : nil)
+            published: published ?? existingRecord?.published,
+            fetchedAt: published == nil ? existingRecord?.fetchedAt : mutation.at,
+            failure: published == nil ? existingRecord?.failure : nil)
         try save(record, as: name, in: &txn)
     }
 
-    fileprivate func provider(_ name: String, at basis: UInt64, in txn: borrowing WriteTransaction) throws
+    fileprivate func requireProviderRecord(_ name: String, at basis: UInt64, in txn: borrowing WriteTransaction) throws
         -> ProviderRecord
     {
         guard let record = try store.providerRecord(name, in: txn), record.revision == basis else {

@@ -6,7 +6,7 @@ internal import State
 struct PublishedDocuments: Equatable, Sendable {
     /// The discovery document as JSON; nil if the rule skips discovery.
     var discovery: String?
-    /// The key set in the form of ``JSONWebKeySet/text``.
+    /// The key set in the form of ``JSONWebKeySet/json``.
     var keySet: String
 }
 
@@ -16,9 +16,10 @@ struct ProviderRecord: Equatable, Sendable {
     /// `issuer` and `refreshSeconds` are copies of the rule's values.
     var issuer: String
     var refreshSeconds: Int64
-    /// The log index at which the rule or ``published`` last changed.
+    /// The log index at which the rule or ``publishedDocuments`` last changed.
     var revision: UInt64
-    /// Nil until a fetch has succeeded. It never expires, so a provider outage does not block tokens.
+    /// The last fetched documents; nil until a fetch has succeeded. They never expire, so a provider outage does not
+    /// block tokens.
     var published: PublishedDocuments?
     var fetchedAt: Timestamp?
     /// Why the last attempt by the leader or the operator failed; nil if it succeeded.
@@ -68,12 +69,12 @@ extension ByteReader {
             hosts: try list(max: ProviderRule.hostCountMax) { reader throws(DecodingFailure) in
                 try reader.text(max: textMax)
             },
-            authorities: try optionalText(max: ProviderRule.authoritiesByteCountMax),
+            authorities: try optionalText(max: ProviderRule.caByteCountMax),
             tokenFile: try optionalText(max: textMax),
             keysURL: try optionalText(max: textMax), refreshSeconds: try number(), isImplied: try flag())
     }
 
-    mutating func published() throws(DecodingFailure) -> PublishedDocuments {
+    mutating func publishedDocuments() throws(DecodingFailure) -> PublishedDocuments {
         PublishedDocuments(
             discovery: try optionalText(max: DiscoveryDocument.byteCountMax),
             keySet: try text(max: JSONWebKeySet.byteCountMax))
@@ -83,7 +84,7 @@ extension ByteReader {
         try expect(format)
         return ProviderRecord(
             issuer: try issuer(), refreshSeconds: try number(), revision: try number(),
-            published: try optional { reader throws(DecodingFailure) in try reader.published() },
+            published: try optional { reader throws(DecodingFailure) in try reader.publishedDocuments() },
             fetchedAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
             failure: try providerFailure())
     }

@@ -8,7 +8,7 @@ enum ProviderRow: String {
     case rule = "provider-rule/"
     case record = "provider-keys/"
 
-    /// - Parameter name: See ``ProviderRule/name(of:)``.
+    /// - Parameter name: The issuer's canonical name, from ``ProviderRule/canonicalName(of:)``.
     func key(_ name: String) -> [UInt8] { Array((rawValue + name).utf8) }
 }
 

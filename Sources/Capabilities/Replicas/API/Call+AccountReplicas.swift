@@ -5,25 +5,30 @@ package import Secrets
 package import State
 
 extension Call {
-    package func secretOfOtherAccount(_ text: String, member: String, than own: AccountID) throws(APIError) -> SecretARN
+    /// Parses the complete ARN of a secret in another account of this region.
+    ///
+    /// - Parameter member: The name of the request member, for the error message.
+    package func parseCrossAccountARN(_ text: String, member: String, excluding callerAccount: AccountID)
+        throws(APIError) -> SecretARN
     {
-        guard case .arn(let arn) = SecretIdentifier(text, in: services.scope), arn.account != own else {
+        guard case .arn(let arn) = SecretIdentifier(text, in: services.scope), arn.account != callerAccount else {
             throw APIError(
                 .invalidParameter, "\(member) must be the complete ARN of a secret in another account of this Region.")
         }
         return arn
     }
 
-    /// Returns the secret's cross-account replication. The status also depends on the other secret, so this waits for
-    /// changes to that one too.
+    /// Returns the secret's cross-account replication. Its status also depends on the linked secret in the other
+    /// account, so this waits until that secret's changes are visible too.
     package func accountReplication(of record: SecretRecord) throws(APIError) -> Reply<AccountReplication?> {
-        guard let known = try store.runQuery({ try $0.accountReplication(of: record) }) else { return .now(nil) }
+        guard let replication = try store.runQuery({ try $0.accountReplication(of: record) }) else { return .now(nil) }
         return try withAPIErrors { () throws(StateFailure) in
-            try state.read(known.linkedARN.secretKey) { try $0.accountReplication(of: record) }
+            try state.read(replication.linkedARN.secretKey) { try $0.accountReplication(of: record) }
         }
     }
 
-    /// See ``AccountReplication/policy``. Call this only after the secret has been read.
+    /// Returns the resource policy that the service attaches to a cross-account replica; nil for any other secret. It
+    /// does not wait for pending writes, so call it only after the secret has been read.
     package func managedPolicy(of secret: SecretARN) throws(APIError) -> String? {
         let address = SecretAddress(key: secret.secretKey, suffix: secret.suffix)
         return try store.runQuery { store in

@@ -40,8 +40,8 @@ package enum AssociateCrossAccountReplica: SecretOperation {
                 throw APIError(
                     .invalidRequest, "You must call this operation from the account that owns the primary secret.")
             }
-            let arn = try call.secretOfOtherAccount(
-                input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
+            let arn = try call.parseCrossAccountARN(
+                input.replicaARN, member: "CrossAccountReplicaARN", excluding: primary.account)
             return try call.waitUntilVisible().flatMap { _ throws(APIError) -> Reply<Outcome> in
                 let key = try checkKeys(
                     of: primary, try authorizedReplica(arn, of: primary, call), role: input.roleARN, call)
@@ -49,7 +49,8 @@ package enum AssociateCrossAccountReplica: SecretOperation {
                     .accountReplica(.associate(primary.reference, replica: arn, role: input.roleARN)))
             }
         }.map { outcome throws(APIError) in
-            AssociationOutput(arn: try SecretOutput(outcome).arn, replica: input.replicaARN, status: "InProgress")
+            AssociationOutput(
+                primaryARN: try SecretOutput(outcome).arn, replicaARN: input.replicaARN, status: "InProgress")
         }
     }
 
@@ -62,13 +63,13 @@ package enum AssociateCrossAccountReplica: SecretOperation {
         guard let replica = try call.store.runQuery({ try $0.record(at: address) }),
             let link = try call.store.runQuery({ try $0.accountReplication(of: replica) }),
             link.linkedARN == call.arn(of: primary), let document = link.policy,
-            let protection = try call.store.runQuery({ try $0.protection(of: address) })
+            let attributes = try call.store.runQuery({ try $0.accessAttributes(of: address) })
         else { throw RegionFailure.notItsReplica.apiError }
-        guard let managed = try? Policy(stored: document, for: .resource) else { throw .internalFailure }
+        guard let managedPolicy = try? Policy(stored: document, for: .resource) else { throw .internalFailure }
         let resource = Resource.secret(
-            .local(address), id: arn.description, facts: call.services.identities.facts(of: protection))
+            .local(address), id: arn.description, attributes: call.services.identities.attributes(of: attributes))
         var check = try call.services.authorizer.check(resource, call)
-        check.policy = Policy(managed, and: check.policy)
+        check.policy = Policy(managedPolicy, and: check.policy)
         try check.require(Action(AccountReplication.acceptAction))
         return replica
     }
@@ -82,18 +83,18 @@ package enum AssociateCrossAccountReplica: SecretOperation {
         let versions = primary.versions.isEmpty ? [Call.keyValidationVersionID] : primary.versions.map(\.id)
         let encryptions = try ReplicationKeyPermission.encrypting(versions, for: replica, call.services)
         guard !encryptions.isEmpty else { throw .keyNotAllowed }
-        let rights = try ReplicationKeyPermission.decrypting(primary, call.services) + encryptions
-        try call.require(rights)
+        let permissions = try ReplicationKeyPermission.decrypting(primary, call.services) + encryptions
+        try call.require(permissions)
         if let role {
-            guard let assumed = try ReplicationRole(role, for: call.arn(of: primary), call.services) else {
+            guard let assumedRole = try ReplicationRole(role, for: call.arn(of: primary), call.services) else {
                 throw APIError(
                     .invalidParameter,
                     "Secrets Manager can't assume \(role). Name a role of your account that trusts \(ReplicationRole.service)."
                 )
             }
-            guard try assumed.isAllowed(rights) else { throw .keyNotAllowed }
+            guard try assumedRole.isAllowed(permissions) else { throw .keyNotAllowed }
         }
-        if let failure = rights.compactMap(\.key.failure).first {
+        if let failure = permissions.compactMap(\.key.failure).first {
             throw APIError(.invalidRequest, "Secrets Manager can't use the KMS key: \(failure)")
         }
         return encryptions.first?.key
@@ -117,23 +118,23 @@ enum DisassociateCrossAccountReplica: SecretOperation {
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<AssociationOutput>
     {
         try call.requireLive(secret).flatMap { primary throws(APIError) -> Reply<Outcome> in
-            let arn = try call.secretOfOtherAccount(
-                input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
+            let arn = try call.parseCrossAccountARN(
+                input.replicaARN, member: "CrossAccountReplicaARN", excluding: primary.account)
             return try call.change(secret) { .accountReplica(.disassociate($0, replica: arn)) }
         }.map { outcome throws(APIError) in
-            AssociationOutput(arn: try SecretOutput(outcome).arn, replica: input.replicaARN, status: nil)
+            AssociationOutput(primaryARN: try SecretOutput(outcome).arn, replicaARN: input.replicaARN, status: nil)
         }
     }
 }
 
 struct AssociationOutput: OutputStructure {
-    let arn: String
-    let replica: String
+    let primaryARN: String
+    let replicaARN: String
     let status: String?
 
     func write(to json: inout JSONWriter) {
-        json.member("ARN", arn)
-        json.member("CrossAccountReplicaARN", replica)
+        json.member("ARN", primaryARN)
+        json.member("CrossAccountReplicaARN", replicaARN)
         if let status { json.member("ReplicationStatus", status) }
     }
 }

@@ -19,7 +19,7 @@ extension RegionFailure: APIRefusal {
             APIError(
                 .invalidParameter,
                 "You can't delete secret \(arn) that still has replica regions [\(regions.joined(separator: ", "))].")
-        // AWS's texts for these four are not known.
+        // The next four messages are Conclave's own, because AWS's messages for these cases are not known.
         case .isAccountReplica:
             APIError(
                 .invalidRequest,
@@ -32,7 +32,7 @@ extension RegionFailure: APIRefusal {
         case .secondAccountReplica: APIError(.limitExceeded, "A secret can have at most one cross-account replica.")
         case .notItsReplica:
             APIError(.invalidRequest, "CrossAccountReplicaARN names no cross-account replica of this secret.")
-        case .homeIs(let region): .accountIsReadOnly(home: region)
+        case .homeIs(let region): .accountIsReadOnly(homeRegion: region)
         case .tooManyReplicas:
             APIError(.limitExceeded, "You've exceeded the number of regions that a secret can be replicated to.")
         // These failures come only from operator and cross-region commands, never from an API call.

@@ -16,22 +16,23 @@ package struct ReplicaRegion: InputStructure {
     }
 
     /// AWS specifies no maximum; it has fewer regions than this limit.
-    package static let list = StructureListShape(ReplicaRegion.self, count: 1...StateLimits.regionsPerRequestMax)
+    package static let listShape = StructureListShape(ReplicaRegion.self, count: 1...StateLimits.regionsPerRequestMax)
 }
 
 extension [ReplicaRegion] {
     /// The value of the condition key `secretsmanager:AddReplicaRegions`.
-    package var condition: ContextValue { .texts(compactMap(\.region)) }
+    package var conditionValue: ContextValue { .texts(compactMap(\.region)) }
 
     /// - Throws: InvalidParameterException for an entry with no region or with this cluster's own region.
-    package func request(for secret: SecretKey, isForced: Bool?, _ call: Call) throws(APIError) -> ReplicaRequest {
-        var places: [ReplicaRequest.Target] = []
+    package func replicaRequest(for secret: SecretKey, isForced: Bool?, _ call: Call) throws(APIError) -> ReplicaRequest
+    {
+        var targets: [ReplicaRequest.Target] = []
         for entry in self {
             guard let region = entry.region, region != call.services.scope.region else { throw .invalidReplicaRegion }
-            places.append(ReplicaRequest.Target(region: region, kmsKeyID: entry.kmsKeyID))
+            targets.append(ReplicaRequest.Target(region: region, kmsKeyID: entry.kmsKeyID))
         }
-        guard isForced == true else { return ReplicaRequest(places) }
-        return try call.forcing(ReplicaRequest(places), of: secret)
+        guard isForced == true else { return ReplicaRequest(targets) }
+        return try call.withForcedOverwrite(ReplicaRequest(targets), of: secret)
     }
 }
 
@@ -46,14 +47,14 @@ enum ReplicateSecretToRegions: SecretOperation {
 
         init(reading members: inout Members) {
             secretID = members.required("SecretId", Shapes.secretID)
-            regions = members.required("AddReplicaRegions", ReplicaRegion.list)
+            regions = members.required("AddReplicaRegions", ReplicaRegion.listShape)
             forcesOverwrite = members.optional("ForceOverwriteReplicaSecret", BooleanShape())
         }
     }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
         switch key {
-        case .known(.addReplicaRegions): input.regions.condition
+        case .known(.addReplicaRegions): input.regions.conditionValue
         case .known(.forceOverwriteReplicaSecret): input.forcesOverwrite.map { .flag($0) }
         default: nil
         }
@@ -61,8 +62,8 @@ enum ReplicateSecretToRegions: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<ReplicasOutput> {
         try call.requireLive(secret).flatMap { record throws(APIError) in
-            let request = try input.regions.request(for: record.key, isForced: input.forcesOverwrite, call)
-            return try call.current().flatMap { call throws(APIError) in
+            let request = try input.regions.replicaRequest(for: record.key, isForced: input.forcesOverwrite, call)
+            return try call.whenCurrent().flatMap { call throws(APIError) in
                 // Without this check, a replica would be a way to bypass the policy of the primary's key.
                 try call.require(try ReplicationKeyPermission.decrypting(record, call.services))
                 return try call.changeReplicas(of: secret) { .addReplicas($0, request) }

@@ -4,21 +4,22 @@ internal import Policies
 package import Secrets
 package import State
 
-/// Evaluates policies to decide whether a forced replica may overwrite a secret in its region.
+/// Evaluates policies to decide whether a replica requested with `ForceOverwriteReplicaSecret` may overwrite an
+/// existing secret in its region.
 package struct ReplicationAuthorizer: OverwriteAuthorizer {
     private let services: Services
 
     package init(_ services: Services) { self.services = services }
 
-    package func allows(_ requester: [UInt8], toOverwrite secret: SecretProtection) throws -> Bool {
+    package func allows(_ requester: [UInt8], toOverwrite secret: SecretAccessAttributes) throws -> Bool {
         let scope = ARNScope(partition: secret.arn.partition, region: secret.arn.region)
-        guard let caller = ReplicationRequester.decode(requester, in: scope),
-            let rights = try rights(of: caller.principal)
+        guard let decodedRequester = ReplicationRequester.decode(requester, in: scope),
+            let permissions = try callerPermissions(of: decodedRequester.principal)
         else { return false }
-        let facts = services.identities.facts(of: secret)
+        let attributes = services.identities.attributes(of: secret)
         // Fail closed: a policy that this release cannot parse may contain a Deny.
-        guard secret.policy == nil || facts.policy != nil else { return false }
-        return caller.canOverwrite(facts, rights)
+        guard secret.policy == nil || attributes.policy != nil else { return false }
+        return decodedRequester.canOverwrite(attributes, permissions)
     }
 
     package func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool {
@@ -34,10 +35,10 @@ package struct ReplicationAuthorizer: OverwriteAuthorizer {
     }
 
     /// - Returns: Nil if the caller or its access key no longer exists.
-    private func rights(of principal: Principal) throws -> CallerRights? {
-        let directory = services.identities
-        guard let id = AccountID(principal.account), let account = try directory.current(id) else { return nil }
-        return try CallerRightsCache(directory).rights(
-            of: principal, in: account, sourceAccount: try directory.sourceAccount(of: principal))
+    private func callerPermissions(of principal: Principal) throws -> CallerPermissions? {
+        let identities = services.identities
+        guard let id = AccountID(principal.account), let account = try identities.currentAccount(id) else { return nil }
+        return try CallerPermissionsCache(identities).permissions(
+            of: principal, in: account, sourceAccount: try identities.sourceAccount(of: principal))
     }
 }

@@ -12,37 +12,40 @@ struct ReplicationKeyPermission {
     let secret: SecretARN
     let version: VersionID
 
-    /// The permissions to decrypt the labelled versions, and future versions if no current version uses the secret's
-    /// key.
+    /// The permissions to decrypt the secret's labelled versions. If none of them uses the secret's current KMS key,
+    /// the permission for that key is added, because future versions will use it.
     static func decrypting(_ secret: SecretRecord, _ services: Services) throws(APIError) -> [ReplicationKeyPermission]
     {
         let arn = services.state.store.arn(of: secret)
-        var rights: [ReplicationKeyPermission] = []
+        var permissions: [ReplicationKeyPermission] = []
         for version in secret.versions {
             guard let id = try services.state.store.runQuery({ try $0.keyID(of: version) }),
                 let key = try services.keys.key(.key(id))
             else { continue }
-            rights.append(ReplicationKeyPermission(action: .decrypt, key: key, secret: arn, version: version.id))
+            permissions.append(ReplicationKeyPermission(action: .decrypt, key: key, secret: arn, version: version.id))
         }
-        guard let own = try key(of: secret, services), !rights.contains(where: { $0.key.id == own.id }) else {
-            return rights
+        guard let currentKey = try customerKey(of: secret, services),
+            !permissions.contains(where: { $0.key.id == currentKey.id })
+        else {
+            return permissions
         }
-        return rights + [
-            ReplicationKeyPermission(action: .decrypt, key: own, secret: arn, version: Call.keyValidationVersionID)
+        return permissions + [
+            ReplicationKeyPermission(
+                action: .decrypt, key: currentKey, secret: arn, version: Call.keyValidationVersionID)
         ]
     }
 
     static func encrypting(_ versions: [VersionID], for replica: SecretRecord, _ services: Services) throws(APIError)
         -> [ReplicationKeyPermission]
     {
-        guard let key = try key(of: replica, services) else { return [] }
+        guard let key = try customerKey(of: replica, services) else { return [] }
         return versions.map {
             ReplicationKeyPermission(
                 action: .encrypt, key: key, secret: services.state.store.arn(of: replica), version: $0)
         }
     }
 
-    private static func key(of secret: SecretRecord, _ services: Services) throws(APIError) -> LoadedKey? {
+    private static func customerKey(of secret: SecretRecord, _ services: Services) throws(APIError) -> LoadedKey? {
         guard secret.hasOwnKey, let name = try? KeyName(secret.kmsKeyID ?? "", for: secret.account, in: services.scope)
         else { return nil }
         return try services.keys.key(name)
@@ -50,9 +53,10 @@ struct ReplicationKeyPermission {
 }
 
 extension Call {
-    func require(_ rights: [ReplicationKeyPermission]) throws(APIError) {
-        for right in rights {
-            try requireKeyAccessViaSecret([right.action], right.key, secret: right.secret, version: right.version)
+    func require(_ permissions: [ReplicationKeyPermission]) throws(APIError) {
+        for permission in permissions {
+            try requireKeyAccessViaSecret(
+                [permission.action], permission.key, secret: permission.secret, version: permission.version)
         }
     }
 }
@@ -62,24 +66,26 @@ struct ReplicationRole {
     static let service = "secretsmanager.amazonaws.com"
 
     private let caller: QueriedCaller
-    private let callerRights: CallerRights
+    private let callerPermissions: CallerPermissions
 
     /// - Returns: Nil unless the role exists in the primary's account and trusts the service.
     init?(_ arn: String, for primary: SecretARN, _ services: Services) throws(APIError) {
-        guard let account = try services.identities.current(primary.account),
+        guard let account = try services.identities.currentAccount(primary.account),
             let role = AssumableRole(arn, in: account.identities),
             let caller = try? QueriedCaller(arn, services),
             role.trusts(Self.service, for: primary.description, during: caller),
-            let callerRights = CallerRights(caller.principal, in: account)
+            let callerRights = CallerPermissions(caller.principal, in: account)
         else { return nil }
         self.caller = caller
-        self.callerRights = callerRights
+        self.callerPermissions = callerRights
     }
 
-    func isAllowed(_ rights: [ReplicationKeyPermission]) throws(APIError) -> Bool {
-        for right in rights {
-            let check = KeyCheck(caller, callerRights, right.key, KeyUse(secret: right.secret, version: right.version))
-            guard try check.decide(right.action).isAllowed else { return false }
+    func isAllowed(_ permissions: [ReplicationKeyPermission]) throws(APIError) -> Bool {
+        for permission in permissions {
+            let check = KeyCheck(
+                caller, callerPermissions, permission.key,
+                KeyUse(secret: permission.secret, version: permission.version))
+            guard try check.decide(permission.action).isAllowed else { return false }
         }
         return true
     }

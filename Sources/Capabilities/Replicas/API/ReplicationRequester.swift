@@ -5,8 +5,8 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// The caller that forced a replica, as policies in the replica's region see the call. It is stored until the replica
-/// is created or rejected, as `format | principal | time | source address | user agent | referer`.
+/// The caller that set `ForceOverwriteReplicaSecret`, as policies in the replica's region see the call. It is stored
+/// until the replica is created or rejected, as `format | principal | time | source address | user agent | referer`.
 struct ReplicationRequester: RequestOrigin {
     private static let format: UInt8 = 1
     /// Headers are truncated to this size, since the caller controls them and each named region gets a copy.
@@ -39,14 +39,14 @@ struct ReplicationRequester: RequestOrigin {
         return bytes
     }
 
-    func canOverwrite(_ secret: SecretFacts, _ rights: CallerRights) -> Bool {
-        let facts = RequestFacts(call: self, rights: rights, resource: secret) { key in
+    func canOverwrite(_ secret: ParsedSecretAttributes, _ permissions: CallerPermissions) -> Bool {
+        let requestContext = RequestAttributes(call: self, permissions: permissions, resource: secret) { key in
             key == .known(.recoveryWindowInDays) ? .text("\(DeletionMode.windowDaysDefault)") : nil
         }
         func decide(_ action: Action) -> Decision {
-            rights.policies.decide(
-                AccessRequest(caller: rights.caller, action: action, resource: secret.name),
-                resourcePolicy: secret.policy, context: facts.value)
+            permissions.policies.decide(
+                AccessRequest(caller: permissions.caller, action: action, resource: secret.name),
+                resourcePolicy: secret.policy, context: requestContext.value)
         }
         for action in Self.denyingActions where decide(action).isForbidden { return false }
         return Self.grantingActions.contains { decide($0).isAllowed }
@@ -80,22 +80,22 @@ extension ReplicationRequester {
 
 extension Call {
     /// Returns the request with `ForceOverwriteReplicaSecret` applied.
-    func forcing(_ unforced: ReplicaRequest, of key: SecretKey) throws(APIError) -> ReplicaRequest {
+    func withForcedOverwrite(_ unforced: ReplicaRequest, of key: SecretKey) throws(APIError) -> ReplicaRequest {
         var request = unforced
         if try store.runQuery({ try $0.level() }) >= .v0_9 {
             request.isForced = true
             request.requester = ReplicationRequester(self, in: region).encode()
             return request
         }
-        // Until the upgrade is finished, the caller cannot be stored. Instead, evaluate its identity policies now, for
-        // any secret with that name.
-        let rights = try services.authorizer.rights(of: self)
-        request.isForced = request.targets.allSatisfy { place in
-            guard Region.isValidName(place.region) else { return false }
-            let secret = SecretFacts(
+        // Below feature level 0.9, the requester cannot be stored. Instead, evaluate its identity policies now, for any
+        // secret with that name.
+        let permissions = try services.authorizer.permissions(of: self)
+        request.isForced = request.targets.allSatisfy { target in
+            guard Region.isValidName(target.region) else { return false }
+            let secret = ParsedSecretAttributes(
                 missing: SecretAddress(key: key),
-                in: ARNScope(partition: services.scope.partition, region: place.region))
-            return ReplicationRequester(self, in: place.region).canOverwrite(secret, rights)
+                in: ARNScope(partition: services.scope.partition, region: target.region))
+            return ReplicationRequester(self, in: target.region).canOverwrite(secret, permissions)
         }
         return request
     }

@@ -97,7 +97,7 @@ extension DeliveryResult {
         }
         // The request ID is fixed: no request has failed, and an unchanged status must keep its text because Terraform
         // compares it.
-        let origin = KMS.messageSuffix(forError: "\(failure.code)", in: RequestID(high: 0, low: 0))
-        return "Secrets Manager can't encrypt the secret value: \(failure) \(origin)"
+        let requestIDSuffix = KMS.messageSuffix(forError: "\(failure.code)", in: RequestID(high: 0, low: 0))
+        return "Secrets Manager can't encrypt the secret value: \(failure) \(requestIDSuffix)"
     }
 }

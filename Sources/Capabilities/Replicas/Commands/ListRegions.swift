@@ -9,10 +9,10 @@ struct ListRegions: AdminQuery {
     static let requiresQuorum = true
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> RegionList {
-        let answer = try await RegionRequest.list.answer(by: node.prepared(RegionListener.self).handler)
+        let answer = try await RegionRequest.list.answer(by: node.dependency(RegionListener.self).handler)
         if let error = answer.error { throw CommandFailure(description: error) }
         var list = try JSONText.value(RegionList.self, from: answer.body)
-        guard !viewer.seesCluster else { return list }
+        guard !viewer.canSeeCluster else { return list }
         // Redact everything that DescribeCluster does not show. A problem's text may name accounts and secrets.
         for index in list.regions.indices {
             list.regions[index].problem = list.regions[index].problem.map { _ in

@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Operator
 
-/// A description of what a command would do, or has done.
+/// A description of what a `conclave region` command would do, or has done.
 protocol RegionPlan: Codable {
     /// The plan's ID. A node running release 0.8.0 returns none.
     var plan: String? { get }
@@ -15,22 +15,26 @@ struct PlanConfirmation: ParsableArguments {
     @Option(help: ArgumentHelp("With --accept-data-loss: proceed only if the plan still has this id.", valueName: "id"))
     var plan: String?
 
-    /// - Parameter request: Builds the request from whether it is confirmed and the ID of the confirmed plan.
+    /// Runs a request as a dry run, prints its plan, and runs it for real once the operator has confirmed that plan.
+    ///
+    /// - Parameter confirmationText: What the operator must type to confirm.
+    /// - Parameter makeRequest: Builds the request from whether it is confirmed and the ID of the confirmed plan.
     func run<Body: RegionPlan>(
-        _ type: Body.Type, typing word: String, _ node: RunningNode, _ request: (Bool, String?) -> RegionRequest
+        _ type: Body.Type, typing confirmationText: String, _ node: LocalNodeOptions,
+        _ makeRequest: (Bool, String?) -> RegionRequest
     ) throws {
         var confirmedPlan = plan?.trimmed
         if confirmedPlan != nil {
             guard confirmation.acceptsLoss else {
                 throw CommandFailure(description: "--plan goes with --accept-data-loss")
             }
-            // A node that returns no plan ID would ignore `--plan`.
-            guard try JSONText.value(Body.self, from: try node.sendRequest(request(false, nil))).plan != nil else {
+            // A node that returns no plan ID would ignore `--plan`, so check with a dry run first.
+            guard try JSONText.value(Body.self, from: try node.sendRequest(makeRequest(false, nil))).plan != nil else {
                 throw CommandFailure(description: "the node's release does not know --plan; upgrade it first")
             }
         }
-        try confirmation.run(typing: word, node.format) { isConfirmed in
-            try node.show(request(isConfirmed, confirmedPlan)) { (body: Body) -> String in
+        try confirmation.run(typing: confirmationText, node.format) { isConfirmed in
+            try node.sendAndPrint(makeRequest(isConfirmed, confirmedPlan)) { (body: Body) -> String in
                 guard !isConfirmed, let id = body.plan else { return body.text }
                 confirmedPlan = id
                 return body.text + "This is plan \(id).\n"

@@ -4,6 +4,10 @@ internal import State
 /// The response body for ``RegionRequest/accounts``.
 struct RegionAccounts: Codable, Sendable {
     struct Row: Codable, Sendable {
+        /// - `own`: Only this region has the account.
+        /// - `follows`: The account is a read-only copy of the home region's.
+        /// - `contestedAccounts`: The home region shares the account, but it has identities of its own here, so it is not
+        ///   replicated until the operator replaces it.
         enum State: String, Codable, Sendable {
             case own, follows, contested
         }
@@ -14,7 +18,7 @@ struct RegionAccounts: Codable, Sendable {
 
     /// The home region of the accounts; nil if this region does not share accounts.
     var home: String?
-    /// The number of the promotion that made it the home region; 0 if the home never moved.
+    /// The epoch of the promotion that made `home` the home region; 0 if the home never moved.
     var promotion: UInt32
     var sharedWith: [String]
     /// Whether this region was the home until another took over, and the operator has not run `rejoin` yet.
@@ -23,15 +27,15 @@ struct RegionAccounts: Codable, Sendable {
 
     init(_ shared: RegionHandler.SharedAccounts) {
         home = shared.home?.region
-        promotion = shared.home?.promotion ?? 0
-        sharedWith = shared.home?.followers ?? []
+        promotion = shared.home?.promotionEpoch ?? 0
+        sharedWith = shared.home?.sharedWithRegions ?? []
         isSuperseded = shared.home?.isSuperseded ?? false
         accounts = shared.accounts.map {
             Row(account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested)
         }
     }
 
-    var contested: [String] { accounts.filter { $0.state == .contested }.map(\.account) }
+    var contestedAccounts: [String] { accounts.filter { $0.state == .contested }.map(\.account) }
 
     var text: String {
         guard let home else {
@@ -46,7 +50,7 @@ struct RegionAccounts: Codable, Sendable {
             return text
                 + "It has taken over from this one. No account can be changed here until: conclave region rejoin \(home)\n"
         }
-        if contested.isEmpty { return text }
+        if contestedAccounts.isEmpty { return text }
         return text
             + "A contested account has identities of its own here, and does not follow until: conclave region accounts replace ACCOUNT\n"
     }

@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Operator
 
-/// `conclave region accounts ...`
+/// `conclave region accounts ...`: shares accounts and their identities between paired regions.
 struct RegionAccountsCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "accounts",
@@ -15,9 +15,9 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "show", abstract: "Show which region is home, and which accounts here follow it.",
             discussion: "Example:\n  conclave region accounts show --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
-        func run() async throws { try node.show(.accounts, \RegionAccounts.text) }
+        func run() async throws { try node.sendAndPrint(.accounts, \RegionAccounts.text) }
     }
 
     struct Share: AsyncParsableCommand {
@@ -30,7 +30,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                 Example:
                   conclave region accounts share eu-west-1 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region.")
         var region: String
 
@@ -51,7 +51,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
                 Example:
                   conclave region accounts follow us-east-1 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The home region.")
         var region: String
 
@@ -68,7 +68,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
             commandName: "replace",
             abstract: "Replace the identities that a contested account has here with those of the home region.",
             discussion: "Example:\n  conclave region accounts replace 123456789012 --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var account: String
         @OptionGroup var confirmation: Confirmation
@@ -91,7 +91,7 @@ struct RegionAccountsCommands: AsyncParsableCommand {
             commandName: "leave",
             abstract: "Stop sending and receiving accounts. The accounts here stay as they are, and can be changed.",
             discussion: "Example:\n  conclave region accounts leave --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             _ = try node.sendRequest(RegionRequest.leaveAccounts)

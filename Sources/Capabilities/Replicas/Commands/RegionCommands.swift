@@ -34,7 +34,7 @@ struct RegionCommands: AsyncParsableCommand {
                     Example:
                       conclave region token create --valid-for 1h --data-dir /var/lib/conclave
                     """)
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
             @Option(help: "How long the token is valid: a number with s, m, h or d, up to 30d.")
             var validFor = "1h"
 
@@ -58,7 +58,7 @@ struct RegionCommands: AsyncParsableCommand {
                 Example:
                   conclave region add eu-west-1 --endpoint eu-1.example:8444 --token-file token --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region that the other cluster serves, such as eu-west-1.")
         var region: String
         @Option(
@@ -77,13 +77,14 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let token = try Self.readToken(tokenFile)
-            let own = try ownEndpoint.map {
+            let ownEndpoints = try ownEndpoint.map {
                 $0.trimmed.lowercased() == "none" ? [] : try Self.parseAddresses($0, "--own-endpoint")
             }
             let pairing = RegionPairing(
-                region: region.trimmed, endpoints: try Self.parseAddresses(endpoints, "--endpoint"), ownEndpoints: own,
+                region: region.trimmed, endpoints: try Self.parseAddresses(endpoints, "--endpoint"),
+                ownEndpoints: ownEndpoints,
                 tokenKey: token.key.hex,
-                authority: token.authority.hex)
+                authority: token.caDigest.hex)
             _ = try node.sendRequest(RegionRequest.add(pairing))
             node.printSuccess(
                 "This cluster and that of region \(region.trimmed) are paired. Secrets can have replicas in both directions."
@@ -104,7 +105,7 @@ struct RegionCommands: AsyncParsableCommand {
 
         private static func readToken(_ file: String) throws -> RegionToken {
             let text = try PrivateFile.readText(file)
-            guard let token = RegionToken(text: text) else {
+            guard let token = RegionToken(textFormat: text) else {
                 throw CommandFailure(
                     description:
                         "the content of '\(file)' is not a token of a region; the other cluster makes one with: conclave region token create"
@@ -135,7 +136,7 @@ struct RegionCommands: AsyncParsableCommand {
             commandName: "pause",
             abstract: "Pause replication to a region until 'resume'. Changes are queued meanwhile.",
             discussion: "Example:\n  conclave region pause eu-west-1 --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region.")
         var region: String
 
@@ -150,7 +151,7 @@ struct RegionCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "resume", abstract: "Resume replication to a region, starting with the queued changes.",
             discussion: "Example:\n  conclave region resume eu-west-1 --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region.")
         var region: String
 
@@ -171,7 +172,7 @@ struct RegionCommands: AsyncParsableCommand {
                 Example:
                   conclave region rejoin eu-west-1 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region that took over.")
         var region: String
         @Flag(
@@ -200,7 +201,7 @@ struct RegionCommands: AsyncParsableCommand {
                 Example:
                   conclave region promote --from us-east-1 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Option(name: .customLong("from"), help: "The region that is lost.")
         var region: String
         @OptionGroup var confirmation: PlanConfirmation
@@ -222,7 +223,7 @@ struct RegionCommands: AsyncParsableCommand {
                 Example:
                   conclave region remove eu-west-1 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The region.")
         var region: String
 
@@ -230,22 +231,23 @@ struct RegionCommands: AsyncParsableCommand {
             let answer = try node.sendRequest(RegionRequest.remove(region: region.trimmed))
             // Nodes of release 0.8.0 send no response body.
             let count = (try? JSONText.value(RegionRemoval.self, from: answer))?.droppedChanges ?? 0
-            let dropped =
+            let droppedWarning =
                 "\nPending changes that it will never get: \(count). Rights that these revoke still hold there."
             node.printSuccess(
-                "Region \(region.trimmed) is removed here. Remove this one there, too." + (count > 0 ? dropped : ""))
+                "Region \(region.trimmed) is removed here. Remove this one there, too."
+                    + (count > 0 ? droppedWarning : ""))
         }
     }
 }
 
-extension RunningNode {
+extension LocalNodeOptions {
     /// Sends the request and prints the response body as JSON or text.
-    func show<Body: Codable>(_ request: RegionRequest, _ text: (Body) -> String) throws {
+    func sendAndPrint<Body: Codable>(_ request: RegionRequest, _ formatText: (Body) -> String) throws {
         let answer = try sendRequest(request)
         if format == .json {
             FileHandles.print(answer)
         } else {
-            FileHandles.print(text(try JSONText.value(Body.self, from: answer)))
+            FileHandles.print(formatText(try JSONText.value(Body.self, from: answer)))
         }
     }
 }

@@ -2,8 +2,8 @@ internal import CommandLine
 internal import Secrets
 internal import State
 
-/// The planned or completed rejoin of secrets that another region took over while this one was lost. See `RejoinPlan`.
-/// Nodes of release 0.8.0 omit the optional fields.
+/// The planned or completed rejoin of secrets that another region took over while this one was lost: the JSON form of a
+/// `RejoinPlan`. Nodes of release 0.8.0 omit the optional fields.
 struct RegionRejoin: RegionPlan, Sendable {
     struct Secret: Codable, Sendable {
         var account: String
@@ -27,8 +27,8 @@ struct RegionRejoin: RegionPlan, Sendable {
         secrets = rejoin.secrets.map {
             Secret(
                 account: $0.account.description, name: $0.secret.name.rawValue,
-                lostVersions: $0.undelivered.map(\.rawValue),
-                removedVersions: $0.removed.map(\.rawValue), keptVersionCount: $0.keptCount)
+                lostVersions: $0.undeliveredVersions.map(\.rawValue),
+                removedVersions: $0.removedVersions.map(\.rawValue), keptVersionCount: $0.keptVersionCount)
         }
         accounts = rejoin.accounts.map(\.description)
         keepsHistory = rejoin.keepsHistory
@@ -37,25 +37,26 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     var text: String {
-        let count = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
-        let identities = accounts.map {
+        let secretCountText = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
+        let accountsText = accounts.map {
             "The users, roles and policies of the account \($0) will be as region \(region) has them.\n"
         }.joined()
         if isDone {
             let removesVersions = secrets.contains { $0.removedVersions?.isEmpty != true }
-            return (removesVersions ? table : "") + "\(count) here will follow region \(region).\n" + identities
+            return (removesVersions ? table : "") + "\(secretCountText) here will follow region \(region).\n"
+                + accountsText
         }
-        let history =
+        let historyText =
             keepsHistory == true
             ? "Their versions stay here, without labels. Those under REMOVED may have to make room: a secret has at most 100."
             : "Their history is not kept: every version is removed here, unless region \(region) has a label on it."
         return table + """
-            Region \(region) has taken over \(count). They can be read here as they were, and not be changed.
+            Region \(region) has taken over \(secretCountText). They can be read here as they were, and not be changed.
             When they follow region \(region), they get its values, labels, tags and policies.
-            \(history)
+            \(historyText)
             To keep one as a secret of its own, call StopReplicationToReplica on it before.
 
-            """ + identities
+            """ + accountsText
     }
 
     private var table: String {

@@ -6,26 +6,26 @@ internal import Node
 internal import Operator
 
 extension RegionRequest {
-    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Answer {
+    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
         do {
             switch self {
             case .list:
                 let rows = try await handler.list().map(RegionList.Row.init)
-                return AdminHandler.Answer(json: RegionList(regions: rows))
+                return AdminHandler.Response(json: RegionList(regions: rows))
             case .createToken(let seconds):
                 let expiresAt = try AdminHandler.tokenExpiry(validSeconds: seconds)
-                return AdminHandler.Answer(
+                return AdminHandler.Response(
                     token: try await handler.createToken(expiresAt: expiresAt).text(), expiresAt: expiresAt)
             case .add(let pairing): try await pairing.perform(by: handler)
             case .setPaused(let isPaused, let region): try await handler.setPaused(isPaused, region)
             case .remove(let region):
                 let removal = RegionRemoval(droppedChanges: try await handler.remove(region).changeCount)
-                return AdminHandler.Answer(json: removal)
-            case .accounts: return AdminHandler.Answer(json: RegionAccounts(try await handler.accounts()))
+                return AdminHandler.Response(json: removal)
+            case .accounts: return AdminHandler.Response(json: RegionAccounts(try await handler.accounts()))
             case .shareAccounts(let region): try await handler.shareAccounts(with: region)
             case .followAccounts(let region): try await handler.followAccounts(of: region)
-            case .replaceAccount(let number): try await handler.replaceAccount(number)
+            case .replaceAccount(let accountID): try await handler.replaceAccount(accountID)
             case .leaveAccounts: try await handler.leaveAccounts()
             case .promote(let region, let acceptsLoss, let approvedPlanID):
                 let plan =
@@ -33,10 +33,11 @@ extension RegionRequest {
                     ? try await handler.promote(from: region, plan: approvedPlanID)
                     : try await handler.promotionPlan(from: region)
                 let promotion = RegionPromotion(
-                    region: region, number: plan.number, replicas: plan.replicas.count, movesHome: plan.movesHome,
-                    followers: plan.followers,
-                    unpaired: plan.unpaired, isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest))
-                return AdminHandler.Answer(json: promotion)
+                    region: region, number: plan.epoch, replicas: plan.replicas.count, movesHome: plan.movesHome,
+                    followers: plan.followingRegions,
+                    unpaired: plan.unpairedRegions, isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest)
+                )
+                return AdminHandler.Response(json: promotion)
             case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
                 let keepsHistory = discardsHistory != true
                 let plan =
@@ -44,15 +45,15 @@ extension RegionRequest {
                     ? try await handler.rejoin(region, keepingHistory: keepsHistory, plan: approvedPlanID)
                     : try await handler.rejoinPlan(region, keepingHistory: keepsHistory)
                 let answer = RegionRejoin(plan, region: region, isDone: acceptsLoss)
-                return AdminHandler.Answer(json: answer)
+                return AdminHandler.Response(json: answer)
             case .replacedSecrets:
                 let rows = try await handler.replacedSecrets().map { ReplacedSecrets.Row($0.arn, $0.secret) }
-                return AdminHandler.Answer(json: ReplacedSecrets(secrets: rows))
+                return AdminHandler.Response(json: ReplacedSecrets(secrets: rows))
             case .restoreReplaced(let arn): try await handler.restoreReplaced(arn)
             }
-            return AdminHandler.Answer()
+            return AdminHandler.Response()
         } catch let failure as RegionAdminFailure {
-            return AdminHandler.Answer(error: "\(failure)")
+            return AdminHandler.Response(error: "\(failure)")
         }
     }
 }

@@ -62,13 +62,20 @@ struct RegionRemoval: Codable, Sendable {
     var droppedChanges: Int
 }
 
-/// The planned or completed takeover of a lost region's secrets. See `PromotionPlan`.
+/// The planned or completed takeover of a lost region's secrets: the JSON form of a `PromotionPlan`.
 struct RegionPromotion: RegionPlan, Sendable {
+    /// The lost region.
     var region: String
+    /// The promotion's epoch, which rises with every takeover.
     var number: UInt32
+    /// The number of replicas here that become primaries.
     var replicas: Int
+    /// Whether this region becomes the home of the shared accounts.
     var movesHome: Bool
+    /// The other regions that will replicate from this one.
     var followers: [String]
+    /// The regions that also replicate from the lost region, but cannot switch to this one because they are not paired
+    /// with it.
     var unpaired: [String]
     var isPromoted: Bool
     var plan: String?
@@ -144,11 +151,12 @@ struct RegionList: Codable, Sendable {
         var needsRejoin: Bool?
 
         struct Takeover: Codable, Sendable {
+            /// The promotion's epoch, which rises with every takeover.
             var number: UInt32
             var at: String
         }
 
-        init(_ overview: RegionHandler.Overview) {
+        init(_ overview: RegionHandler.PairedRegionStatus) {
             let record = overview.record
             region = record.region.name
             clusterId = record.region.clusterID
@@ -161,8 +169,8 @@ struct RegionList: Codable, Sendable {
             pendingAccounts = overview.lag.accountCount
             lagSeconds = overview.lag.seconds
             endpoints = record.region.endpoints.map(\.description)
-            promotion = record.promotion.map {
-                Takeover(number: $0.number, at: UTCTime(millisecondsSince1970: $0.at.millisecondsSince1970).text)
+            promotion = record.lastPromotion.map {
+                Takeover(number: $0.epoch, at: UTCTime(millisecondsSince1970: $0.at.millisecondsSince1970).text)
             }
         }
 

@@ -5,7 +5,7 @@ internal import Operator
 internal import Secrets
 internal import State
 
-/// `conclave region replaced ...`
+/// `conclave region replaced ...`: lists and restores secrets that a forced replica has overwritten.
 struct ReplacedSecretsCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replaced",
@@ -16,9 +16,9 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the secrets that can be restored, and until when.",
             discussion: "Example:\n  conclave region replaced list --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
-        func run() async throws { try node.show(.replacedSecrets, \ReplacedSecrets.text) }
+        func run() async throws { try node.sendAndPrint(.replacedSecrets, \ReplacedSecrets.text) }
     }
 
     struct Restore: AsyncParsableCommand {
@@ -30,7 +30,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
                 Example:
                   conclave region replaced restore arn:aws:secretsmanager:eu-west-1:123456789012:secret:shop/db-AbCdEf --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Argument(help: "Its ARN, as 'list' shows it.")
         var arn: String
 

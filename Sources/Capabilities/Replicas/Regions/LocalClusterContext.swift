@@ -47,7 +47,7 @@ package struct LocalClusterContext: Sendable {
     func regionInfo() throws -> Region? {
         guard let cluster = try store.clusterRecord() else { return nil }
         return Region(
-            name: cluster.region, clusterID: store.keyring.clusterID, authorityPEM: cluster.trustedPEM,
+            name: cluster.region, clusterID: store.keyring.clusterID, caPEM: cluster.trustedPEM,
             endpoints: try endpoints())
     }
 
@@ -59,34 +59,34 @@ package struct LocalClusterContext: Sendable {
 
     /// This cluster's membership, as reported to another region. Empty while that region is paused, because this
     /// cluster may be a restored copy whose original is still running.
-    func members(for region: RegionRecord) throws -> RegionMembers {
-        var members = RegionMembers()
+    func membership(for region: RegionRecord) throws -> RegionMembership {
+        var members = RegionMembership()
         guard !region.isPaused else { return members }
         for node in try store.nodes() {
             switch node.state {
-            case .active: members.active.append(node.id)
-            case .removed(let at): members.removedAt = max(members.removedAt, at)
+            case .active: members.activeNodeIDs.append(node.id)
+            case .removed(let at): members.lastRemovalAt = max(members.lastRemovalAt, at)
             }
         }
-        members.active = Array(members.active.prefix(StateLimits.regionEndpointsMax))
+        members.activeNodeIDs = Array(members.activeNodeIDs.prefix(StateLimits.regionEndpointsMax))
         return members
     }
 
     func greetingRequest(to region: RegionRecord) throws -> GreetingRequest {
         GreetingRequest(
-            members: try members(for: region), level: try store.level(), authorities: try authorityUpdate(for: region))
+            members: try membership(for: region), level: try store.level(), caUpdate: try caUpdate(for: region))
     }
 
     /// Stores the membership that a region reported, if it is newer than the stored one.
-    func updateMembers(_ members: RegionMembers, of region: RegionRecord) async throws {
+    func updateMembership(_ members: RegionMembership, of region: RegionRecord) async throws {
         guard members.isNewer(than: region.members) else { return }
-        _ = try await change(.setMembers(members, region: region.region.name))
+        _ = try await proposeAndWait(.setMembers(members, region: region.region.name))
     }
 
     /// Stores the feature level that a region reported.
     func updateLevel(_ level: FeatureLevel, ofRegion name: String) async throws {
         guard try store.level() >= .v0_9, try store.level(ofRegion: name) != level else { return }
-        _ = try await change(.setLevel(level, region: name))
+        _ = try await proposeAndWait(.setLevel(level, region: name))
     }
 
     /// Proposes a command and returns its outcome.
@@ -97,7 +97,9 @@ package struct LocalClusterContext: Sendable {
     }
 
     /// Like ``propose(_:in:)``, but returns only once queries on this node see the change.
-    func change(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
+    func proposeAndWait(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure)
+        -> Outcome
+    {
         try await handle.proposeAndWait(.region(command), in: account)
     }
 }

@@ -8,7 +8,7 @@ package import State
 /// Runs the operator's `conclave region` commands. Works on any node. Thread-safe.
 package struct RegionHandler: Sendable {
     /// The status of a paired region, as seen from this node.
-    package struct Overview: Sendable {
+    package struct PairedRegionStatus: Sendable {
         package var record: RegionRecord
         package var lag: RegionLag
         /// Why the region cannot be reached, worded to follow its name in a sentence. Nil if it responds, or if it
@@ -32,9 +32,9 @@ package struct RegionHandler: Sendable {
     /// Creates a token with which one other cluster can be paired before `expiresAt`.
     package func createToken(expiresAt: Timestamp) async throws -> RegionToken {
         guard let cluster = try localCluster.store.clusterRecord() else { throw RegionAdminFailure.notCaughtUp }
-        let token = RegionToken.make(authority: try Certificate(pem: cluster.authorityPEM))
-        try check(
-            try await localCluster.change(.createToken(key: token.key, expiresAt: expiresAt)),
+        let token = RegionToken.make(ca: try Certificate(pem: cluster.authorityPEM))
+        try requireSuccess(
+            try await localCluster.proposeAndWait(.createToken(key: token.key, expiresAt: expiresAt)),
             "the token cannot be made")
         return token
     }
@@ -50,7 +50,7 @@ package struct RegionHandler: Sendable {
         token: (key: Digest, authority: Digest)
     ) async throws {
         guard var localInfo = try localCluster.regionInfo() else { throw RegionAdminFailure.notCaughtUp }
-        try checkName(region)
+        try validateName(region)
         guard max(endpoints.count, ownEndpoints?.count ?? 0) <= StateLimits.regionEndpointsMax else {
             throw RegionAdminFailure(
                 description:
@@ -62,66 +62,70 @@ package struct RegionHandler: Sendable {
         }
         if let ownEndpoints { localInfo.endpoints = ownEndpoints }
         let pairing = PairingClient(
-            region: region, token: token.key, authority: token.authority, caller: localInfo, group: group)
+            region: region, tokenKey: token.key, caDigest: token.authority, localRegion: localInfo, group: group)
         var remote = try await pairing.pair(endpoints)
         remote.endpoints = remote.endpoints.merged(with: endpoints)
-        let configured = ConfiguredEndpoints(remote: endpoints, local: ownEndpoints)
-        try check(
-            try await localCluster.change(.pair(remote, token: nil, given: configured)),
+        let configuredEndpoints = ConfiguredEndpoints(remote: endpoints, local: ownEndpoints)
+        try requireSuccess(
+            try await localCluster.proposeAndWait(.pair(remote, token: nil, given: configuredEndpoints)),
             "the other cluster knows this one now, but not the other way round")
         localCluster.logger.notice(
             "paired with a region", metadata: ["region": "\(region)", "cluster": "\(remote.clusterID)"])
     }
 
     package func setPaused(_ isPaused: Bool, _ region: String) async throws {
-        try checkName(region)
-        try check(
-            try await localCluster.change(.setPaused(isPaused, region: region)), "region '\(region)' stays as it is")
+        try validateName(region)
+        try requireSuccess(
+            try await localCluster.proposeAndWait(.setPaused(isPaused, region: region)),
+            "region '\(region)' stays as it is")
     }
 
     /// - Returns: The pending changes that the region will never receive.
     @discardableResult
     package func remove(_ region: String) async throws -> RegionLag {
-        try checkName(region)
+        try validateName(region)
         try await localCluster.handle.catchUp()
         let lag = try RegionLag(of: region, in: localCluster.store, at: localCluster.clock())
-        try check(try await localCluster.change(.remove(region: region)), "region '\(region)' is not removed")
+        try requireSuccess(
+            try await localCluster.proposeAndWait(.removeRegion(region: region)), "region '\(region)' is not removed")
         return lag
     }
 
     /// Returns the status of every paired region, probing those that can be dialled.
-    package func list() async throws -> [Overview] {
+    package func list() async throws -> [PairedRegionStatus] {
         try await localCluster.handle.catchUp()
         return try await withThrowingTaskGroup { group in
-            for record in try localCluster.store.regions() { group.addTask { try await overview(record) } }
+            for record in try localCluster.store.regions() { group.addTask { try await status(record) } }
             return try await group.reduce(into: []) { $0.append($1) }.sorted {
                 $0.record.region.name < $1.record.region.name
             }
         }
     }
 
-    private func overview(_ record: RegionRecord) async throws -> Overview {
+    private func status(_ record: RegionRecord) async throws -> PairedRegionStatus {
         var problem: String?
         if !record.region.endpoints.isEmpty {
-            do { _ = try await RegionDialer(home: localCluster, region: record.region, group: group).connect() } catch {
-                problem = RegionFault(error).description
+            do {
+                _ = try await RegionDialer(localCluster: localCluster, region: record.region, group: group).connect()
+            } catch {
+                problem = RegionSessionFailure(error).description
             }
         }
         let lag = try RegionLag(of: record.region.name, in: localCluster.store, at: localCluster.clock())
-        return Overview(
+        return PairedRegionStatus(
             record: record, lag: lag, problem: problem,
-            needsRejoin: try localCluster.store.successors()[record.region.name] != nil)
+            needsRejoin: try localCluster.store.takenOverCountByRegion()[record.region.name] != nil)
     }
 
     // MARK: Failover
 
     package func promotionPlan(from region: String) async throws -> PromotionPlan {
-        try checkName(region)
+        try validateName(region)
         try await localCluster.handle.catchUp()
         let plan = try localCluster.store.promotionPlan(from: region)
         // Replicas remain after a pairing is removed, so an unknown region is an error only if it has no replicas here.
         if plan.replicas.isEmpty, try localCluster.store.region(region) == nil {
-            try check(.failed(.region(.regionNotFound(region))), "there is nothing to take over")
+            try requireSuccess(.failed(.region(.regionNotFound(region))), "there is nothing to take over")
         }
         return plan
     }
@@ -139,12 +143,12 @@ package struct RegionHandler: Sendable {
         localCluster.logger.notice(
             "an operator promotes the replicas of a region",
             metadata: [
-                "region": "\(region)", "count": "\(replicas.count)", "promotion": "\(plan.number)",
+                "region": "\(region)", "count": "\(replicas.count)", "promotion": "\(plan.epoch)",
                 "moves_home": "\(plan.movesHome)",
             ])
         if try localCluster.store.region(region) != nil {
-            try check(
-                try await localCluster.change(.beginPromotion(from: region, number: plan.number)),
+            try requireSuccess(
+                try await localCluster.proposeAndWait(.beginPromotion(from: region, number: plan.epoch)),
                 "nothing is taken over")
         }
         for start in stride(from: 0, to: replicas.count, by: Self.promotionBatchSize) {
@@ -161,7 +165,7 @@ package struct RegionHandler: Sendable {
 
     /// Lists what `region` took over while this cluster was lost.
     package func rejoinPlan(_ region: String, keepingHistory: Bool = true) async throws -> RejoinPlan {
-        try checkName(region)
+        try validateName(region)
         try await localCluster.handle.catchUp()
         return try localCluster.store.rejoinPlan(region, keepingHistory: keepingHistory)
     }
@@ -177,12 +181,12 @@ package struct RegionHandler: Sendable {
         for _ in 0..<Self.rejoinAttemptsMax {
             let plan = try await rejoinPlan(region, keepingHistory: keepingHistory)
             try checkPlan(plan.digest, is: approvedID)
-            let checked = RegionCommand.rejoinAsPlanned(
+            let plannedCommand = RegionCommand.rejoinAsPlanned(
                 region: region, plan: plan.digest, keepsHistory: plan.keepsHistory)
-            let outcome = try await localCluster.change(
-                try localCluster.store.level() >= .v0_9 ? checked : .rejoin(region: region))
+            let outcome = try await localCluster.proposeAndWait(
+                try localCluster.store.level() >= .v0_9 ? plannedCommand : .rejoin(region: region))
             if outcome == .failed(.accessChanged) { continue }
-            try check(outcome, "nothing follows region '\(region)'")
+            try requireSuccess(outcome, "nothing follows region '\(region)'")
             localCluster.logger.notice(
                 "an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])
             return plan
@@ -202,7 +206,7 @@ package struct RegionHandler: Sendable {
                 "the plan is not the one that you agreed to, and nothing was changed; run the command again to read it")
     }
 
-    func checkName(_ region: String) throws(RegionAdminFailure) {
+    func validateName(_ region: String) throws(RegionAdminFailure) {
         guard Region.isValidName(region) else {
             throw RegionAdminFailure(
                 description: "invalid region name: use up to 64 lower-case letters, digits and hyphens, like eu-west-1")
@@ -210,7 +214,7 @@ package struct RegionHandler: Sendable {
     }
 
     /// Throws an error for the operator if the outcome is a failure. The message starts with `consequence`.
-    func check(_ outcome: Outcome, _ consequence: String) throws(RegionAdminFailure) {
+    func requireSuccess(_ outcome: Outcome, _ consequence: String) throws(RegionAdminFailure) {
         guard case .failed(let failure) = outcome else { return }
         let reason: String =
             switch failure.regionFailure {

@@ -10,12 +10,13 @@ package struct RegionLag: Equatable, Sendable {
     package var seconds: Double
 
     package init(of region: String, in store: StateStore, at now: Timestamp) throws {
-        let secrets = try store.backlog(of: region)
+        let secretBacklog = try store.backlog(of: region)
         let accounts = try store.pendingAccounts(for: region)
-        changeCount = secrets.count + accounts.count
+        changeCount = secretBacklog.count + accounts.count
         accountCount = accounts.count
-        let since: Timestamp? = (accounts.map(\.since) + [secrets.since].compactMap { $0 }).min()
-        // Another node's clock may be ahead.
-        seconds = since.map { Double(max(0, now.millisecondsSince1970 - $0.millisecondsSince1970)) / 1_000 } ?? 0
+        let oldestChangeAt: Timestamp? = (accounts.map(\.pendingSince) + [secretBacklog.since].compactMap { $0 }).min()
+        // Clamped to zero, because the change may have been timestamped by a node whose clock is ahead.
+        seconds =
+            oldestChangeAt.map { Double(max(0, now.millisecondsSince1970 - $0.millisecondsSince1970)) / 1_000 } ?? 0
     }
 }

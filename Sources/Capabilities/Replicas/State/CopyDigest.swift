@@ -6,7 +6,7 @@ import Secrets
 import State
 
 /// A hash of a secret copy, with which a region checks whether its replica matches the primary. Values never change, so
-/// a version's ID and creation time stand in for its value.
+/// a version's ID and creation time are hashed instead of its value.
 package struct CopyDigest: Equatable, Sendable {
     var account: AccountID
     var secret: SecretReference
@@ -16,7 +16,7 @@ package struct CopyDigest: Equatable, Sendable {
 extension CopyDigest {
     /// Returns nil unless the delivery contains a complete secret.
     package init?(_ delivery: PendingDelivery) {
-        guard delivery.isWhole, case .stored(let content) = delivery.copy.change else { return nil }
+        guard delivery.isFinalPart, case .stored(let content) = delivery.copy.change else { return nil }
         self.init(delivery.copy.account, delivery.copy.secret, content)
     }
 
@@ -60,12 +60,12 @@ extension StateStore {
                 case .replica(let origin)? = try replication(of: record.number, in: txn), origin.region == region,
                 case .usable(let key) = try replicaKey(of: record, in: txn)
             else { return .incomplete }
-            var content = try content(of: record, in: txn) { _ in false }
-            for copied in content.versions
-            where try matchingVersion(of: record, sameAs: copied, under: key, in: txn) == nil { return .incomplete }
-            content.request = origin.request
-            content.promotion = origin.promotion
-            content.siblings = origin.siblings
+            var content = try copyContent(of: record, in: txn) { _ in false }
+            for version in content.versions
+            where try matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil { return .incomplete }
+            content.requestIndex = origin.requestIndex
+            content.promotionEpoch = origin.promotionEpoch
+            content.otherReplicas = origin.otherReplicas
             return CopyDigest(record.account, record.reference, content) == remoteDigest ? .done : .incomplete
         }
     }

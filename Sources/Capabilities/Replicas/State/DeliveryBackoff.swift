@@ -3,21 +3,22 @@
 package struct DeliveryBackoff: Sendable {
     private static let delayMax = Duration.seconds(300)
 
-    private var secrets: [UInt64: (position: UInt64, pause: Duration, until: ContinuousClock.Instant)] = [:]
+    private var backoffBySecretNumber: [UInt64: (position: UInt64, pause: Duration, until: ContinuousClock.Instant)] =
+        [:]
 
     package init() {}
 
     package mutating func add(_ delivery: PendingDelivery) {
-        let pause =
-            secrets[delivery.number].flatMap {
-                $0.position == delivery.position ? min($0.pause * 2, Self.delayMax) : nil
+        let delay =
+            backoffBySecretNumber[delivery.secretNumber].flatMap {
+                $0.position == delivery.logIndex ? min($0.pause * 2, Self.delayMax) : nil
             } ?? .seconds(1)
-        secrets[delivery.number] = (delivery.position, pause, .now + pause)
+        backoffBySecretNumber[delivery.secretNumber] = (delivery.logIndex, delay, .now + delay)
     }
 
-    package mutating func remove(_ delivery: PendingDelivery) { secrets[delivery.number] = nil }
+    package mutating func remove(_ delivery: PendingDelivery) { backoffBySecretNumber[delivery.secretNumber] = nil }
 
-    func isBackingOff(_ number: UInt64, at position: UInt64) -> Bool {
-        secrets[number].map { $0.position == position && $0.until > .now } ?? false
+    func isBackingOff(_ secretNumber: UInt64, at logIndex: UInt64) -> Bool {
+        backoffBySecretNumber[secretNumber].map { $0.position == logIndex && $0.until > .now } ?? false
     }
 }

@@ -13,38 +13,39 @@ struct DeliveryRow: Equatable {
     enum Kind: Equatable {
         /// The secret changed, or the region has just been added as a replica.
         case changed
-        /// Like `changed`, for a replica that was in sync and has all values up to the given value number. Nearly all
-        /// changes are of this kind. Settling them touches only this row, because the sealed replication row is
-        /// expensive to open and write. Since ``FeatureLevel/v0_6``.
+        /// Like `changed`, for a replica that was in sync and has all values up to the value number `deliveredUpToValueNumber`.
+        /// Nearly all changes are of this kind. Recording their delivery touches only this row, because the encrypted
+        /// replication row is expensive to open and write. Since ``FeatureLevel/v0_6``.
         case behind(valuesThrough: UInt64)
         /// The region must remove its replica.
         case removed
-        /// The local replica was promoted, and the region has its former primary. A `request` of 0 means that the local
-        /// secret is the former primary, and will not follow the region's.
+        /// The local replica was promoted, and the region has its former primary. `requestIndex` is the log index at which
+        /// the replica was requested; 0 means that the local secret is the former primary, and will not follow the
+        /// region's.
         case detached(request: UInt64)
         /// Asks the region for its primary: either the local secret must follow that secret after a takeover, or it was
         /// restored from a snapshot and checks that it is still a replica.
-        case wanted
+        case resendRequested
         /// The local replica was read on that day, and the region has its primary. Since ``FeatureLevel/v0_7``.
         case read(UTCDay)
     }
 
     /// The log index of the latest change.
-    var position: UInt64
+    var logIndex: UInt64
     /// The time of the oldest pending change.
-    var since: Timestamp
+    var pendingSince: Timestamp
     var key: SecretKey
     var suffix: ARNSuffix
     var kind: Kind
 
-    /// ``since``, or nil if only a read notification is pending.
-    var changedSince: Timestamp? { if case .read = kind { nil } else { since } }
+    /// ``pendingSince``, or nil if only a read notification is pending.
+    var changedSince: Timestamp? { if case .read = kind { nil } else { pendingSince } }
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 128)
         writer.write(Self.format)
-        writer.write(position)
-        writer.write(since)
+        writer.write(logIndex)
+        writer.write(pendingSince)
         writer.write(key.account)
         writer.write(SecretReference(name: key.name, suffix: suffix))
         switch kind {
@@ -53,7 +54,7 @@ struct DeliveryRow: Equatable {
         case .detached(let request):
             writer.write(UInt8(3))
             writer.write(request)
-        case .wanted: writer.write(UInt8(4))
+        case .resendRequested: writer.write(UInt8(4))
         case .behind(let valuesThrough):
             writer.write(UInt8(5))
             writer.write(valuesThrough)
@@ -64,17 +65,17 @@ struct DeliveryRow: Equatable {
         return writer
     }
 
-    init(position: UInt64, since: Timestamp, key: SecretKey, suffix: ARNSuffix, kind: Kind) {
-        self.position = position
-        self.since = since
+    init(logIndex: UInt64, pendingSince: Timestamp, key: SecretKey, suffix: ARNSuffix, kind: Kind) {
+        self.logIndex = logIndex
+        self.pendingSince = pendingSince
         self.key = key
         self.suffix = suffix
         self.kind = kind
     }
 
-    /// Returns the row's position if its kind is ``Kind/behind(valuesThrough:)``. Skips the name, since validating it
+    /// Returns the row's log index if its kind is ``Kind/behind(valuesThrough:)``. Skips the name, since validating it
     /// takes longer than settling the row.
-    static func positionIfBehind(decoding bytes: RawSpan) throws(DecodingFailure) -> UInt64? {
+    static func logIndexIfBehind(decoding bytes: RawSpan) throws(DecodingFailure) -> UInt64? {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) -> UInt64? in
             defer { reader.skipRest() }
             try reader.expect(format)
@@ -99,13 +100,13 @@ struct DeliveryRow: Equatable {
             case 1: kind = .changed
             case 2: kind = .removed
             case 3: kind = .detached(request: try reader.number())
-            case 4: kind = .wanted
+            case 4: kind = .resendRequested
             case 5: kind = .behind(valuesThrough: try reader.number())
             case 6: kind = .read(try reader.day())
             default: throw .unknownValue
             }
             return DeliveryRow(
-                position: position, since: since, key: SecretKey(account: account, name: secret.name),
+                logIndex: position, pendingSince: since, key: SecretKey(account: account, name: secret.name),
                 suffix: secret.suffix, kind: kind)
         }
     }
@@ -114,68 +115,71 @@ struct DeliveryRow: Equatable {
 /// A change that is ready to be delivered, with its values still encrypted under this cluster's keys.
 package struct PendingDelivery: Sendable {
     /// The secret's number, which is also the cursor for the next batch.
-    package var number: UInt64
+    package var secretNumber: UInt64
     package var copy: SecretCopy<EncryptedValue>
     /// Whether no other secret is pending after this one.
     package var isLast = true
     /// The log index of the secret's latest change.
-    var position: UInt64
+    var logIndex: UInt64
     /// Whether this delivery completes the secret, so that no further part follows.
-    var isWhole = true
-    /// The primary's log index at which the replica was requested. See ``SecretReplication/Replica/request``.
-    var request: UInt64
-    /// The new ``SecretReplication/Replica/valuesThrough`` after a successful delivery.
-    var valuesThrough: UInt64?
-    /// The caller that forced the replica. Cleared once the overwrite is allowed or denied.
+    var isFinalPart = true
+    /// The primary's log index at which the replica was requested.
+    var requestIndex: UInt64
+    /// The value number up to which the replica has all values once this delivery has succeeded.
+    var deliveredUpToValueNumber: UInt64?
+    /// The encoded caller that set `ForceOverwriteReplicaSecret`. Cleared once the overwrite is allowed or denied.
     package var requester: [UInt8]?
     /// Why the overwrite was denied, if it was.
     var overwriteRefusal: DeliveryResult?
     /// The secret's type, tags and policy. Nil unless the delivery is a change to the secret.
-    var protection: CopiedProtection?
+    var accessAttributes: CopiedAccessAttributes?
 
     /// The copy to send instead if the values cannot be delivered.
     package var withoutValues: SecretCopy<SecretBytes>? {
-        protection.map { SecretCopy<SecretBytes>(account: copy.account, secret: copy.secret, change: .protection($0)) }
+        accessAttributes.map {
+            SecretCopy<SecretBytes>(account: copy.account, secret: copy.secret, change: .accessAttributes($0))
+        }
     }
 }
 
-/// The result of a delivery, as recorded in the sender's log.
+/// The result of a delivery, as recorded in the sender's log. The other fields are those of the ``PendingDelivery``.
 package struct Settlement: Equatable, Sendable {
-    var number: UInt64
-    var position: UInt64
-    var isWhole: Bool
-    var request: UInt64
-    var valuesThrough: UInt64?
+    var secretNumber: UInt64
+    var logIndex: UInt64
+    var isFinalPart: Bool
+    var requestIndex: UInt64
+    var deliveredUpToValueNumber: UInt64?
     var result: DeliveryResult
 
     package init(_ delivery: PendingDelivery, _ result: DeliveryResult) {
-        number = delivery.number
-        position = delivery.position
-        isWhole = delivery.isWhole
-        request = delivery.request
-        valuesThrough = delivery.valuesThrough
+        secretNumber = delivery.secretNumber
+        logIndex = delivery.logIndex
+        isFinalPart = delivery.isFinalPart
+        requestIndex = delivery.requestIndex
+        deliveredUpToValueNumber = delivery.deliveredUpToValueNumber
         self.result = result == .nameTaken || result == .superseded ? delivery.overwriteRefusal ?? result : result
     }
 
     fileprivate init(
-        number: UInt64, position: UInt64, isWhole: Bool, request: UInt64, valuesThrough: UInt64?, result: DeliveryResult
+        secretNumber: UInt64, logIndex: UInt64, isFinalPart: Bool, requestIndex: UInt64,
+        deliveredUpToValueNumber: UInt64?, result: DeliveryResult
     ) {
-        self.number = number
-        self.position = position
-        self.isWhole = isWhole
-        self.request = request
-        self.valuesThrough = valuesThrough
+        self.secretNumber = secretNumber
+        self.logIndex = logIndex
+        self.isFinalPart = isFinalPart
+        self.requestIndex = requestIndex
+        self.deliveredUpToValueNumber = deliveredUpToValueNumber
         self.result = result
     }
 }
 
 extension ByteWriter {
     mutating func write(_ settlement: Settlement) {
-        write(settlement.number)
-        write(settlement.position)
-        write(settlement.isWhole)
-        write(settlement.request)
-        write(optional: settlement.valuesThrough) { $0.write($1) }
+        write(settlement.secretNumber)
+        write(settlement.logIndex)
+        write(settlement.isFinalPart)
+        write(settlement.requestIndex)
+        write(optional: settlement.deliveredUpToValueNumber) { $0.write($1) }
         write(settlement.result)
     }
 }
@@ -183,8 +187,8 @@ extension ByteWriter {
 extension ByteReader {
     mutating func settlement() throws(DecodingFailure) -> Settlement {
         Settlement(
-            number: try number(), position: try number(), isWhole: try flag(), request: try number(),
-            valuesThrough: try optional { reader throws(DecodingFailure) in try reader.number() },
+            secretNumber: try number(), logIndex: try number(), isFinalPart: try flag(), requestIndex: try number(),
+            deliveredUpToValueNumber: try optional { reader throws(DecodingFailure) in try reader.number() },
             result: try deliveryResult())
     }
 }

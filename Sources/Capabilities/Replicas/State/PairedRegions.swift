@@ -4,11 +4,11 @@ internal import LMDB
 package import State
 
 /// Connects the paired regions to the kernel's CA rotation, account changes and restores.
-struct PairedRegions: PairedClusters {
+struct PairedRegions: PairedClusterRegistry {
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
         switch event {
         case .accountWillChange: try transition.checkAccountIsWritable(in: txn)
-        case .accountChanged: try transition.markAccountPendingForFollowers(in: &txn)
+        case .accountChanged: try transition.markSharedAccountPending(in: &txn)
         case .refounded(let isRestored): try transition.resetRegionHistories(isRestored: isRestored, in: &txn)
         case .restored: break
         case .unusedTokensRevoked:
@@ -32,43 +32,43 @@ struct PairedRegions: PairedClusters {
     }
 
     func clusterID(of name: String, in transition: Transition, _ txn: borrowing WriteTransaction) throws -> String {
-        try transition.region(name, in: txn).region.clusterID
+        try transition.requireRegion(name, in: txn).region.clusterID
     }
 
-    func trust(
-        _ pem: String, for name: String, replacing known: Digest, in transition: inout Transition,
+    func setTrustedCAs(
+        _ pem: String, for name: String, replacing expectedDigest: Digest, in transition: inout Transition,
         _ txn: inout WriteTransaction
     ) throws {
-        var record = try transition.region(name, in: txn)
-        guard Digest(ofBundle: record.region.authorityPEM) == known else { throw StoreFailure.expired }
-        record.region.authorityPEM = pem
+        var record = try transition.requireRegion(name, in: txn)
+        guard Digest(ofBundle: record.region.caPEM) == expectedDigest else { throw StoreFailure.expired }
+        record.region.caPEM = pem
         try transition.save(record, in: &txn)
         transition.recordSystemEvent("RegionAuthorityChanged", ["region": name])
     }
 
-    func followers(below level: FeatureLevel, in store: StateStore) throws -> [String] {
+    func downstreamClusters(below level: FeatureLevel, in store: StateStore) throws -> [String] {
         guard let home = try store.accountsHome(), home.region == store.scope.region else { return [] }
-        return try home.followers.filter { (try store.level(ofRegion: $0) ?? .v0_1) < level }
+        return try home.sharedWithRegions.filter { (try store.level(ofRegion: $0) ?? .v0_1) < level }
     }
 
-    func accountHome(namedBy failure: StoreFailure) -> String? {
+    func homeCluster(namedBy failure: StoreFailure) -> String? {
         if case .refusal(RegionFailure.homeIs(let home)) = failure { home } else { nil }
     }
 }
 
-extension AuthorityRotation {
-    package func isConfirmed(by region: Region) -> Bool { confirmedBy.contains(region.clusterID) }
+extension CARotation {
+    package func isConfirmed(by region: Region) -> Bool { confirmedClusterIDs.contains(region.clusterID) }
 }
 
 extension Transition {
     /// Keeps the stored CA bundle when a region is paired again during its CA rotation, and so presents one CA more or
     /// fewer. A token does not prove that its holder is that region; only an authenticated link does.
-    func withKnownAuthorities(_ region: Region, in txn: borrowing WriteTransaction) throws -> Region {
-        guard mutation.level >= .v0_9, let known = try store.region(region.name, in: txn)?.region.authorityPEM,
-            region.authorityPEM.hasPrefix(known) || known.hasSuffix(region.authorityPEM)
+    func preservingStoredCABundle(_ region: Region, in txn: borrowing WriteTransaction) throws -> Region {
+        guard mutation.level >= .v0_9, let storedPEM = try store.region(region.name, in: txn)?.region.caPEM,
+            region.caPEM.hasPrefix(storedPEM) || storedPEM.hasSuffix(region.caPEM)
         else { return region }
         var region = region
-        region.authorityPEM = known
+        region.caPEM = storedPEM
         return region
     }
 }

@@ -32,21 +32,22 @@ extension StateStore {
     }
 
     private func keyName(for copy: SecretCopy<SecretBytes>) throws -> String? {
-        if case .stored(let content) = copy.change, !content.keepsKey { return content.kmsKeyID }
+        if case .stored(let content) = copy.change, !content.keepsExistingKey { return content.kmsKeyID }
         return try environment.read { txn -> String? in
-            guard let found = try record(of: scope.arn(account: copy.account, copy.secret), in: txn), found.hasOwnKey
+            guard let localRecord = try record(of: scope.arn(account: copy.account, copy.secret), in: txn),
+                localRecord.hasOwnKey
             else { return nil }
             // A local secret that the replica replaces does not pass on its key.
-            return try replication(of: found.number, in: txn)?.primaryRegion == nil ? nil : found.kmsKeyID
+            return try replication(of: localRecord.number, in: txn)?.primaryRegion == nil ? nil : localRecord.kmsKeyID
         }
     }
 
     func encrypt(_ copy: SecretCopy<SecretBytes>, under material: KeyMaterial?) -> SecretCopy<ReplicaValue> {
         let arn = scope.arn(account: copy.account, copy.secret)
         return copy.mapValues { version, value in
-            let new = valueCipher.newVersion(
+            let newVersion = valueCipher.newVersion(
                 version.id, (version.kind, value), of: arn, at: version.createdAt, under: material)
-            return ReplicaValue(value: new.value, fingerprint: new.fingerprint, expiry: new.expiry)
+            return ReplicaValue(value: newVersion.value, fingerprint: newVersion.fingerprint, expiry: newVersion.expiry)
         }
     }
 }

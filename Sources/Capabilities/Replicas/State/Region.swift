@@ -9,14 +9,14 @@ package struct Region: Equatable, Sendable {
     package var name: String
     package var clusterID: String
     /// The CA that issues the region's node certificates. No other CA is trusted for the region.
-    package var authorityPEM: String
+    package var caPEM: String
     /// The peer addresses of the region's nodes. Empty if the region cannot be dialled, and dials this cluster instead.
     package var endpoints: [NodeAddress]
 
-    package init(name: String, clusterID: String, authorityPEM: String, endpoints: [NodeAddress]) {
+    package init(name: String, clusterID: String, caPEM: String, endpoints: [NodeAddress]) {
         self.name = name
         self.clusterID = clusterID
-        self.authorityPEM = authorityPEM
+        self.caPEM = caPEM
         self.endpoints = endpoints
     }
 }
@@ -41,21 +41,21 @@ package struct ConfiguredEndpoints: Equatable, Sendable {
 package struct RegionRecord: Equatable, Sendable {
     package var region: Region
     /// The addresses that the operator configured.
-    package var given = ConfiguredEndpoints()
+    package var configuredEndpoints = ConfiguredEndpoints()
     /// The nodes that are accepted as members of the region.
-    package var members = RegionMembers()
+    package var members = RegionMembership()
     /// Whether deliveries to the region are paused.
     package var isPaused = false
     /// The session in which the region may deliver to this cluster; 0 if there is none.
     package var session: UInt64 = 0
     /// The history ID: identifies this cluster's history of deliveries received from the region. Changes after a
     /// restore, which may lose some of them.
-    var history: UInt64 = 0
+    var localHistoryID: UInt64 = 0
     /// The history ID that the region last reported. While it is unchanged, the region still has everything that was
     /// delivered to it.
-    package var theirHistory: UInt64 = 0
+    package var remoteHistoryID: UInt64 = 0
     /// This cluster's most recent takeover from the region.
-    package var promotion: Promotion?
+    package var lastPromotion: Promotion?
 }
 
 extension RegionRecord {
@@ -65,13 +65,13 @@ extension RegionRecord {
         var writer = [UInt8](capacity: 2_048)
         writer.write(Self.format)
         writer.write(region)
-        writer.write(given)
+        writer.write(configuredEndpoints)
         writer.write(members)
         writer.write(isPaused)
         writer.write(session)
-        writer.write(history)
-        writer.write(theirHistory)
-        writer.write(optional: promotion) { $0.write($1) }
+        writer.write(localHistoryID)
+        writer.write(remoteHistoryID)
+        writer.write(optional: lastPromotion) { $0.write($1) }
         return writer
     }
 
@@ -79,10 +79,10 @@ extension RegionRecord {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return RegionRecord(
-                region: try reader.region(), given: try reader.configuredEndpoints(),
-                members: try reader.regionMembers(), isPaused: try reader.flag(),
-                session: try reader.number(), history: try reader.number(), theirHistory: try reader.number(),
-                promotion: try reader.optional { reader throws(DecodingFailure) in try reader.promotion() })
+                region: try reader.region(), configuredEndpoints: try reader.configuredEndpoints(),
+                members: try reader.regionMembership(), isPaused: try reader.flag(),
+                session: try reader.number(), localHistoryID: try reader.number(), remoteHistoryID: try reader.number(),
+                lastPromotion: try reader.optional { reader throws(DecodingFailure) in try reader.promotion() })
         }
     }
 }
@@ -126,7 +126,7 @@ extension ByteWriter {
     mutating func write(_ region: Region) {
         write(region.name)
         write(region.clusterID)
-        write(region.authorityPEM)
+        write(region.caPEM)
         write(list: region.endpoints) { $0.write($1) }
     }
 
@@ -148,7 +148,7 @@ extension ByteReader {
     mutating func region() throws(DecodingFailure) -> Region {
         Region(
             name: try regionName(), clusterID: try text(max: StateLimits.clusterIDBytesMax),
-            authorityPEM: try text(max: StateLimits.certificateBytesMax),
+            caPEM: try text(max: StateLimits.certificateBytesMax),
             endpoints: try storedEndpoints())
     }
 

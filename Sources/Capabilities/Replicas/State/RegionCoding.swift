@@ -9,15 +9,15 @@ private enum RegionCommandTag: UInt8 {
     case createToken = 1
     case pair = 2
     case setPaused = 3
-    case remove = 4
+    case removeRegion = 4
     case createSecret = 5
     case addReplicas = 6
     case removeReplicas = 7
     case promote = 8
     case beginSession = 9
-    case changeHistory = 10
+    case setHistoryID = 10
     case deliver = 11
-    case settle = 12
+    case settleDeliveries = 12
     case setEndpoints = 13
     case takeOver = 14
     case rejoin = 15
@@ -67,8 +67,8 @@ extension ByteWriter {
             write(RegionCommandTag.setMembers)
             write(members)
             write(region)
-        case .remove(let region):
-            write(RegionCommandTag.remove)
+        case .removeRegion(let region):
+            write(RegionCommandTag.removeRegion)
             write(region)
         case .beginPromotion(let region, let number):
             write(RegionCommandTag.beginPromotion)
@@ -113,8 +113,8 @@ extension ByteWriter {
         case .beginSession(let region):
             write(RegionCommandTag.beginSession)
             write(region)
-        case .changeHistory(let region, let history):
-            write(RegionCommandTag.changeHistory)
+        case .setHistoryID(let region, let history):
+            write(RegionCommandTag.setHistoryID)
             write(region)
             write(history)
         case .deliver(let region, let session, let copies):
@@ -122,8 +122,8 @@ extension ByteWriter {
             write(region)
             write(session)
             write(list: copies) { $0.write(replica: $1) }
-        case .settle(let region, let settlements):
-            write(RegionCommandTag.settle)
+        case .settleDeliveries(let region, let settlements):
+            write(RegionCommandTag.settleDeliveries)
             write(region)
             write(list: settlements) { $0.write($1) }
         }
@@ -168,9 +168,9 @@ extension ByteReader {
                 given: try optional { reader throws(DecodingFailure) in try reader.configuredEndpoints() })
         case .setPaused: return .setPaused(try flag(), region: try regionName())
         case .setEndpoints: return .setEndpoints(try storedEndpoints(), region: try regionName())
-        case .setMembers: return .setMembers(try regionMembers(), region: try regionName())
+        case .setMembers: return .setMembers(try regionMembership(), region: try regionName())
         case .setLevel: return .setLevel(FeatureLevel(rawValue: try number()), region: try regionName())
-        case .remove: return .remove(region: try regionName())
+        case .removeRegion: return .removeRegion(region: try regionName())
         case .beginPromotion: return .beginPromotion(from: try regionName(), number: try number())
         case .accounts: return .accounts(try accountsCommand())
         case .createSecret: return .createSecret(try createSecret(), try replicaRequest())
@@ -190,7 +190,7 @@ extension ByteReader {
                     try reader.pendingAccount()
                 })
         case .beginSession: return .beginSession(from: try regionName())
-        case .changeHistory: return .changeHistory(of: try regionName(), to: try number())
+        case .setHistoryID: return .setHistoryID(of: try regionName(), to: try number())
         case .deliver:
             let region = try regionName()
             let session = try number(UInt64.self)
@@ -198,9 +198,9 @@ extension ByteReader {
                 try reader.replicaCopy()
             }
             return .deliver(from: region, session: session, copies)
-        case .settle:
+        case .settleDeliveries:
             let region = try regionName()
-            return .settle(
+            return .settleDeliveries(
                 region: region,
                 try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
                     try reader.settlement()
@@ -234,7 +234,7 @@ extension ByteReader {
     }
 
     /// Reads a secret's other replicas, of which there is at most one fewer than the limit.
-    mutating func siblings() throws(DecodingFailure) -> [ReplicaRequest.Target] {
+    mutating func otherReplicas() throws(DecodingFailure) -> [ReplicaRequest.Target] {
         try replicaTargets(max: StateLimits.replicasPerSecretMax - 1)
     }
 

@@ -17,15 +17,16 @@ extension RegionCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .remove, .beginPromotion, .accounts,
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .removeRegion, .beginPromotion, .accounts,
             .removeReplicas, .promote, .takeOver,
-            .rejoin, .beginSession, .changeHistory:
+            .rejoin, .beginSession, .setHistoryID:
             .v0_5
         case .createSecret(let command, let request):
             request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
         case .addReplicas(_, let request): request.requester == nil ? .v0_5 : .v0_9
         case .deliver(_, _, let copies): copies.map { $0.hasExpiryOrAuthor ? .v0_9 : $0.level }.max() ?? .v0_5
-        case .settle(_, let settlements): settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
+        case .settleDeliveries(_, let settlements):
+            settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
         case .rejoinAsPlanned, .restoreReplaced, .settleAccounts, .setLevel: .v0_9
         }
     }
@@ -33,54 +34,59 @@ extension RegionCommand: StateCommand {
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
         // Commit before answering, because access key lookups do not wait for a commit.
-        case .accounts(.store): CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
+        case .accounts(.storePart):
+            CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
         case .deliver(_, _, let copies):
             CommandEffects(
-                resource: nil, others: copies.map(\.resource),
-                rights: copies.allSatisfy(\.isReadNotification) ? .unchanged : .resourcePolicy,
-                commit: .whenDue)
+                resource: nil, otherResources: copies.map(\.resource),
+                permissions: copies.allSatisfy(\.isReadNotification) ? .unchanged : .resourcePolicy,
+                commit: .batched)
         case .restoreReplaced: effects(changing: .resourcePolicy)
         // Policies can depend on the primary's region.
-        case .promote, .takeOver: effects(changing: .ofResource)
-        case .settle(_, let settlements):
-            effects(changing: settlements.contains { $0.result == .takenOver } ? .ofResource : .unchanged)
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion,
+        case .promote, .takeOver: effects(changing: .resourceAttributes)
+        case .settleDeliveries(_, let settlements):
+            effects(changing: settlements.contains { $0.result == .takenOver } ? .resourceAttributes : .unchanged)
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
             .accounts(.share),
-            .accounts(.follow), .accounts(.replace), .accounts(.leave), .accounts(.announce), .createSecret,
+            .accounts(.follow), .accounts(.replaceAccount), .accounts(.leave), .accounts(.announceHome), .createSecret,
             .addReplicas, .removeReplicas, .rejoin,
-            .rejoinAsPlanned, .beginSession, .changeHistory, .settleAccounts:
+            .rejoinAsPlanned, .beginSession, .setHistoryID, .settleAccounts:
             effects(changing: .unchanged)
         }
     }
 
-    private func effects(changing rights: CommandEffects.PermissionChange) -> CommandEffects {
-        CommandEffects(resource: secret?.rawValue, others: [], rights: rights, commit: .whenDue)
+    private func effects(changing permissionChange: CommandEffects.PermissionChange) -> CommandEffects {
+        CommandEffects(
+            resource: targetSecretName?.rawValue, otherResources: [], permissions: permissionChange, commit: .batched)
     }
 
     /// The secret in the mutation's account that the command changes, if any.
-    private var secret: SecretName? {
+    private var targetSecretName: SecretName? {
         switch self {
         case .createSecret(let command, _): command.secret.name
-        case .addReplicas(let secret, _), .removeReplicas(let secret, _), .promote(let secret), .takeOver(let secret),
-            .restoreReplaced(let secret):
-            secret.name
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .rejoin,
+        case .addReplicas(let targetSecretName, _), .removeReplicas(let targetSecretName, _),
+            .promote(let targetSecretName), .takeOver(let targetSecretName),
+            .restoreReplaced(let targetSecretName):
+            targetSecretName.name
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
+            .rejoin,
             .rejoinAsPlanned,
-            .beginSession, .changeHistory, .deliver, .settle, .settleAccounts, .accounts:
+            .beginSession, .setHistoryID, .deliver, .settleDeliveries, .settleAccounts, .accounts:
             nil
         }
     }
 
     package var revocation: Revocation? {
         switch self {
-        case .remove: .credential
+        case .removeRegion: .credential
         case .removeReplicas: .policy
-        case .accounts(.store): .fromPairedCluster
-        case .deliver(_, _, let copies): copies.allSatisfy({ $0.canRevoke }) ? .fromPairedCluster : nil
-        case .beginSession, .changeHistory, .setMembers, .settle, .settleAccounts, .accounts(.announce), .setLevel:
+        case .accounts(.storePart): .fromPairedCluster
+        case .deliver(_, _, let copies): copies.allSatisfy({ $0.canRevokeAccess }) ? .fromPairedCluster : nil
+        case .beginSession, .setHistoryID, .setMembers, .settleDeliveries, .settleAccounts, .accounts(.announceHome),
+            .setLevel:
             .pairedLink
         case .createToken, .pair, .setPaused, .setEndpoints, .beginPromotion, .accounts(.share), .accounts(.follow),
-            .accounts(.replace),
+            .accounts(.replaceAccount),
             .accounts(.leave), .createSecret, .addReplicas, .promote, .takeOver, .rejoin, .rejoinAsPlanned,
             .restoreReplaced:
             nil
@@ -93,19 +99,20 @@ extension RegionCommand: StateCommand {
         switch self {
         case .createSecret(let command, _): WrappedKey.dataKey(of: command.version?.value)
         case .deliver(_, _, let copies): copies.flatMap(\.wrappedKeys)
-        case .accounts(.store(let part, _, _)):
+        case .accounts(.storePart(let part, _, _)):
             WrappedKey.all(part.rootKeys.map(\.wrappedSecret) + part.rows.flatMap(\.wrappedSecrets), in: .regions)
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion,
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
             .accounts(.share),
-            .accounts(.follow), .accounts(.replace), .accounts(.leave), .accounts(.announce), .addReplicas,
+            .accounts(.follow), .accounts(.replaceAccount), .accounts(.leave), .accounts(.announceHome), .addReplicas,
             .removeReplicas, .promote, .takeOver,
-            .rejoin, .rejoinAsPlanned, .restoreReplaced, .beginSession, .changeHistory, .settle, .settleAccounts:
+            .rejoin, .rejoinAsPlanned, .restoreReplaced, .beginSession, .setHistoryID, .settleDeliveries,
+            .settleAccounts:
             []
         }
     }
 
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
-        try transition.protection(ofSecret: secret, in: txn)
+        try transition.accessFingerprint(ofSecret: targetSecretName, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
@@ -117,22 +124,24 @@ extension RegionCommand: StateCommand {
         let account = transition.mutation.account
         switch self {
         case .pair(let region, _, _): transition.recordSystemEvent("RegionPaired", ["region": region.name])
-        case .takeOver(let secret): transition.note("ReplicaTakenOver", on: scope.arn(account: account, secret))
+        case .takeOver(let secret):
+            transition.auditSecretEvent("ReplicaTakenOver", on: scope.arn(account: account, secret))
         case .deliver(let region, _, let copies):
             guard case .deliveries(let results)? = outcome.regionAnswer else { break }
             for (copy, result) in zip(copies, results) where !copy.isReadNotification {
-                transition.note(
+                transition.recordDeliveryEvent(
                     "ReplicationReceived", on: scope.arn(account: copy.account, copy.secret), region: region, result)
             }
-        case .accounts(.store(let part, let region, _)):
+        case .accounts(.storePart(let part, let region, _)):
             if part.isLast, outcome == .deliveries([.done]) {
                 transition.recordSystemEvent("AccountReceived", ["account": account.description, "region": region])
             }
-        case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion,
+        case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
             .accounts(.share), .accounts(.follow),
-            .accounts(.replace), .accounts(.leave), .accounts(.announce), .createSecret, .addReplicas, .removeReplicas,
+            .accounts(.replaceAccount), .accounts(.leave), .accounts(.announceHome), .createSecret, .addReplicas,
+            .removeReplicas,
             .promote, .rejoin,
-            .rejoinAsPlanned, .restoreReplaced, .beginSession, .changeHistory, .settle, .settleAccounts:
+            .rejoinAsPlanned, .restoreReplaced, .beginSession, .setHistoryID, .settleDeliveries, .settleAccounts:
             break
         }
     }
@@ -146,8 +155,9 @@ extension RegionCommand: StateCommand {
 
 extension Transition {
     /// Records the result of a delivery in the audit trail.
-    mutating func note(_ action: String, on secret: SecretARN, region: String, _ result: DeliveryResult) {
-        note(action, on: secret, ["region": region], error: result == .done ? nil : "\(result)")
+    mutating func recordDeliveryEvent(_ action: String, on secret: SecretARN, region: String, _ result: DeliveryResult)
+    {
+        auditSecretEvent(action, on: secret, ["region": region], error: result == .done ? nil : "\(result)")
     }
 }
 
@@ -156,7 +166,7 @@ extension SecretCopy {
 
     /// Whether the copy carries no values, and so at most changes a policy, tags or labels, or ends a replica. Such
     /// copies can revoke access, and are accepted even when disk space is low.
-    package var canRevoke: Bool {
+    package var canRevokeAccess: Bool {
         switch change {
         case .stored(let content): content.versions.allSatisfy { $0.value == nil }
         case .values: false
@@ -170,17 +180,17 @@ extension SecretCopy<ReplicaValue> {
         switch change {
         case .stored(let content): content.versions.contains { $0.value?.expiry != nil || $0.author != nil }
         case .values(let versions): versions.contains { $0.value?.expiry != nil || $0.author != nil }
-        case .removed, .detached, .wanted, .read, .protection: false
+        case .removed, .detached, .resendRequested, .read, .accessAttributes: false
         }
     }
 
     /// The wrapped data keys of the copy's values.
     var wrappedKeys: [WrappedKey] {
-        var found: [WrappedKey] = []
+        var keys: [WrappedKey] = []
         _ = mapValues { _, replica -> ReplicaValue? in
-            found += WrappedKey.dataKey(of: replica.value)
+            keys += WrappedKey.dataKey(of: replica.value)
             return nil
         }
-        return found
+        return keys
     }
 }

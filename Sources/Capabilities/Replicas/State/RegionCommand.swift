@@ -18,14 +18,14 @@ package enum RegionCommand: Equatable, Sendable {
     /// Stores the addresses that the region reported.
     case setEndpoints([NodeAddress], region: String)
     /// Stores the membership that the region reported, unless the stored one is newer.
-    case setMembers(RegionMembers, region: String)
-    /// Stores the feature level that the region reported. See ``RegionLevel``.
+    case setMembers(RegionMembership, region: String)
+    /// Stores the feature level that the region reported in a greeting, as a ``RegionLevel`` row.
     case setLevel(FeatureLevel, region: String)
     /// Removes the pairing and stops replicating to the region. Local replicas of its secrets stay read-only until they
     /// are promoted.
-    case remove(region: String)
-    /// Records the takeover from a lost region, and moves the home of the accounts here if it was there. Followed by a
-    /// ``takeOver(_:)`` for each secret.
+    case removeRegion(region: String)
+    /// Records the takeover from a lost region, with the promotion epoch `number`, and moves the home of the accounts
+    /// here if it was there. Followed by a ``takeOver(_:)`` for each secret.
     case beginPromotion(from: String, number: UInt32)
     case accounts(AccountsCommand)
 
@@ -54,12 +54,13 @@ package enum RegionCommand: Equatable, Sendable {
     case beginSession(from: String)
     /// Stores a region's history ID. If the ID changed, one of the clusters has lost state or they were just paired, so
     /// every secret with a replica there is delivered again.
-    case changeHistory(of: String, to: UInt64)
+    case setHistoryID(of: String, to: UInt64)
     /// Applies a batch of copies. The answer is ``RegionAnswer/deliveries(_:)``, with one result per copy.
     case deliver(from: String, session: UInt64, [SecretCopy<ReplicaValue>])
     /// Records the results of deliveries to the region.
-    case settle(region: String, [Settlement])
-    /// Clears pending changes of shared accounts, because the region has confirmed them or does not follow.
+    case settleDeliveries(region: String, [Settlement])
+    /// Clears pending changes of shared accounts, because the region has confirmed them or does not replicate this
+    /// region's accounts.
     case settleAccounts(region: String, [PendingAccount])
 }
 
@@ -86,9 +87,10 @@ package struct ReplicaRequest: Equatable, Sendable {
     }
 
     package var targets: [Target]
-    /// `ForceOverwriteReplicaSecret`
+    /// The value of `ForceOverwriteReplicaSecret`: whether a replica may overwrite an existing secret with its name.
     package var isForced: Bool
-    /// The caller that forces the overwrite. See ``OverwriteAuthorizer``. Nil below ``FeatureLevel/v0_9``.
+    /// The encoded caller that forces the overwrite, whose permissions the ``OverwriteAuthorizer`` evaluates. Nil below
+    /// ``FeatureLevel/v0_9``.
     package var requester: [UInt8]?
 
     package init(_ targets: [Target], isForced: Bool = false) {
@@ -109,11 +111,11 @@ package enum RegionFailure: Error, Hashable, Sendable {
     case tokenUnknown
     case tokenExpired
     case tokenUsed
-    /// ``Limits/regionTokensMax`` tokens are already stored.
+    /// ``StateLimits/regionTokensMax`` tokens are already stored.
     case tooManyTokens
     /// The delivery belongs to a session that has ended.
     case sessionEnded
-    /// The named region is the home of the accounts.
+    /// The accounts cannot be changed here, because the named region is their home.
     case homeIs(String)
 
     // MARK: Secrets
@@ -126,7 +128,7 @@ package enum RegionFailure: Error, Hashable, Sendable {
     case isPrimary
     /// The secret cannot be deleted while it has replicas.
     case hasReplicas(SecretARN, regions: [String])
-    /// The request would exceed ``Limits/replicasPerSecretMax``.
+    /// The request would exceed ``StateLimits/replicasPerSecretMax``.
     case tooManyReplicas
 
     // MARK: Replicas in other accounts

@@ -49,14 +49,14 @@ extension Transition {
     mutating func setLevel(_ level: FeatureLevel, ofRegion name: String, in txn: inout WriteTransaction) throws
         -> Outcome
     {
-        _ = try region(name, in: txn)
+        _ = try requireRegion(name, in: txn)
         try seal(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: &txn) {
             RegionLevel(level: level).encode(to: &$0)
         }
         return .done
     }
 
-    mutating func forgetLevel(ofRegion name: String, in txn: inout WriteTransaction) throws {
+    mutating func removeLevel(ofRegion name: String, in txn: inout WriteTransaction) throws {
         let key = RegionLevel.key(of: name)
         guard try tables.regions.raw.contains(key.span.bytes, in: txn) else { return }
         try delete(tables.regions, key: key.span.bytes, in: &txn)

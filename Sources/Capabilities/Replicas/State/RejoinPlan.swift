@@ -11,11 +11,11 @@ package struct RejoinPlan: Sendable {
         package var account: AccountID
         package var secret: SecretReference
         /// Versions written after the last delivery, which the new primary never received.
-        package var undelivered: [VersionID]
+        package var undeliveredVersions: [VersionID]
         /// Versions that are removed, or may be evicted to make room, unless the new primary has a label on them.
-        package var removed: [VersionID]
+        package var removedVersions: [VersionID]
         /// The number of other versions, which are kept.
-        package var keptCount: Int
+        package var keptVersionCount: Int
     }
 
     package var secrets: [Secret]
@@ -32,19 +32,21 @@ extension StateStore {
         try environment.read { txn in
             let keepsHistory = try level(in: txn) >= .v0_9 && keepingHistory
             // Reserve space for the labelled versions that the new primary may send.
-            let keptMax = keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
+            let keptVersionsMax =
+                keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
             var secrets: [RejoinPlan.Secret] = []
             try forEachReplication(in: txn) { row in
                 guard let successor = row.replication.successor, successor.region == region,
                     var record = try record(row.key, in: txn)
                 else { return }
                 try loadVersions(into: &record, in: txn)
-                let undelivered = record.versions.filter { $0.valueNumber > successor.valuesThrough ?? 0 }.map(\.id)
+                let undelivered = record.versions.filter { $0.valueNumber > successor.deliveredUpToValueNumber ?? 0 }
+                    .map(\.id)
                 secrets.append(
                     RejoinPlan.Secret(
-                        account: record.account, secret: record.reference, undelivered: undelivered,
-                        removed: record.versions.dropLast(keptMax).map(\.id),
-                        keptCount: min(keptMax, record.versions.count)))
+                        account: record.account, secret: record.reference, undeliveredVersions: undelivered,
+                        removedVersions: record.versions.dropLast(keptVersionsMax).map(\.id),
+                        keptVersionCount: min(keptVersionsMax, record.versions.count)))
             }
             return RejoinPlan(
                 secrets: secrets, accounts: try rejoiningAccounts(region, in: txn), keepsHistory: keepsHistory,

@@ -9,7 +9,7 @@ enum ReplicationGroup: RowGroup {
     /// The region has taken over the secret, and the local secret has not rejoined yet.
     case superseded(by: String)
     /// The region had the primary, and has not rejoined this region yet.
-    case notFollowed(by: String)
+    case awaitingRejoin(by: String)
     /// A replica in another region has failed for any other reason.
     case failed(AccountID)
 
@@ -23,7 +23,7 @@ enum ReplicationGroup: RowGroup {
         var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region)] } ?? []
         for replica in row.replication.replicas {
             guard case .failed(let result) = replica.status else { continue }
-            groups.append(result == .superseded ? .notFollowed(by: replica.region) : .failed(row.key.account))
+            groups.append(result == .superseded ? .awaitingRejoin(by: replica.region) : .failed(row.key.account))
         }
         return groups.reduce(into: [:]) { $0[$1] = Timestamp(millisecondsSince1970: 0) }
     }
@@ -31,7 +31,7 @@ enum ReplicationGroup: RowGroup {
 
 /// Indexes the pending deliveries, ordered by the time they became pending.
 enum DeliveryGroup: RowGroup {
-    case pending(for: String)
+    case pendingDelivery(for: String)
     /// The last copy to a cross-account replica failed. Grouped by the primary's account.
     case failedCopy(AccountID)
 
@@ -46,16 +46,16 @@ enum DeliveryGroup: RowGroup {
             return try reader.regionName()
         }
         guard let since = row.changedSince else { return [:] }
-        guard region == AccountLink.queueName, try store.failedCopy(of: row, in: txn) != nil else {
-            return [.pending(for: region): since]
+        guard region == AccountLink.queueName, try store.failedAssociation(of: row, in: txn) != nil else {
+            return [.pendingDelivery(for: region): since]
         }
-        return [.pending(for: region): since, .failedCopy(row.key.account): since]
+        return [.pendingDelivery(for: region): since, .failedCopy(row.key.account): since]
     }
 }
 
 extension StateStore {
     /// Returns the cross-account association of a pending delivery if its last copy failed; otherwise nil.
-    func failedCopy(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink.Association? {
+    func failedAssociation(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink.Association? {
         guard let record = try record(row.key, in: txn),
             case .primary(let association)? = try accountLink(of: record, in: txn)
         else { return nil }
@@ -64,12 +64,13 @@ extension StateStore {
 
     /// The regions that have taken over from this one and that it has not rejoined yet, each with the number of secrets
     /// taken over.
-    func successors() throws -> [String: Int] {
+    func takenOverCountByRegion() throws -> [String: Int] {
         var counts = try withIndex(ReplicationGroup.self) { index, _ in
             index.entries.reduce(into: [String: Int]()) { counts, group in
                 if case .superseded(let region) = group.key { counts[region] = group.value.count }
             }
         }
+        // Lists a region that took over the accounts even if it took over no secrets.
         if let home = try accountsHome(), home.isSuperseded { counts[home.region, default: 0] += 0 }
         return counts
     }

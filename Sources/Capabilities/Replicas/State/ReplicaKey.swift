@@ -28,13 +28,13 @@ extension StateStore {
         return key.failure(in: scope).map { .unusable(DeliveryResult($0)) } ?? .usable(id)
     }
 
-    /// Returns the stored version that matches `copied`, provided that it is encrypted under `key`.
+    /// Returns the stored version that matches `copiedVersion`, provided that it is encrypted under `key`.
     func matchingVersion<Value>(
-        of record: SecretRecord, sameAs copied: SecretCopy<Value>.Version, under key: KeyID?,
+        of record: SecretRecord, sameAs copiedVersion: SecretCopy<Value>.Version, under key: KeyID?,
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> SecretVersion? {
-        guard let version = record.version(copied.id), version.kind == copied.kind,
-            version.createdAt == copied.createdAt
+        guard let version = record.version(copiedVersion.id), version.kind == copiedVersion.kind,
+            version.createdAt == copiedVersion.createdAt
         else { return nil }
         return try encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == true ? version : nil
     }
@@ -45,9 +45,9 @@ extension EncryptedValue {
 }
 
 extension SecretCopy.Content {
-    /// Whether an existing secret keeps its own KMS key. A former primary may use a key that its successor does not
-    /// know.
-    var keepsKey: Bool { kmsKeyID == nil && promotion > 0 }
+    /// Whether the receiver's existing secret keeps its own KMS key. A former primary may use a key that the region
+    /// that took over does not know.
+    var keepsExistingKey: Bool { kmsKeyID == nil && promotionEpoch > 0 }
 }
 
 extension DeliveryResult {

@@ -4,7 +4,7 @@ internal import LMDB
 internal import Secrets
 package import State
 
-/// The commands and tables that regions and replicas add to the replicated state. ``ReplicasFollower`` connects them to
+/// The commands and tables that regions and replicas add to the replicated state. ``ReplicasSecretObserver`` connects them to
 /// secrets.
 package enum ReplicasState {
     package static let description = StateDescription(
@@ -32,7 +32,7 @@ extension TableDescription {
 }
 
 extension SweptTable {
-    /// Swept first, because staged rows move from this table to `identities`.
+    /// A key rotation rewraps this table first, because staged rows move from it to `identities`.
     static let regions = SweptTable(rawValue: 0)
     static let replication = SweptTable(rawValue: 14)
 }
@@ -43,18 +43,19 @@ extension SweepRule {
     fileprivate static let regionRows = SweepRule(
         .regions,
         rewrap: { row, transition, txn in
-            let (plaintext, effort) = try transition.reseal(row, in: &txn) { plaintext, step in
+            let (plaintext, cost) = try transition.reseal(row, in: &txn) { plaintext, step in
                 guard row.key.starts(with: StateKeys.stagedRows.array) else { return plaintext }
-                let staged = try ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) in
+                let stagedRow = try ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) in
                     try reader.identityRow()
                 }
-                var renewed: [UInt8] = []
-                renewed.write(
-                    try step.rewrap(identity: staged.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
-                return renewed
+                var rewrappedRow: [UInt8] = []
+                rewrappedRow.write(
+                    try step.rewrap(
+                        identity: stagedRow.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
+                return rewrappedRow
             }
-            guard row.key.starts(with: ReplacedSecret.keyPrefix.array) else { return effort }
-            return effort
+            guard row.key.starts(with: ReplacedSecret.keyPrefix.array) else { return cost }
+            return cost
                 + (try transition.rewrapDataKeys(
                     of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))
         })

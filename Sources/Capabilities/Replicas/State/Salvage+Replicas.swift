@@ -8,8 +8,8 @@ extension Salvage {
     func salvageReplicas() throws {
         let tables = store.tables
         reportLostRows(of: tables.regions, content: "paired regions, links between accounts and replaced secrets")
-        if !lost(tables.replication).isEmpty || !lost(tables.deliveries).isEmpty {
-            report(
+        if !missingRows(tables.replication).isEmpty || !missingRows(tables.deliveries).isEmpty {
+            reportLoss(
                 "replicas",
                 "some secrets may have lost their replicas' settings or a pending change; compare them with the other regions"
             )
@@ -24,7 +24,7 @@ extension Salvage {
         }
         // A delivery may outlive its secret, to report the removal to a region. So delete only the rows that cannot be
         // decoded.
-        try update(tables.deliveries) { key, txn in
+        try forEachKey(tables.deliveries) { key, txn in
             guard let row = try tables.deliveries.raw.get(key.span.bytes, in: txn)?.array,
                 (try? DeliveryRow(decoding: row.span.bytes)) == nil
             else { return }

@@ -11,32 +11,32 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     package enum Change: Sendable {
         /// The replica must match this content.
         case stored(Content)
-        /// Values that are sent in advance, because the secret is too large for one batch. Their labels follow in the
-        /// last part.
+        /// Values that are sent ahead of the secret's content, because the secret is too large for one batch. Their
+        /// labels follow in the last part.
         case values([Version])
         /// The replica must be removed.
         case removed
-        /// The replica that was requested at this log index was promoted, so its primary must forget it. A `request` of
-        /// 0 means that a former primary declines to follow its successor.
+        /// The replica that was requested at the log index `requestIndex` was promoted, so its primary must forget it. A
+        /// `requestIndex` of 0 means that a former primary declines to follow the region that took over.
         case detached(request: UInt64)
         /// Asks the primary to send the secret again, whatever its state in the asking region.
-        case wanted
+        case resendRequested
         /// The replica was last read on that day. Sent only to regions at ``FeatureLevel/v0_7`` or later.
         case read(UTCDay)
         /// Only the attributes that control access to the replica, sent while its values cannot be delivered. Since
         /// ``FeatureLevel/v0_9``.
-        case protection(CopiedProtection)
+        case accessAttributes(CopiedAccessAttributes)
     }
 
-    /// The primary's content, and the terms on which it is replicated.
+    /// The primary's content, and its settings for this replica.
     package struct Content: Sendable {
-        /// The primary's log index at which the replica was requested. See ``SecretReplication/Replica/request``.
-        var request: UInt64
-        var claim: SecretReplication.Claim
-        /// The primary's ``PromotionRank/promotion``.
-        var promotion: UInt32 = 0
+        /// The primary's log index at which the replica was requested.
+        var requestIndex: UInt64
+        var conflictPolicy: SecretReplication.ConflictPolicy
+        /// The epoch of the promotion that made the sender the primary; 0 if the role never moved.
+        var promotionEpoch: UInt32 = 0
         /// The primary's other replicas.
-        var siblings: [ReplicaRequest.Target] = []
+        var otherReplicas: [ReplicaRequest.Target] = []
         var kmsKeyID: String?
         var description: String?
         var type: String?
@@ -45,8 +45,8 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         /// The labelled versions, in the order in which they were written.
         package var versions: [Version]
         var rotation: ReplicatedRotation?
-        /// The ``SecretProtection/identity`` of the secret that the caller may overwrite. Since ``FeatureLevel/v0_9``.
-        var replaces: Digest?
+        /// The `overwriteDigest` of the existing secret that the caller may overwrite. Since ``FeatureLevel/v0_9``.
+        var expectedDigest: Digest?
     }
 
     package struct Version: Sendable {
@@ -71,23 +71,23 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     /// The lowest feature level at which a region understands this copy.
     var level: FeatureLevel {
         switch change {
-        case .stored(let content): content.replaces == nil ? .v0_5 : .v0_9
-        case .values, .removed, .detached, .wanted: .v0_5
+        case .stored(let content): content.expectedDigest == nil ? .v0_5 : .v0_9
+        case .values, .removed, .detached, .resendRequested: .v0_5
         case .read: .v0_7
-        case .protection: .v0_9
+        case .accessAttributes: .v0_9
         }
     }
 }
 
 /// The attributes of a primary that policies evaluate.
-package struct CopiedProtection: Equatable, Sendable {
+package struct CopiedAccessAttributes: Equatable, Sendable {
     var type: String?
     var tags: [Tag]?
     var policy: String?
 }
 
 extension SecretCopy.Content {
-    var protection: CopiedProtection { CopiedProtection(type: type, tags: tags, policy: policy) }
+    var accessAttributes: CopiedAccessAttributes { CopiedAccessAttributes(type: type, tags: tags, policy: policy) }
 }
 
 extension SecretCopy: Equatable where Value: Equatable {}
@@ -129,17 +129,19 @@ extension SecretCopy {
             case .stored(let content):
                 .stored(
                     SecretCopy<New>.Content(
-                        request: content.request, claim: content.claim, promotion: content.promotion,
-                        siblings: content.siblings,
+                        requestIndex: content.requestIndex, conflictPolicy: content.conflictPolicy,
+                        promotionEpoch: content.promotionEpoch,
+                        otherReplicas: content.otherReplicas,
                         kmsKeyID: content.kmsKeyID, description: content.description, type: content.type,
                         tags: content.tags, policy: content.policy,
-                        versions: try map(content.versions), rotation: content.rotation, replaces: content.replaces))
+                        versions: try map(content.versions), rotation: content.rotation,
+                        expectedDigest: content.expectedDigest))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
             case .detached(let request): .detached(request: request)
-            case .wanted: .wanted
+            case .resendRequested: .resendRequested
             case .read(let day): .read(day)
-            case .protection(let protection): .protection(protection)
+            case .accessAttributes(let protection): .accessAttributes(protection)
             }
         return SecretCopy<New>(account: account, secret: secret, change: change)
     }
@@ -154,11 +156,11 @@ private enum CopyTag: UInt8 {
     case values = 2
     case removed = 3
     case detached = 4
-    case wanted = 5
+    case resendRequested = 5
     case read = 6
-    /// Like `stored`, followed by the identity of the secret to overwrite.
+    /// Like `stored`, followed by the digest of the secret to overwrite.
     case storedOverwriting = 7
-    case protection = 8
+    case accessAttributes = 8
 }
 
 extension ByteWriter {
@@ -168,17 +170,17 @@ extension ByteWriter {
         write(copy.secret)
         switch copy.change {
         case .stored(let content):
-            write((content.replaces == nil ? CopyTag.stored : .storedOverwriting).rawValue)
-            write(content.request)
-            write(content.claim.rawValue)
-            write(content.promotion)
-            write(content.siblings)
+            write((content.expectedDigest == nil ? CopyTag.stored : .storedOverwriting).rawValue)
+            write(content.requestIndex)
+            write(content.conflictPolicy.rawValue)
+            write(content.promotionEpoch)
+            write(content.otherReplicas)
             write(optional: content.kmsKeyID) { $0.write($1) }
             write(optional: content.description) { $0.write($1) }
-            write(content.protection)
+            write(content.accessAttributes)
             write(list: content.versions) { $0.write($1, writeValue) }
             write(optional: content.rotation) { $0.write($1) }
-            if let replaces = content.replaces { write(replaces) }
+            if let replaces = content.expectedDigest { write(replaces) }
         case .values(let versions):
             write(CopyTag.values.rawValue)
             write(list: versions) { $0.write($1, writeValue) }
@@ -186,20 +188,20 @@ extension ByteWriter {
         case .detached(let request):
             write(CopyTag.detached.rawValue)
             write(request)
-        case .wanted: write(CopyTag.wanted.rawValue)
+        case .resendRequested: write(CopyTag.resendRequested.rawValue)
         case .read(let day):
             write(CopyTag.read.rawValue)
             write(day)
-        case .protection(let protection):
-            write(CopyTag.protection.rawValue)
+        case .accessAttributes(let protection):
+            write(CopyTag.accessAttributes.rawValue)
             write(protection)
         }
     }
 
-    mutating func write(_ protection: CopiedProtection) {
-        write(optional: protection.type) { $0.write($1) }
-        write(optional: protection.tags) { $0.write(list: $1) { $0.write($1) } }
-        write(optional: protection.policy) { $0.write($1) }
+    mutating func write(_ attributes: CopiedAccessAttributes) {
+        write(optional: attributes.type) { $0.write($1) }
+        write(optional: attributes.tags) { $0.write(list: $1) { $0.write($1) } }
+        write(optional: attributes.policy) { $0.write($1) }
     }
 
     private mutating func write<Value>(_ version: SecretCopy<Value>.Version, _ writeValue: (inout Self, Value) -> Void)
@@ -224,32 +226,33 @@ extension ByteReader {
         switch tag {
         case .stored, .storedOverwriting:
             var content = SecretCopy<Value>.Content(
-                request: try number(), claim: try claim(), promotion: try number(), siblings: try siblings(),
+                requestIndex: try number(), conflictPolicy: try conflictPolicy(), promotionEpoch: try number(),
+                otherReplicas: try otherReplicas(),
                 kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax),
                 description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
             )
-            let protection = try copiedProtection()
-            content.type = protection.type
-            content.tags = protection.tags
-            content.policy = protection.policy
+            let attributes = try copiedAccessAttributes()
+            content.type = attributes.type
+            content.tags = attributes.tags
+            content.policy = attributes.policy
             content.versions = try copiedVersions(readValue)
             if try flag() { content.rotation = try replicatedRotation() }
-            if tag == .storedOverwriting { content.replaces = try digest() }
+            if tag == .storedOverwriting { content.expectedDigest = try digest() }
             // A version without a label would be unreachable.
             guard content.versions.allSatisfy({ !$0.labels.isEmpty }) else { throw .unknownValue }
             change = .stored(content)
         case .values: change = .values(try copiedVersions(readValue))
         case .removed: change = .removed
         case .detached: change = .detached(request: try number())
-        case .wanted: change = .wanted
+        case .resendRequested: change = .resendRequested
         case .read: change = .read(try day())
-        case .protection: change = .protection(try copiedProtection())
+        case .accessAttributes: change = .accessAttributes(try copiedAccessAttributes())
         }
         return SecretCopy(account: account, secret: secret, change: change)
     }
 
-    mutating func copiedProtection() throws(DecodingFailure) -> CopiedProtection {
-        CopiedProtection(
+    mutating func copiedAccessAttributes() throws(DecodingFailure) -> CopiedAccessAttributes {
+        CopiedAccessAttributes(
             type: try optionalText(max: StateLimits.typeBytesMax),
             tags: try optional { reader throws(DecodingFailure) in
                 try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag()
@@ -269,8 +272,8 @@ extension ByteReader {
                 labels: try reader.labels(max: StateLimits.totalLabelsPerSecretMax),
                 value: try reader.optional(readValue), author: author)
         }
-        // This input comes from another cluster. A record with a duplicate version ID or label could not be decoded
-        // again.
+        // Rejects a duplicate version ID or label, because this input comes from another cluster and a stored record
+        // with duplicates could not be decoded again.
         let labels = versions.flatMap(\.labels)
         guard Set(versions.map(\.id)).count == versions.count, Set(labels).count == labels.count else {
             throw .unknownValue

@@ -7,14 +7,14 @@ package import State
 package enum SecretReplication: Equatable, Sendable {
     /// The primary, with its replicas in the order in which they were requested.
     ///
-    /// - `former`: The secret's primary before it was promoted. After a takeover, it includes the promotion number.
+    /// - `former`: The secret's primary before it was promoted. After a takeover, it includes the promotion epoch.
     case primary([Replica], former: Origin?)
     /// A read-only replica that follows its primary.
     case replica(Origin)
     /// A former primary whose replica took over while this region was lost. It stays unchanged and read-only until the
     /// operator decides.
     ///
-    /// - `promotion`: The number of that promotion, or a lower one until the successor reports it.
+    /// - `promotionEpoch`: The epoch of that promotion, or a lower one until the region that took over reports it.
     case superseded(by: Replica, promotion: UInt32)
 
     /// The primary's record of one replica.
@@ -23,26 +23,26 @@ package enum SecretReplication: Equatable, Sendable {
         /// The replica's KMS key, as the caller specified it; nil for the default key.
         package var kmsKeyID: String?
         /// Reset to `none` after the first successful delivery.
-        var claim: Claim
+        var conflictPolicy: ConflictPolicy
         /// The log index at which the replica was requested. Distinguishes it from an earlier replica in the same
         /// region.
-        var request: UInt64
+        var requestIndex: UInt64
         /// The highest ``SecretVersion/valueNumber`` delivered; nil before the first delivery. Only a lower bound while
-        /// the replica is in sync: see ``DeliveryRow/Kind/behind(valuesThrough:)``.
-        var valuesThrough: UInt64?
+        /// the replica is in sync, because the ``DeliveryRow`` of a pending change tracks the number then.
+        var deliveredUpToValueNumber: UInt64?
         package var status: Status
         /// The last day on which the replica was read, as reported by its region. Only a primary stores it.
         package var lastAccessedDay: UTCDay?
         /// When the oldest pending change was made. Not stored; only queries fill it in.
         package var pendingSince: Timestamp?
-        /// The caller that forced the replica, until it is delivered or refused. The claim becomes ``Claim/replace``
-        /// only for a secret that this caller may overwrite.
+        /// The encoded caller that forced the replica, until it is delivered or refused. The conflict policy becomes
+        /// ``ConflictPolicy/replace`` only for a secret that this caller may overwrite.
         var requester: [UInt8]?
     }
 
     /// What happens to an existing secret that has the replica's name in the target region. Raw values are stored and
     /// sent, and are never reused.
-    enum Claim: UInt8, Equatable, Sendable {
+    enum ConflictPolicy: UInt8, Equatable, Sendable {
         /// The existing secret stays, and no replica is created.
         case none = 0
         /// The replica overwrites the existing secret.
@@ -60,24 +60,25 @@ package enum SecretReplication: Equatable, Sendable {
     /// The primary of a replica.
     package struct Origin: Equatable, Sendable {
         package var region: String
-        /// The primary's ``Replica/request`` for this replica.
-        var request: UInt64
-        /// The number of the promotion that gave `region` its role; 0 if the role never moved. See ``PromotionRank``.
-        var promotion: UInt32 = 0
+        /// The primary's log index at which this replica was requested.
+        var requestIndex: UInt64
+        /// The epoch of the promotion that made `region` the primary; 0 if the role never moved. The higher epoch wins
+        /// if two regions compete (``PromotionRank``).
+        var promotionEpoch: UInt32 = 0
         /// The primary's other replicas. They follow whichever replica takes over.
-        var siblings: [ReplicaRequest.Target] = []
+        var otherReplicas: [ReplicaRequest.Target] = []
         /// Versions up to this ``SecretVersion/valueNumber`` predate a promotion or a restore, so the primary may not
         /// have them. They are kept even without a label. Since ``FeatureLevel/v0_9``.
-        var historyThrough: UInt64?
+        var retainedUpToValueNumber: UInt64?
 
-        var rank: PromotionRank { PromotionRank(promotion: promotion, region: region) }
+        var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
     }
 
-    /// The ``PromotionRank/promotion`` of the primary, in whichever region it is.
-    var promotion: UInt32 {
+    /// The promotion epoch of the primary, in whichever region it is.
+    var promotionEpoch: UInt32 {
         switch self {
-        case .primary(_, let former): former?.promotion ?? 0
-        case .replica(let origin): origin.promotion
+        case .primary(_, let former): former?.promotionEpoch ?? 0
+        case .replica(let origin): origin.promotionEpoch
         case .superseded(_, let promotion): promotion
         }
     }
@@ -91,9 +92,9 @@ package enum SecretReplication: Equatable, Sendable {
         }
     }
 
-    var historyThrough: UInt64? {
+    var retainedUpToValueNumber: UInt64? {
         guard case .replica(let origin) = self else { return nil }
-        return origin.historyThrough
+        return origin.retainedUpToValueNumber
     }
 
     /// The replica that has taken over from a former primary.
@@ -122,7 +123,8 @@ package enum DeliveryResult: UInt8, Error {
     case noAccount = 4
     /// A previously delivered value is missing or differs, so everything must be delivered again.
     case incomplete = 5
-    /// The replica was promoted to a standalone secret. In response to `wanted`: the primary has no such replica.
+    /// The replica was promoted to a standalone secret. In response to `resendRequested`: the primary has no such
+    /// replica.
     case detached = 6
     /// The region had the primary, and its operator has not run `rejoin` yet.
     case superseded = 7
@@ -155,17 +157,17 @@ extension SecretReplication {
         case .primary(let replicas, let former):
             // Releases before ``FeatureLevel/v0_7`` cannot decode last-accessed days, so use their format if there are
             // none.
-            let hasDays = replicas.contains { $0.lastAccessedDay != nil }
-            writer.write(UInt8(hasDays ? 3 : 1))
+            let hasAccessedDays = replicas.contains { $0.lastAccessedDay != nil }
+            writer.write(UInt8(hasAccessedDays ? 3 : 1))
             writer.write(list: replicas) { writer, replica in
                 writer.write(replica)
-                if hasDays { writer.write(optional: replica.lastAccessedDay) { $0.write($1) } }
+                if hasAccessedDays { writer.write(optional: replica.lastAccessedDay) { $0.write($1) } }
             }
             writer.write(optional: former) { $0.write($1) }
         case .replica(let origin):
-            writer.write(UInt8(origin.historyThrough == nil ? 0 : 4))
+            writer.write(UInt8(origin.retainedUpToValueNumber == nil ? 0 : 4))
             writer.write(origin)
-            if let number = origin.historyThrough { writer.write(number) }
+            if let number = origin.retainedUpToValueNumber { writer.write(number) }
         case .superseded(let replica, let promotion):
             writer.write(UInt8(2))
             writer.write(replica)
@@ -221,17 +223,17 @@ struct ReplicationRow: Equatable {
     }
 }
 
-/// Set in a replica's claim byte if a requester field follows.
+/// Set in a replica's conflict policy byte if a requester field follows.
 private let requesterBit: UInt8 = 0x80
 
 extension ByteWriter {
     fileprivate mutating func write(_ replica: SecretReplication.Replica) {
         write(replica.region)
         write(optional: replica.kmsKeyID) { $0.write($1) }
-        write(replica.claim.rawValue | (replica.requester == nil ? 0 : requesterBit))
+        write(replica.conflictPolicy.rawValue | (replica.requester == nil ? 0 : requesterBit))
         if let requester = replica.requester { write(field: requester) }
-        write(replica.request)
-        write(optional: replica.valuesThrough) { $0.write($1) }
+        write(replica.requestIndex)
+        write(optional: replica.deliveredUpToValueNumber) { $0.write($1) }
         switch replica.status {
         case .inProgress: write(UInt8(0))
         case .inSync: write(DeliveryResult.done)
@@ -241,9 +243,9 @@ extension ByteWriter {
 
     fileprivate mutating func write(_ origin: SecretReplication.Origin) {
         write(origin.region)
-        write(origin.request)
-        write(origin.promotion)
-        write(origin.siblings)
+        write(origin.requestIndex)
+        write(origin.promotionEpoch)
+        write(origin.otherReplicas)
     }
 
     mutating func write(_ result: DeliveryResult) { write(result.rawValue) }
@@ -263,7 +265,7 @@ extension ByteReader {
         case 2: return .superseded(by: try replica(), promotion: try number())
         case 4:
             var origin = try origin()
-            origin.historyThrough = try number(UInt64.self)
+            origin.retainedUpToValueNumber = try number(UInt64.self)
             return .replica(origin)
         default: throw .unknownValue
         }
@@ -273,17 +275,19 @@ extension ByteReader {
         let region = try regionName()
         let kmsKeyID = try optionalText(max: StateLimits.kmsKeyIDBytesMax)
         let byte = try number(UInt8.self)
-        guard let claim = SecretReplication.Claim(rawValue: byte & ~requesterBit) else { throw .unknownValue }
+        guard let conflictPolicy = SecretReplication.ConflictPolicy(rawValue: byte & ~requesterBit) else {
+            throw .unknownValue
+        }
         let requester: [UInt8]? = byte & requesterBit == 0 ? nil : try field()
         return SecretReplication.Replica(
-            region: region, kmsKeyID: kmsKeyID, claim: claim, request: try number(),
-            valuesThrough: try optional { reader throws(DecodingFailure) in try reader.number() },
+            region: region, kmsKeyID: kmsKeyID, conflictPolicy: conflictPolicy, requestIndex: try number(),
+            deliveredUpToValueNumber: try optional { reader throws(DecodingFailure) in try reader.number() },
             status: try replicaStatus(), requester: requester)
     }
 
-    mutating func claim() throws(DecodingFailure) -> SecretReplication.Claim {
-        guard let claim = SecretReplication.Claim(rawValue: try number()) else { throw .unknownValue }
-        return claim
+    mutating func conflictPolicy() throws(DecodingFailure) -> SecretReplication.ConflictPolicy {
+        guard let policy = SecretReplication.ConflictPolicy(rawValue: try number()) else { throw .unknownValue }
+        return policy
     }
 
     private mutating func replicaStatus() throws(DecodingFailure) -> SecretReplication.Status {
@@ -298,7 +302,8 @@ extension ByteReader {
 
     private mutating func origin() throws(DecodingFailure) -> SecretReplication.Origin {
         SecretReplication.Origin(
-            region: try regionName(), request: try number(), promotion: try number(), siblings: try siblings())
+            region: try regionName(), requestIndex: try number(), promotionEpoch: try number(),
+            otherReplicas: try otherReplicas())
     }
 
     mutating func deliveryResult() throws(DecodingFailure) -> DeliveryResult {

@@ -23,7 +23,7 @@ extension StateStore {
     /// The number of secrets with changes pending for a region, and the time of the oldest change.
     package func backlog(of region: String) throws -> (count: Int, since: Timestamp?) {
         try withIndex(DeliveryGroup.self) { index, _ in
-            let entries = index.entries[.pending(for: region)] ?? []
+            let entries = index.entries[.pendingDelivery(for: region)] ?? []
             return (entries.count, entries.first?.time)
         }
     }
@@ -32,7 +32,7 @@ extension StateStore {
     ///
     /// - Parameter number: The secret number of the previous batch's last delivery; 0 to start. This cursor keeps a
     ///   constantly changing secret from starving the others.
-    /// - Returns: An empty array if nothing is pending after `number`, or if the region is paused.
+    /// - Returns: An empty array if nothing is pending after `epoch`, or if the region is paused.
     package func pendingDeliveries(
         to region: String, after number: UInt64, skipping backoff: DeliveryBackoff = DeliveryBackoff()
     ) throws -> [PendingDelivery] {
@@ -43,7 +43,7 @@ extension StateStore {
             var byteCount: Int = 0
             var buffer: [UInt8] = []
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
-                if backoff.isBackingOff(number, at: row.position) { return .continue }
+                if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
                 if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
                 guard deliveries.count < StateLimits.deliveriesPerBatchMax, byteCount < StateLimits.deliveryBytesMax
                 else { return .stop }
@@ -52,7 +52,8 @@ extension StateStore {
                 }
                 // A partial delivery may be followed by its tags and policy alone. Count those too, so that they also
                 // fit into one batch.
-                let size = delivery.copy.byteCount + (delivery.isWhole ? 0 : delivery.protection?.byteCount ?? 0)
+                let size =
+                    delivery.copy.byteCount + (delivery.isFinalPart ? 0 : delivery.accessAttributes?.byteCount ?? 0)
                 guard deliveries.isEmpty || byteCount + size <= StateLimits.deliveryBytesMax else { return .stop }
                 deliveries.append(delivery)
                 byteCount += size
@@ -65,21 +66,21 @@ extension StateStore {
     /// Lists what this region would take over from `region`.
     package func promotionPlan(from region: String) throws -> PromotionPlan {
         try environment.read { txn in
-            let paired = try regions(in: txn)
+            let pairedRegions = try regions(in: txn)
             let home = try accountsHome(in: txn)
             var plan = PromotionPlan(movesHome: home?.region == region && region != scope.region)
-            var highest = paired.reduce(home?.promotion ?? 0) { max($0, $1.promotion?.number ?? 0) }
-            var others = Set(plan.movesHome ? home?.followers ?? [] : [])
+            var highestEpoch = pairedRegions.reduce(home?.promotionEpoch ?? 0) { max($0, $1.lastPromotion?.epoch ?? 0) }
+            var otherRegions = Set(plan.movesHome ? home?.sharedWithRegions ?? [] : [])
             try forEachReplication(in: txn) { row in
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
-                highest = max(highest, origin.promotion)
+                highestEpoch = max(highestEpoch, origin.promotionEpoch)
                 plan.replicas.append((row.key.account, SecretReference(name: row.key.name, suffix: row.suffix)))
-                others.formUnion(origin.siblings.map(\.region))
+                otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
-            others.remove(scope.region)
-            plan.number = PromotionRank(promotion: highest, region: region).nextPromotion
-            plan.followers = others.intersection(paired.map(\.region.name)).sorted()
-            plan.unpaired = others.subtracting(plan.followers).sorted()
+            otherRegions.remove(scope.region)
+            plan.epoch = PromotionRank(promotionEpoch: highestEpoch, region: region).nextPromotionEpoch
+            plan.followingRegions = otherRegions.intersection(pairedRegions.map(\.region.name)).sorted()
+            plan.unpairedRegions = otherRegions.subtracting(plan.followingRegions).sorted()
             return plan
         }
     }
@@ -135,38 +136,45 @@ extension StateStore {
     }
 
     /// Returns a secret's replication state, or nil if it was never replicated.
-    func replication(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> SecretReplication? {
-        var opened: [UInt8] = []
-        return try replication(of: number, in: txn, opening: &opened)
+    func replication(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SecretReplication?
+    {
+        var buffer: [UInt8] = []
+        return try replication(of: secretNumber, in: txn, opening: &buffer)
     }
 
-    /// Like ``replication(of:in:)``, but decrypts into the reusable buffer `opened`, replacing its contents.
-    func replication(of number: UInt64, in txn: borrowing some Transaction & ~Copyable, opening opened: inout [UInt8])
+    /// Like ``replication(of:in:)``, but decrypts into the reusable `buffer`, replacing its contents.
+    func replication(
+        of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable, opening buffer: inout [UInt8]
+    )
         throws -> SecretReplication?
     {
-        let key = StateKeys.number(number)
+        let key = StateKeys.number(secretNumber)
         guard let sealed = try tables.replication.raw.get(key.span.bytes, in: txn) else { return nil }
-        try keyring.openRecord(sealed, table: tables.replication.name, key: key.span.bytes, into: &opened)
-        let plaintext = opened
+        try keyring.openRecord(sealed, table: tables.replication.name, key: key.span.bytes, into: &buffer)
+        let plaintext = buffer
         return try decode(tables.replication) { try ReplicationRow.replication(decoding: plaintext.span.bytes) }
     }
 
     /// Like ``replication(of:in:)``, but also fills in each replica's `pendingSince`.
-    func replicationWithPendingTimes(of number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretReplication?
+    func replicationWithPendingTimes(of secretNumber: UInt64, in txn: borrowing ReadTransaction) throws
+        -> SecretReplication?
     {
-        guard let replication = try replication(of: number, in: txn) else { return nil }
-        guard case .primary(var replicas, let former) = replication else { return replication }
+        guard let replication = try replication(of: secretNumber, in: txn) else { return nil }
+        guard case .primary(var replicas, let formerPrimary) = replication else { return replication }
         for index in replicas.indices {
-            replicas[index].pendingSince = try deliveryRow(to: replicas[index].region, number, in: txn)?.since
+            replicas[index].pendingSince = try deliveryRow(to: replicas[index].region, secretNumber, in: txn)?
+                .pendingSince
         }
-        return .primary(replicas, former: former)
+        return .primary(replicas, former: formerPrimary)
     }
 
-    func deliveryRow(to region: String, _ number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+    func deliveryRow(to region: String, _ secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
         -> DeliveryRow?
     {
         guard
-            let row = try tables.deliveries.raw.get(StateKeys.delivery(to: region, secret: number).span.bytes, in: txn)
+            let row = try tables.deliveries.raw.get(
+                StateKeys.delivery(to: region, secret: secretNumber).span.bytes, in: txn)
         else { return nil }
         return try decode(tables.deliveries) { try DeliveryRow(decoding: row) }
     }
@@ -190,60 +198,68 @@ extension StateStore {
 
 extension StateStore {
     private func delivery(
-        of row: DeliveryRow, _ number: UInt64, to region: String, in txn: borrowing ReadTransaction,
-        opening opened: inout [UInt8]
+        of row: DeliveryRow, _ secretNumber: UInt64, to region: String, in txn: borrowing ReadTransaction,
+        opening buffer: inout [UInt8]
     ) throws -> PendingDelivery? {
         func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, request: UInt64 = 0) -> PendingDelivery {
             PendingDelivery(
-                number: number,
+                secretNumber: secretNumber,
                 copy: SecretCopy(
                     account: row.key.account, secret: SecretReference(name: row.key.name, suffix: row.suffix),
                     change: change),
-                position: row.position, request: request)
+                logIndex: row.logIndex, requestIndex: request)
         }
         switch row.kind {
         case .removed: return makeDelivery(.removed)
         case .detached(let request): return makeDelivery(.detached(request: request))
-        case .wanted: return makeDelivery(.wanted)
+        case .resendRequested: return makeDelivery(.resendRequested)
         case .read(let day): return makeDelivery(.read(day))
         case .changed, .behind:
-            guard let record = try record(row.key, in: txn, opening: &opened), record.number == number,
-                let replication = try replication(of: number, in: txn, opening: &opened),
+            guard let record = try record(row.key, in: txn, opening: &buffer), record.number == secretNumber,
+                let replication = try replication(of: secretNumber, in: txn, opening: &buffer),
                 var replica = replication.replicas.first(where: { $0.region == region })
             else { throw StoreError.corrupted(table: tables.deliveries.name) }
-            if case .behind(let valuesThrough) = row.kind { replica.valuesThrough = valuesThrough }
-            var content = try content(of: record, in: txn) { $0.valueNumber > replica.valuesThrough ?? 0 }
-            content.request = replica.request
-            content.claim = replica.claim
-            content.promotion = replication.promotion
-            content.kmsKeyID = replica.kmsKeyID
-            for other in replication.replicas where other.region != region {
-                content.siblings.append(ReplicaRequest.Target(region: other.region, kmsKeyID: other.kmsKeyID))
+            if case .behind(let valuesThrough) = row.kind { replica.deliveredUpToValueNumber = valuesThrough }
+            var content = try copyContent(of: record, in: txn) {
+                $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
             }
-            var delivery = makeDelivery(.stored(content), request: replica.request)
-            delivery.valuesThrough = max(replica.valuesThrough ?? 0, record.versions.last?.valueNumber ?? 0)
+            content.requestIndex = replica.requestIndex
+            content.conflictPolicy = replica.conflictPolicy
+            content.promotionEpoch = replication.promotionEpoch
+            content.kmsKeyID = replica.kmsKeyID
+            for otherReplica in replication.replicas where otherReplica.region != region {
+                content.otherReplicas.append(
+                    ReplicaRequest.Target(region: otherReplica.region, kmsKeyID: otherReplica.kmsKeyID))
+            }
+            var delivery = makeDelivery(.stored(content), request: replica.requestIndex)
+            delivery.deliveredUpToValueNumber = max(
+                replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester
-            delivery.protection = content.protection
+            delivery.accessAttributes = content.accessAttributes
             guard delivery.copy.byteCount > StateLimits.deliveryBytesMax else { return delivery }
             return partialDelivery(of: delivery, content, record, replica)
         }
     }
 
-    /// Builds a copy of the local secret, without the per-replica terms such as the request index and claim.
-    func content(
-        of record: SecretRecord, in txn: borrowing ReadTransaction, withValue isWanted: (SecretVersion) -> Bool
+    /// Builds a copy of the local secret, without the per-replica fields such as the request index and the conflict
+    /// policy.
+    ///
+    /// - Parameter includesValue: Selects the versions whose values are included.
+    func copyContent(
+        of record: SecretRecord, in txn: borrowing ReadTransaction, withValue includesValue: (SecretVersion) -> Bool
     ) throws -> SecretCopy<EncryptedValue>.Content {
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
         let versions = try record.versions.map { version in
             SecretCopy<EncryptedValue>.Version(
                 id: version.id, kind: version.kind, createdAt: version.createdAt, labels: version.labels,
-                value: isWanted(version) ? try value(version, in: txn) : nil, author: version.author)
+                value: includesValue(version) ? try value(version, in: txn) : nil, author: version.author)
         }
         return SecretCopy<EncryptedValue>.Content(
-            request: 0, claim: .none, kmsKeyID: record.kmsKeyID, description: record.description, type: record.type,
+            requestIndex: 0, conflictPolicy: .none, kmsKeyID: record.kmsKeyID, description: record.description,
+            type: record.type,
             tags: record.tags,
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions,
-            rotation: try rotation(of: record.number, in: txn)?.replicated
+            rotation: try rotation(of: record.number, in: txn)?.replicatedRotation
         )
     }
 
@@ -253,26 +269,26 @@ extension StateStore {
     /// nothing else arrives. For an existing replica, values are sent first without labels, and the last part moves all
     /// labels at once.
     private func partialDelivery(
-        of whole: PendingDelivery, _ content: SecretCopy<EncryptedValue>.Content, _ record: SecretRecord,
+        of fullDelivery: PendingDelivery, _ content: SecretCopy<EncryptedValue>.Content, _ record: SecretRecord,
         _ replica: SecretReplication.Replica
     ) -> PendingDelivery {
-        var delivery = whole
-        var first = content
-        delivery.isWhole = false
-        if replica.valuesThrough == nil {
-            first.versions = []
-            let byteCount = SecretCopy.Change.stored(first).byteCount
-            first.versions = content.versions.filter {
+        var delivery = fullDelivery
+        var firstPart = content
+        delivery.isFinalPart = false
+        if replica.deliveredUpToValueNumber == nil {
+            firstPart.versions = []
+            let byteCount = SecretCopy.Change.stored(firstPart).byteCount
+            firstPart.versions = content.versions.filter {
                 $0.labels.contains(.current) && byteCount + $0.byteCount <= StateLimits.deliveryBytesMax
             }
-            delivery.valuesThrough = 0
-            delivery.copy.change = .stored(first)
+            delivery.deliveredUpToValueNumber = 0
+            delivery.copy.change = .stored(firstPart)
             return delivery
         }
         let versions = content.firstBatchOfValues
         // The metadata alone may exceed the batch size, and cannot be split.
-        guard let last = versions.last else { return whole }
-        delivery.valuesThrough = record.version(last.id)?.valueNumber
+        guard let last = versions.last else { return fullDelivery }
+        delivery.deliveredUpToValueNumber = record.version(last.id)?.valueNumber
         delivery.copy.change = .values(versions)
         delivery.requester = nil
         return delivery
@@ -310,17 +326,20 @@ extension SecretCopy<EncryptedValue>.Change {
     fileprivate var byteCount: Int {
         switch self {
         case .stored(let content):
-            let texts = [content.kmsKeyID, content.description].reduce(0) { $0 + ($1?.utf8.count ?? 0) }
-            let siblings = content.siblings.reduce(0) { $0 + $1.region.utf8.count + ($1.kmsKeyID?.utf8.count ?? 0) + 4 }
-            return content.protection.byteCount + texts + siblings + content.versions.reduce(0) { $0 + $1.byteCount }
+            let textByteCount = [content.kmsKeyID, content.description].reduce(0) { $0 + ($1?.utf8.count ?? 0) }
+            let replicasByteCount = content.otherReplicas.reduce(0) {
+                $0 + $1.region.utf8.count + ($1.kmsKeyID?.utf8.count ?? 0) + 4
+            }
+            return content.accessAttributes.byteCount + textByteCount + replicasByteCount
+                + content.versions.reduce(0) { $0 + $1.byteCount }
         case .values(let versions): return versions.reduce(0) { $0 + $1.byteCount }
-        case .protection(let protection): return protection.byteCount
-        case .removed, .detached, .wanted, .read: return 0
+        case .accessAttributes(let protection): return protection.byteCount
+        case .removed, .detached, .resendRequested, .read: return 0
         }
     }
 }
 
-extension CopiedProtection {
+extension CopiedAccessAttributes {
     fileprivate var byteCount: Int {
         let tags = tags?.reduce(0) { $0 + $1.key.rawValue.utf8.count + $1.value.utf8.count + 4 } ?? 0
         return tags + (type?.utf8.count ?? 0) + (policy?.utf8.count ?? 0)

@@ -10,9 +10,9 @@ import State
 /// Applies deliveries from other regions. A region can write nothing but replicas of its own secrets.
 ///
 /// The result for a complete secret sent by region R depends on the local secret with that name, and on R's
-/// ``SecretReplication/Claim``:
+/// ``SecretReplication/ConflictPolicy``:
 ///
-///     the secret here is                     claim `none`       claim `replace`      claim `takeOver`
+///     the secret here is                     policy `none`      policy `replace`     policy `takeOver`
 ///     -------------------------------------  -----------------  -------------------  ------------------------------------
 ///     not there                              stored             stored               stored
 ///     a replica of R                         stored             stored               stored
@@ -24,13 +24,14 @@ import State
 ///     another secret, of this region alone   `nameTaken`        replaced             `nameTaken`
 ///     another secret, with or as a replica   `nameTaken`        `nameTaken`          `nameTaken`
 ///
-/// "The same" means a secret with the same ARN suffix. Once this region has taken over from R, ranks decide regardless
-/// of R's claim. Every "stored" and "replaced" also requires the account, a usable key and all values.
+/// "The same" means a secret with the same ARN suffix. Once this region has taken over from R, ``PromotionRank``
+/// decides regardless of R's conflict policy. Every "stored" and "replaced" also requires the account, a usable key and
+/// all values.
 extension Transition {
     mutating func receive(
         _ copies: [SecretCopy<ReplicaValue>], from name: String, session: UInt64, in txn: inout WriteTransaction
     ) throws -> Outcome {
-        try check(session: session, of: name, in: txn)
+        try requireCurrentSession(session: session, of: name, in: txn)
         return .deliveries(try copies.map { copy in try receive(copy, from: name, in: &txn) })
     }
 
@@ -38,64 +39,72 @@ extension Transition {
         throws -> DeliveryResult
     {
         let key = SecretKey(account: copy.account, name: copy.secret.name)
-        let found = try find(key, in: txn)
-        var replication = try found.flatMap { try store.replication(of: $0.number, in: txn) }
+        let localRecord = try find(key, in: txn)
+        var replication = try localRecord.flatMap { try store.replication(of: $0.number, in: txn) }
         switch copy.change {
         case .stored(let content):
             guard try tables.accounts.raw.contains(StateKeys.account(copy.account).span.bytes, in: txn) else {
                 return .noAccount
             }
             guard mutation.level >= .v0_6 || DefaultKey.isNamed(by: content.kmsKeyID) else { return .keyNotFound }
-            if let allowed = content.replaces, let found, replication?.isReplica(of: region) != true {
+            if let expectedDigest = content.expectedDigest, let localRecord, replication?.isReplica(of: region) != true
+            {
                 // Reject the overwrite if the local secret was replaced, or its tags or policy changed, after
                 // authorization. The primary's region must then authorize it again.
-                guard try store.protection(of: found, in: txn).identity == allowed else { return .incomplete }
+                guard try store.accessAttributes(of: localRecord, in: txn).overwriteDigest == expectedDigest else {
+                    return .incomplete
+                }
             }
-            if let found, found.suffix == copy.secret.suffix,
-                let result = try resolvePrimaryConflict(content, of: region, found, &replication, in: &txn)
+            if let localRecord, localRecord.suffix == copy.secret.suffix,
+                let result = try resolvePrimaryConflict(content, of: region, localRecord, &replication, in: &txn)
             {
                 return result
             }
             return try storeReplica(
-                content, as: copy.secret.suffix, of: key, from: region, found, replication, in: &txn)
+                content, as: copy.secret.suffix, of: key, from: region, localRecord, replication, in: &txn)
         case .values(let versions):
-            guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else {
+            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true
+            else {
                 return .incomplete
             }
-            return try addReplicaValues(versions, to: found, in: &txn)
+            return try addReplicaValues(versions, to: localRecord, in: &txn)
         case .removed:
-            guard let found, found.suffix == copy.secret.suffix else { break }
+            guard let localRecord, localRecord.suffix == copy.secret.suffix else { break }
             if replication?.isReplica(of: region) == true {
                 // Retain a replica that has history, since no other region has those versions.
-                if replication?.historyThrough != nil {
-                    try retainReplacedSecret(found, replacedBy: region, in: &txn)
+                if replication?.retainedUpToValueNumber != nil {
+                    try retainReplacedSecret(localRecord, replacedBy: region, in: &txn)
                 } else {
-                    try remove(found, in: &txn)
+                    try remove(localRecord, in: &txn)
                 }
             }
             if replication?.successor?.region == region {
-                try movePrimary(found, to: .primary([], former: nil), in: &txn)
+                try movePrimary(localRecord, to: .primary([], former: nil), in: &txn)
             }
         case .detached(let request):
-            guard let found, found.suffix == copy.secret.suffix,
+            guard let localRecord, localRecord.suffix == copy.secret.suffix,
                 replication?.replicas.contains(where: {
-                    $0.region == region && ($0.request == request || (request == 0 && $0.claim == .takeOver))
+                    $0.region == region
+                        && ($0.requestIndex == request || (request == 0 && $0.conflictPolicy == .takeOver))
                 }) == true
             else { break }
-            try forgetReplica(of: found, in: region, &replication, in: &txn)
+            try removeReplicaEntry(of: localRecord, in: region, &replication, in: &txn)
             // Queue a removal, in case a delivery recreated the replica after it was promoted and deleted.
-            try enqueueDelivery(region, .removed, of: found.number, key, found.suffix, in: &txn)
-        case .wanted:
-            guard let found, found.suffix == copy.secret.suffix, replication != nil else { return missingReplicaResult }
-            return try requeueReplica(found, replication, to: region, in: &txn)
+            try enqueueDelivery(region, .removed, of: localRecord.number, key, localRecord.suffix, in: &txn)
+        case .resendRequested:
+            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication != nil else {
+                return missingReplicaResult
+            }
+            return try requeueReplica(localRecord, replication, to: region, in: &txn)
         case .read(let day):
-            guard let found, found.suffix == copy.secret.suffix, let replication else { break }
-            try recordReplicaRead(of: found, replication, in: region, on: day, in: &txn)
-        case .protection(let protection):
-            guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else {
+            guard let localRecord, localRecord.suffix == copy.secret.suffix, let replication else { break }
+            try recordReplicaRead(of: localRecord, replication, in: region, on: day, in: &txn)
+        case .accessAttributes(let protection):
+            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true
+            else {
                 break
             }
-            try setProtection(protection, of: found, in: &txn)
+            try setAccessAttributes(protection, of: localRecord, in: &txn)
         }
         return .done
     }
@@ -105,7 +114,7 @@ extension Transition {
     private mutating func requeueReplica(
         _ record: SecretRecord, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
-        guard case .primary(var replicas, let former)? = replication else { return .done }
+        guard case .primary(var replicas, let formerPrimary)? = replication else { return .done }
         guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
             return missingReplicaResult
         }
@@ -116,9 +125,9 @@ extension Transition {
         {
             return .done
         }
-        replicas[replicaIndex] = try withDeliveredValues(replicas[replicaIndex], of: record.number, in: txn)
+        replicas[replicaIndex] = try updatingDeliveredWatermark(replicas[replicaIndex], of: record.number, in: txn)
         replicas[replicaIndex].status = .inProgress
-        try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: record.number, record.key, record.suffix, in: &txn)
         try enqueueDelivery(region, .changed, of: record.number, record.key, record.suffix, in: &txn)
         return .done
     }
@@ -128,48 +137,56 @@ extension Transition {
     ///
     /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the secret.
     private mutating func resolvePrimaryConflict(
-        _ content: SecretCopy<ReplicaValue>.Content, of region: String, _ found: SecretRecord,
+        _ content: SecretCopy<ReplicaValue>.Content, of region: String, _ localRecord: SecretRecord,
         _ replication: inout SecretReplication?,
         in txn: inout WriteTransaction
     ) throws -> DeliveryResult? {
-        let remoteRank = PromotionRank(promotion: content.promotion, region: region)
+        let remoteRank = PromotionRank(promotionEpoch: content.promotionEpoch, region: region)
         if case .superseded(var successor, let promotion)? = replication {
-            if content.claim == .takeOver, remoteRank > PromotionRank(promotion: promotion, region: successor.region) {
-                // What was delivered to the previous successor says nothing about the new one.
-                if successor.region != region { successor.valuesThrough = nil }
+            if content.conflictPolicy == .takeOver,
+                remoteRank > PromotionRank(promotionEpoch: promotion, region: successor.region)
+            {
+                // Resets the delivered value number, because it applied to the region that took over before.
+                if successor.region != region { successor.deliveredUpToValueNumber = nil }
                 successor.region = region
-                try movePrimary(found, to: .superseded(by: successor, promotion: content.promotion), in: &txn)
+                try movePrimary(
+                    localRecord, to: .superseded(by: successor, promotion: content.promotionEpoch), in: &txn)
             }
-            return successor.region == region && content.claim != .replace ? .superseded : nil
+            return successor.region == region && content.conflictPolicy != .replace ? .superseded : nil
         }
-        guard case .primary(let replicas, let former)? = replication else { return nil }
+        guard case .primary(let replicas, let formerPrimary)? = replication else { return nil }
         let replica = replicas.first { $0.region == region }
-        let hasTakenOver = replica?.claim == .takeOver
-        if former?.region == region, former?.request == content.request { return hasTakenOver ? .takenOver : .detached }
+        let hasTakenOver = replica?.conflictPolicy == .takeOver
+        if formerPrimary?.region == region, formerPrimary?.requestIndex == content.requestIndex {
+            return hasTakenOver ? .takenOver : .detached
+        }
         // Only a region that was given a replica can take over.
-        if let replica, content.claim == .takeOver || hasTakenOver {
-            guard remoteRank > PromotionRank(promotion: former?.promotion ?? 0, region: store.scope.region) else {
+        if let replica, content.conflictPolicy == .takeOver || hasTakenOver {
+            guard
+                remoteRank
+                    > PromotionRank(promotionEpoch: formerPrimary?.promotionEpoch ?? 0, region: store.scope.region)
+            else {
                 return .takenOver
             }
-            let successor = try withDeliveredValues(replica, of: found.number, in: txn)
-            try markSuperseded(found, by: successor, promotion: content.promotion, in: &txn)
+            let successor = try updatingDeliveredWatermark(replica, of: localRecord.number, in: txn)
+            try markSuperseded(localRecord, by: successor, promotionEpoch: content.promotionEpoch, in: &txn)
             return .superseded
         }
-        try forgetReplica(of: found, in: region, &replication, in: &txn)
+        try removeReplicaEntry(of: localRecord, in: region, &replication, in: &txn)
         return nil
     }
 
-    private mutating func forgetReplica(
+    private mutating func removeReplicaEntry(
         of record: SecretRecord, in region: String, _ replication: inout SecretReplication?,
         in txn: inout WriteTransaction
     ) throws {
-        guard case .primary(var replicas, let former)? = replication,
+        guard case .primary(var replicas, let formerPrimary)? = replication,
             let replicaIndex = replicas.firstIndex(where: { $0.region == region })
         else { return }
         replicas.remove(at: replicaIndex)
-        let remaining = SecretReplication.primary(replicas, former: former)
-        replication = remaining
-        try save(remaining, of: record.number, record.key, record.suffix, in: &txn)
+        let updatedReplication = SecretReplication.primary(replicas, former: formerPrimary)
+        replication = updatedReplication
+        try save(updatedReplication, of: record.number, record.key, record.suffix, in: &txn)
         try delete(tables.deliveries, key: StateKeys.delivery(to: region, secret: record.number).span.bytes, in: &txn)
     }
 
@@ -177,79 +194,89 @@ extension Transition {
 
     private mutating func storeReplica(
         _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String,
-        _ found: SecretRecord?,
+        _ localRecord: SecretRecord?,
         _ replication: SecretReplication?, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         var origin = SecretReplication.Origin(
-            region: region, request: content.request, promotion: content.promotion, siblings: content.siblings)
+            region: region, requestIndex: content.requestIndex, promotionEpoch: content.promotionEpoch,
+            otherReplicas: content.otherReplicas)
         // Detect whether the sender has taken over this secret from a primary in a third region.
         var hasPrimaryMoved = false
-        if case .replica(let known)? = replication, known.region != region, found?.suffix == suffix {
+        if case .replica(let previousState)? = replication, previousState.region != region,
+            localRecord?.suffix == suffix
+        {
             let wasPromoted =
-                origin.promotion > 0 && origin.rank > known.rank && known.siblings.contains { $0.region == region }
-            hasPrimaryMoved = wasPromoted && content.claim != .none
+                origin.promotionEpoch > 0 && origin.rank > previousState.rank
+                && previousState.otherReplicas.contains { $0.region == region }
+            hasPrimaryMoved = wasPromoted && content.conflictPolicy != .none
         }
         let isSuperseded =
-            replication?.successor?.region == region && (mutation.level < .v0_9 || found?.suffix == suffix)
+            replication?.successor?.region == region && (mutation.level < .v0_9 || localRecord?.suffix == suffix)
         let isReplica = hasPrimaryMoved || replication?.isReplica(of: region) == true || isSuperseded
-        if let found, !isReplica {
+        if let localRecord, !isReplica {
             // Never overwrite a secret that has or is a replica, in another region or another account.
-            guard content.claim == .replace, replication?.isReplicated != true,
-                try store.accountPair(of: found, in: txn) == nil
+            guard content.conflictPolicy == .replace, replication?.isReplicated != true,
+                try store.accountPair(of: localRecord, in: txn) == nil
             else { return .nameTaken }
         }
         // A secret that was deleted and recreated under the same name is a different secret.
-        let former = isReplica && found?.suffix == suffix ? found : nil
-        var record = former ?? SecretRecord(number: position.nextResourceNumber, key, suffix: suffix, at: mutation.at)
+        let existingReplica = isReplica && localRecord?.suffix == suffix ? localRecord : nil
+        var record =
+            existingReplica ?? SecretRecord(number: position.nextResourceNumber, key, suffix: suffix, at: mutation.at)
         try store.loadVersions(into: &record, in: txn)
-        let known = record
+        let previousState = record
         let keyID: KeyID?
         switch try setReplicaKey(of: &record, by: content, in: txn) {
         case .usable(let id): keyID = id
         case .unusable(let result):
             // Apply policy and tag changes even if the KMS key is unusable, so that access can be revoked.
-            if mutation.level >= .v0_9, let former { try setProtection(content.protection, of: former, in: &txn) }
+            if mutation.level >= .v0_9, let existingReplica {
+                try setAccessAttributes(content.accessAttributes, of: existingReplica, in: &txn)
+            }
             return result
         }
-        guard try hasAllValues(content.versions, with: known, under: keyID, in: txn) else {
+        guard try hasAllValues(content.versions, with: previousState, under: keyID, in: txn) else {
             // After a change of the replica's KMS key, the primary sends all values again. Save the new key ID now,
             // because values that arrive before the metadata carry no `KmsKeyId` and are encrypted under the stored
             // record's key.
-            if mutation.level >= .v0_6, former != nil, record != known {
-                try save(&record, replacing: SecretSortKeys(known), in: &txn)
+            if mutation.level >= .v0_6, existingReplica != nil, record != previousState {
+                try save(&record, replacing: SecretSortKeys(previousState), in: &txn)
             }
             return .incomplete
         }
 
-        if former == nil {
-            if let found {
+        if existingReplica == nil {
+            if let localRecord {
                 if mutation.level >= .v0_9 {
-                    try retainReplacedSecret(found, replacedBy: region, in: &txn)
+                    try retainReplacedSecret(localRecord, replacedBy: region, in: &txn)
                 } else {
-                    try remove(found, in: &txn)
+                    try remove(localRecord, in: &txn)
                 }
             }
             _ = takeResourceNumber()
         } else {
             // Keep local versions that may exist nowhere else, unless the operator has just demoted this former primary
             // with `rejoin`, and chose then whether to keep them.
-            let isAtRisk =
+            let hasUnreplicatedVersions =
                 hasPrimaryMoved || isSuperseded
-                ? content.isMissingVersion(of: known)
-                : replication?.hasJustRejoined != true && content.isOlder(than: known)
-            origin.historyThrough = mutation.level >= .v0_9 && isAtRisk ? lastValueNumber : replication?.historyThrough
+                ? content.isMissingVersion(of: previousState)
+                : replication?.hasJustRejoined != true && content.isOlder(than: previousState)
+            origin.retainedUpToValueNumber =
+                mutation.level >= .v0_9 && hasUnreplicatedVersions
+                ? lastValueNumber : replication?.retainedUpToValueNumber
         }
         record.description = content.description
         record.type = content.type
         record.tags = content.tags
-        try setVersions(of: &record, to: content.versions, under: keyID, keeping: origin.historyThrough, in: &txn)
+        try setVersions(
+            of: &record, to: content.versions, under: keyID, keeping: origin.retainedUpToValueNumber, in: &txn)
         let isPolicyNew = try setPolicy(content.policy, of: record.number, in: &txn)
         try setRotation(content.rotation, ofReplica: record, in: &txn)
-        if former == nil || hasPrimaryMoved || record != known || isPolicyNew {
-            if former != nil { record.touch(at: mutation.at) }
-            try save(&record, replacing: former.map { SecretSortKeys($0) }, in: &txn)
+        if existingReplica == nil || hasPrimaryMoved || record != previousState || isPolicyNew {
+            if existingReplica != nil { record.touch(at: mutation.at) }
+            try save(&record, replacing: existingReplica.map { SecretSortKeys($0) }, in: &txn)
         }
-        if former == nil || replication != .replica(origin) {
+        if existingReplica == nil || replication != .replica(origin) {
             try save(.replica(origin), of: record.number, key, suffix, in: &txn)
         }
         return .done
@@ -260,7 +287,7 @@ extension Transition {
     ) throws
         -> ReplicaKey
     {
-        if content.keepsKey || content.kmsKeyID == nil && mutation.level < .v0_6 {
+        if content.keepsExistingKey || content.kmsKeyID == nil && mutation.level < .v0_6 {
             return try store.replicaKey(of: record, in: txn)
         }
         // The caller is unknown in this region, so no policy can grant it another account's key.
@@ -270,26 +297,26 @@ extension Transition {
             return .unusable(.keyNotFound)
         }
         record.kmsKeyID = content.kmsKeyID
-        try bindKey(of: &record, in: txn)
+        try resolveKey(of: &record, in: txn)
         return try store.replicaKey(named: content.kmsKeyID, for: record.account, in: txn)
     }
 
-    private mutating func setProtection(
-        _ protection: CopiedProtection, of found: SecretRecord, in txn: inout WriteTransaction
+    private mutating func setAccessAttributes(
+        _ attributes: CopiedAccessAttributes, of originalRecord: SecretRecord, in txn: inout WriteTransaction
     ) throws {
-        var record = found
-        record.type = protection.type
-        record.tags = protection.tags
-        guard try setPolicy(protection.policy, of: record.number, in: &txn) || record != found else { return }
+        var record = originalRecord
+        record.type = attributes.type
+        record.tags = attributes.tags
+        guard try setPolicy(attributes.policy, of: record.number, in: &txn) || record != originalRecord else { return }
         record.touch(at: mutation.at)
-        try save(&record, replacing: SecretSortKeys(found), in: &txn)
+        try save(&record, replacing: SecretSortKeys(originalRecord), in: &txn)
     }
 
     /// - Returns: Whether the policy changed.
-    mutating func setPolicy(_ policy: String?, of number: UInt64, in txn: inout WriteTransaction) throws -> Bool {
-        let key = StateKeys.number(number)
-        let known = try store.open(tables.policies, key: key.span.bytes, in: txn)
-        guard known != policy.map({ [UInt8]($0.utf8) }) else { return false }
+    mutating func setPolicy(_ policy: String?, of secretNumber: UInt64, in txn: inout WriteTransaction) throws -> Bool {
+        let key = StateKeys.number(secretNumber)
+        let storedPolicy = try store.open(tables.policies, key: key.span.bytes, in: txn)
+        guard storedPolicy != policy.map({ [UInt8]($0.utf8) }) else { return false }
         if let policy {
             try seal(tables.policies, key: key.span.bytes, plaintext: policy.utf8.span.bytes, in: &txn)
         } else {
@@ -301,7 +328,7 @@ extension Transition {
 
 extension SecretCopy<ReplicaValue>.Content {
     fileprivate func isMissingVersion(of record: SecretRecord) -> Bool {
-        record.versions.contains { own in !versions.contains { $0.id == own.id } }
+        record.versions.contains { localVersion in !versions.contains { $0.id == localVersion.id } }
     }
 
     /// Whether the replica's current version is newer than all versions in this copy, as when the primary's region was
@@ -317,7 +344,7 @@ extension SecretReplication {
     /// successor.
     fileprivate var hasJustRejoined: Bool {
         guard case .replica(let origin) = self else { return false }
-        return origin.request == 0
+        return origin.requestIndex == 0
     }
 
     func isReplica(of region: String) -> Bool {

@@ -2,8 +2,8 @@ import LMDB
 import Secrets
 import State
 
-/// Tracks when replicas were last read. Each region records its own reads, and the primary shows them all (reference,
-/// section 3.15).
+/// Tracks when replicas were last read. Each region records its own reads, and the primary shows them all (behaviour
+/// 3.15).
 extension Transition {
     /// Queues a read notification for the primary's region, if the secret is a replica. This happens at most once a
     /// day.
@@ -22,11 +22,11 @@ extension Transition {
         of record: SecretRecord, _ replication: SecretReplication, in region: String, on day: UTCDay,
         in txn: inout WriteTransaction
     ) throws {
-        guard case .primary(var replicas, let former) = replication,
+        guard case .primary(var replicas, let formerPrimary) = replication,
             let replicaIndex = replicas.firstIndex(where: { $0.region == region })
         else { return }
         guard day <= mutation.at.adding(days: 1).day else { return }
         replicas[replicaIndex].lastAccessedDay = day.later(than: replicas[replicaIndex].lastAccessedDay)
-        try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: record.number, record.key, record.suffix, in: &txn)
     }
 }

@@ -11,16 +11,16 @@ extension Transition {
     mutating func execute(_ command: RegionCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
         case .createToken(let key, let expiresAt): try createToken(key, expiresAt: expiresAt, in: &txn)
-        case .pair(let region, let token, let given):
-            try pair(try withKnownAuthorities(region, in: txn), token: token, given, in: &txn)
+        case .pair(let region, let token, let configuredEndpoints):
+            try pair(try preservingStoredCABundle(region, in: txn), token: token, configuredEndpoints, in: &txn)
         case .setPaused(let isPaused, let region): try updateRegion(region, in: &txn) { $0.isPaused = isPaused }
         case .setEndpoints(let endpoints, let region):
             try updateRegion(region, in: &txn) { $0.region.endpoints = endpoints }
         case .setMembers(let members, let region):
             try updateRegion(region, in: &txn) { if members.isNewer(than: $0.members) { $0.members = members } }
         case .setLevel(let level, let region): try setLevel(level, ofRegion: region, in: &txn)
-        case .remove(let region): try remove(region: region, in: &txn)
-        case .beginPromotion(let region, let number): try beginPromotion(from: region, number: number, in: &txn)
+        case .removeRegion(let region): try remove(region: region, in: &txn)
+        case .beginPromotion(let region, let number): try beginPromotion(from: region, epoch: number, in: &txn)
         case .accounts(let command): try execute(command, in: &txn)
         case .createSecret(let command, let request): try createSecret(command, with: request, in: &txn)
         case .addReplicas(let secret, let request): try addReplicas(of: secret, request, in: &txn)
@@ -33,10 +33,10 @@ extension Transition {
         case .restoreReplaced(let secret): try restoreReplaced(secret, in: &txn)
         case .settleAccounts(let region, let accounts): try settle(accounts, region: region, in: &txn)
         case .beginSession(let region): try beginSession(from: region, in: &txn)
-        case .changeHistory(let region, let history): try changeHistory(of: region, to: history, in: &txn)
+        case .setHistoryID(let region, let history): try setHistoryID(of: region, to: history, in: &txn)
         case .deliver(let region, let session, let copies):
             try receive(copies, from: region, session: session, in: &txn)
-        case .settle(let region, let settlements): try settle(settlements, region: region, in: &txn)
+        case .settleDeliveries(let region, let settlements): try settle(settlements, region: region, in: &txn)
         }
     }
 
@@ -58,11 +58,11 @@ extension Transition {
     }
 
     private mutating func pair(
-        _ region: Region, token: Digest?, _ given: ConfiguredEndpoints?, in txn: inout WriteTransaction
+        _ region: Region, token: Digest?, _ configuredEndpoints: ConfiguredEndpoints?, in txn: inout WriteTransaction
     ) throws -> Outcome {
         guard region.name != store.scope.region else { throw RegionFailure.ownRegion.asFailure }
-        let known = try store.region(region.name, in: txn)
-        var record = known ?? RegionRecord(region: region)
+        let existingRecord = try store.region(region.name, in: txn)
+        var record = existingRecord ?? RegionRecord(region: region)
         if let token {
             let key = StateKeys.regionToken(token)
             guard
@@ -71,35 +71,39 @@ extension Transition {
                 })
             else { throw RegionFailure.tokenUnknown.asFailure }
             if let clusterID = token.clusterID {
-                // A retry after a lost response succeeds. Once the region has been removed, the token no longer admits
-                // it.
-                guard clusterID == region.clusterID, known?.region.authorityPEM == region.authorityPEM else {
+                // A retry after a lost response succeeds. Once the region has been removed, the used token no longer
+                // pairs it.
+                guard clusterID == region.clusterID, existingRecord?.region.caPEM == region.caPEM else {
                     throw RegionFailure.tokenUsed.asFailure
                 }
                 return .done
             }
             guard mutation.at < token.expiresAt else { throw RegionFailure.tokenExpired.asFailure }
-            try checkRegionIdentity(known, region, in: txn)
+            try checkRegionIdentity(existingRecord, region, in: txn)
             token.clusterID = region.clusterID
             try save(token, at: key, in: &txn)
         } else {
-            try checkRegionIdentity(known, region, in: txn)
+            try checkRegionIdentity(existingRecord, region, in: txn)
         }
         record.region = region
-        if let given { record.given = given }
-        // Reset the membership, so that pairing again readmits a region whose nodes are no longer recognized.
-        record.members = RegionMembers()
-        if record != known { try save(record, in: &txn) }
+        if let configuredEndpoints { record.configuredEndpoints = configuredEndpoints }
+        // Reset the membership, so that pairing again restores access for a region whose nodes are no longer
+        // recognized.
+        record.members = RegionMembership()
+        if record != existingRecord { try save(record, in: &txn) }
         return .done
     }
 
     /// Refuses a cluster that would replace a paired region, or pose as one under another name; the operator must
     /// remove that region first. A cluster is identified by its CA, since its ID is not secret.
-    private func checkRegionIdentity(_ known: RegionRecord?, _ region: Region, in txn: borrowing WriteTransaction)
+    private func checkRegionIdentity(
+        _ existingRecord: RegionRecord?, _ region: Region, in txn: borrowing WriteTransaction
+    )
         throws
     {
-        if let known {
-            guard known.region.clusterID == region.clusterID, known.region.authorityPEM == region.authorityPEM else {
+        if let existingRecord {
+            guard existingRecord.region.clusterID == region.clusterID, existingRecord.region.caPEM == region.caPEM
+            else {
                 throw RegionFailure.regionTaken(region.name).asFailure
             }
         } else if let other = try store.regions(in: txn).first(where: { $0.region.clusterID == region.clusterID }) {
@@ -108,57 +112,57 @@ extension Transition {
     }
 
     private mutating func remove(region name: String, in txn: inout WriteTransaction) throws -> Outcome {
-        _ = try region(name, in: txn)
+        _ = try requireRegion(name, in: txn)
         for var row in try replicationRows(with: name, in: txn) {
-            guard case .primary(var replicas, let former) = row.replication else { continue }
+            guard case .primary(var replicas, let formerPrimary) = row.replication else { continue }
             replicas.removeAll { $0.region == name }
-            row.replication = .primary(replicas, former: former)
+            row.replication = .primary(replicas, former: formerPrimary)
             try save(row.replication, of: row.number, row.key, row.suffix, in: &txn)
         }
         for key in try deliveryKeys(to: name, in: txn) { try delete(tables.deliveries, key: key.span.bytes, in: &txn) }
         try delete(tables.regions, key: StateKeys.region(name).span.bytes, in: &txn)
-        try forgetLevel(ofRegion: name, in: &txn)
+        try removeLevel(ofRegion: name, in: &txn)
         try stopSharingAccounts(with: name, in: &txn)
         return .done
     }
 
-    private mutating func beginPromotion(from name: String, number: UInt32, in txn: inout WriteTransaction) throws
+    private mutating func beginPromotion(from name: String, epoch: UInt32, in txn: inout WriteTransaction) throws
         -> Outcome
     {
-        let promotion = Promotion(number: number, at: mutation.at)
-        _ = try updateRegion(name, in: &txn) { $0.promotion = promotion }
-        try takeOverAccounts(from: name, promotion: number, in: &txn)
+        let promotion = Promotion(epoch: epoch, at: mutation.at)
+        _ = try updateRegion(name, in: &txn) { $0.lastPromotion = promotion }
+        try takeOverAccounts(from: name, promotionEpoch: epoch, in: &txn)
         return .done
     }
 
     // MARK: Sessions
 
-    func check(session: UInt64, of name: String, in txn: borrowing WriteTransaction) throws {
-        guard try region(name, in: txn).session == session, session != 0 else {
+    func requireCurrentSession(session: UInt64, of name: String, in txn: borrowing WriteTransaction) throws {
+        guard try requireRegion(name, in: txn).session == session, session != 0 else {
             throw RegionFailure.sessionEnded.asFailure
         }
     }
 
-    /// Invalidates what the region has learned about this cluster in its session. The region then starts a new session
-    /// and queries again.
+    /// Ends the region's session, so that the region starts a new one and queries this cluster's state again instead of
+    /// relying on earlier responses.
     mutating func endSession(of name: String, in txn: inout WriteTransaction) throws {
         _ = try updateRegion(name, in: &txn) { $0.session = 0 }
     }
 
     private mutating func beginSession(from name: String, in txn: inout WriteTransaction) throws -> Outcome {
-        var record = try region(name, in: txn)
+        var record = try requireRegion(name, in: txn)
         record.session = mutation.id.low
-        if record.history == 0 { record.history = mutation.id.low }
+        if record.localHistoryID == 0 { record.localHistoryID = mutation.id.low }
         try save(record, in: &txn)
-        return .session(record.session, history: record.history)
+        return .session(record.session, history: record.localHistoryID)
     }
 
-    private mutating func changeHistory(of name: String, to history: UInt64, in txn: inout WriteTransaction) throws
+    private mutating func setHistoryID(of name: String, to historyID: UInt64, in txn: inout WriteTransaction) throws
         -> Outcome
     {
-        var record = try region(name, in: txn)
-        guard record.theirHistory != history else { return .done }
-        record.theirHistory = history
+        var record = try requireRegion(name, in: txn)
+        guard record.remoteHistoryID != historyID else { return .done }
+        record.remoteHistoryID = historyID
         try save(record, in: &txn)
         for row in try replicationRows(with: name, in: txn) {
             for replica in row.replication.replicas where replica.region == name {
@@ -176,22 +180,23 @@ extension Transition {
     mutating func resetRegionHistories(isRestored: Bool, in txn: inout WriteTransaction) throws {
         for var record in try store.regions(in: txn) {
             record.session = 0
-            record.history = 0
-            record.theirHistory = 0
+            record.localHistoryID = 0
+            record.remoteHistoryID = 0
             if isRestored { record.isPaused = true }
             try save(record, in: &txn)
             guard isRestored, mutation.level >= .v0_6 else { continue }
-            // The primaries may have removed these replicas since the snapshot, and would not report that again.
+            // Checks each replica with its primary, which may have removed the replica since the snapshot and would not
+            // report that again.
             let name = record.region.name
             for row in try replicationRows(in: txn, where: { $0.isReplica(of: name) }) {
-                try enqueueDelivery(name, .wanted, of: row.number, row.key, row.suffix, in: &txn)
+                try enqueueDelivery(name, .resendRequested, of: row.number, row.key, row.suffix, in: &txn)
             }
         }
     }
 
     // MARK: Rows
 
-    func region(_ name: String, in txn: borrowing WriteTransaction) throws -> RegionRecord {
+    func requireRegion(_ name: String, in txn: borrowing WriteTransaction) throws -> RegionRecord {
         guard let record = try store.region(name, in: txn) else { throw RegionFailure.regionNotFound(name).asFailure }
         return record
     }
@@ -199,10 +204,10 @@ extension Transition {
     private mutating func updateRegion(
         _ name: String, in txn: inout WriteTransaction, _ body: (inout RegionRecord) -> Void
     ) throws -> Outcome {
-        let known = try region(name, in: txn)
-        var record = known
+        let originalRecord = try requireRegion(name, in: txn)
+        var record = originalRecord
         body(&record)
-        if record != known { try save(record, in: &txn) }
+        if record != originalRecord { try save(record, in: &txn) }
         return .done
     }
 
@@ -224,7 +229,7 @@ extension Transition {
     }
 
     func replicationRows(
-        in txn: borrowing WriteTransaction, where isWanted: (SecretReplication) -> Bool
+        in txn: borrowing WriteTransaction, where isIncluded: (SecretReplication) -> Bool
     ) throws -> [(number: UInt64, key: SecretKey, suffix: ARNSuffix, replication: SecretReplication)] {
         var rows: [(number: UInt64, key: SecretKey, suffix: ARNSuffix, replication: SecretReplication)] = []
         let table = tables.replication
@@ -232,7 +237,7 @@ extension Transition {
             let plaintext = try store.keyring.openRecord(sealed, table: table.name, key: key)
             let row = try store.decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
             guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
-            if isWanted(row.replication) { rows.append((number, row.key, row.suffix, row.replication)) }
+            if isIncluded(row.replication) { rows.append((number, row.key, row.suffix, row.replication)) }
             return .continue
         }
         return rows

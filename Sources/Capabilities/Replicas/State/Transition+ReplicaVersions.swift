@@ -20,19 +20,18 @@ extension Transition {
         return true
     }
 
-    /// Replaces the replica's versions with the primary's labelled versions, and keeps only the replica's history in
-    /// addition.
+    /// Replaces the replica's versions with the primary's labelled versions.
     ///
-    /// - Parameter history: See ``SecretReplication/Origin/historyThrough``.
+    /// - Parameter retainedUpToValueNumber: Local versions up to this value number are also kept, without labels.
     mutating func setVersions(
         of record: inout SecretRecord, to versions: [SecretCopy<ReplicaValue>.Version], under key: KeyID?,
-        keeping history: UInt64? = nil,
+        keeping retainedUpToValueNumber: UInt64? = nil,
         in txn: inout WriteTransaction
     ) throws {
-        let known = record
+        let originalRecord = record
         record.versions = []
         for version in versions {
-            if var existing = try store.matchingVersion(of: known, sameAs: version, under: key, in: txn) {
+            if var existing = try store.matchingVersion(of: originalRecord, sameAs: version, under: key, in: txn) {
                 existing.labels = version.labels
                 record.versions.append(existing)
             } else if let value = version.value {
@@ -40,24 +39,28 @@ extension Transition {
                     try store(version, value, labels: version.labels, keyID: record.kmsKeyID, in: &txn))
             }
         }
-        if let history {
-            let earlier = known.versions.filter { $0.valueNumber <= history && record.version($0.id) == nil }
+        if let retainedUpToValueNumber {
+            let retainedVersions = originalRecord.versions.filter {
+                $0.valueNumber <= retainedUpToValueNumber && record.version($0.id) == nil
+            }
             // As in any secret, the oldest versions are evicted first.
-            for var version in earlier.suffix(StateLimits.versionsPerSecretMax - record.versions.count) {
+            for var version in retainedVersions.suffix(StateLimits.versionsPerSecretMax - record.versions.count) {
                 version.labels = []
                 record.versions.append(version)
             }
         }
         record.versions.sort { $0.valueNumber < $1.valueNumber }
-        let kept = Set(record.versions.map(\.valueNumber))
-        for version in known.versions where !kept.contains(version.valueNumber) { try remove(version, in: &txn) }
+        let keptValueNumbers = Set(record.versions.map(\.valueNumber))
+        for version in originalRecord.versions where !keptValueNumbers.contains(version.valueNumber) {
+            try remove(version, in: &txn)
+        }
     }
 
     /// Stores values that were sent ahead of their labels. They are unreachable until the labels arrive.
     mutating func addReplicaValues(
-        _ versions: [SecretCopy<ReplicaValue>.Version], to found: SecretRecord, in txn: inout WriteTransaction
+        _ versions: [SecretCopy<ReplicaValue>.Version], to originalRecord: SecretRecord, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
-        var record = found
+        var record = originalRecord
         try store.loadVersions(into: &record, in: txn)
         let key: KeyID?
         switch try store.replicaKey(of: record, in: txn) {
@@ -72,19 +75,19 @@ extension Transition {
             guard let value = version.value else { return .incomplete }
             // Replace a version with the same ID. It is either a different value, from history that one cluster has
             // lost, or the same value under another key.
-            let former = record.index(of: version.id).map { record.versions.remove(at: $0) }
-            if let former { try remove(former, in: &txn) }
+            let replacedVersion = record.index(of: version.id).map { record.versions.remove(at: $0) }
+            if let replacedVersion { try remove(replacedVersion, in: &txn) }
             // Readers now get a different value, so watchers must be notified.
-            if former?.isLabelled == true, mutation.level >= .v0_9 { record.touch(at: mutation.at) }
+            if replacedVersion?.isLabelled == true, mutation.level >= .v0_9 { record.touch(at: mutation.at) }
             if record.versions.count >= StateLimits.versionsPerSecretMax,
-                let oldest = record.versions.firstIndex(where: { !$0.isLabelled })
+                let oldestIndex = record.versions.firstIndex(where: { !$0.isLabelled })
             {
-                try remove(record.versions.remove(at: oldest), in: &txn)
+                try remove(record.versions.remove(at: oldestIndex), in: &txn)
             }
             record.versions.append(
-                try store(version, value, labels: former?.labels ?? [], keyID: record.kmsKeyID, in: &txn))
+                try store(version, value, labels: replacedVersion?.labels ?? [], keyID: record.kmsKeyID, in: &txn))
         }
-        try save(&record, replacing: SecretSortKeys(found), in: &txn)
+        try save(&record, replacing: SecretSortKeys(originalRecord), in: &txn)
         return .done
     }
 
@@ -92,12 +95,13 @@ extension Transition {
         _ version: SecretCopy<ReplicaValue>.Version, _ value: ReplicaValue, labels: [StagingLabel], keyID: String?,
         in txn: inout WriteTransaction
     ) throws -> SecretVersion {
-        let number = takeValueNumber()
-        let new = NewVersion(id: version.id, kind: version.kind, value: value.value, fingerprint: value.fingerprint)
-        try store(new, at: number, createdAt: version.createdAt, in: &txn)
+        let valueNumber = takeValueNumber()
+        let newVersion = NewVersion(
+            id: version.id, kind: version.kind, value: value.value, fingerprint: value.fingerprint)
+        try store(newVersion, at: valueNumber, createdAt: version.createdAt, in: &txn)
         return SecretVersion(
             id: version.id, createdAt: version.createdAt, labels: labels, kind: version.kind,
-            fingerprint: value.fingerprint, valueNumber: number,
+            fingerprint: value.fingerprint, valueNumber: valueNumber,
             kmsKeyID: value.value.isEncryptedUnder(nil) ? keyID : nil, expiry: value.expiry, author: version.author)
     }
 }

@@ -42,14 +42,15 @@ package struct AccountReplicator: LeaderTask {
                 }
             }
             await state.propose(all: commands)
-            copies = try store.pendingCopies(after: last.delivery.number, skipping: backoff, limit: Self.batchSize)
+            copies = try store.pendingCopies(
+                after: last.delivery.secretNumber, skipping: backoff, limit: Self.batchSize)
         }
     }
 
     private func command(for copy: PendingCopy, _ backoff: inout DeliveryBackoff) throws -> AccountReplicaCommand? {
         do {
             guard try isAllowed(copy) else { throw DeliveryResult.keyDenied }
-            let command = try store.command(for: copy)
+            let command = try store.copyCommand(for: copy)
             backoff.remove(copy.delivery)
             return command
         } catch let result as DeliveryResult {

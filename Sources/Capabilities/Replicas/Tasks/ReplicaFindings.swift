@@ -7,21 +7,22 @@ internal import State
 /// Produces findings for regions that are unreachable, paused, lagging or waiting for `rejoin`, and for failed
 /// replicas.
 struct ReplicaFindings: Sendable {
-    /// A region is usually less than a second behind.
+    /// The lag above which a region is reported as lagging. It is usually less than a second behind.
     private static let lagSecondsMax = 20.0
-    /// Allows a region time to elect a leader.
+    /// How long a region may fail to respond before it is reported as unreachable. Allows it time to elect a leader.
     private static let unreachableAfter = Swift.Duration.seconds(10)
     /// The grace period for failed replicas, since a replica may arrive just before its account.
-    private static let grace = Swift.Duration.seconds(8)
+    private static let gracePeriod = Swift.Duration.seconds(8)
 
     let store: StateStore
-    let contacts: RegionContactTracker
+    let contactTracker: RegionContactTracker
     var scope = FindingScope.summary
 
     func findings(at now: Timestamp) throws -> [Finding] {
         let regions = try store.regions()
-        var findings = try store.successors().map { name, count in
-            Self.superseded(by: name, secretCount: count, isPaired: regions.contains { $0.region.name == name })
+        var findings = try store.takenOverCountByRegion().map { name, count in
+            Self.rejoinNeededFinding(
+                by: name, secretCount: count, isPaired: regions.contains { $0.region.name == name })
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
@@ -29,16 +30,16 @@ struct ReplicaFindings: Sendable {
 
     // MARK: Regions
 
-    private static func superseded(by region: String, secretCount: Int, isPaired: Bool) -> Finding {
-        let what = secretCount == 0 ? "the accounts" : secretCount == 1 ? "1 secret" : "\(secretCount) secrets"
-        let unpaired =
+    private static func rejoinNeededFinding(by region: String, secretCount: Int, isPaired: Bool) -> Finding {
+        let takenOverText = secretCount == 0 ? "the accounts" : secretCount == 1 ? "1 secret" : "\(secretCount) secrets"
+        let unpairedAdvice =
             "Pair the regions again, or call StopReplicationToReplica on each secret and run: conclave region accounts leave --data-dir DIRECTORY"
         return Finding(
             "region-rejoin-needed", .critical, subject: "region \(region)",
             text:
-                "Region \(region) has taken over \(what). This region still serves what it had before, which may be out of date, and refuses "
+                "Region \(region) has taken over \(takenOverText). This region still serves what it had before, which may be out of date, and refuses "
                 + "changes to it.",
-            advice: isPaired ? "conclave region rejoin \(region) --data-dir DIRECTORY" : unpaired)
+            advice: isPaired ? "conclave region rejoin \(region) --data-dir DIRECTORY" : unpairedAdvice)
     }
 
     private func findings(of record: RegionRecord, at now: Timestamp) throws -> [Finding] {
@@ -54,8 +55,8 @@ struct ReplicaFindings: Sendable {
             ]
         }
         var findings: [Finding] = []
-        if let contact = contacts[name], .now - contact.at > Self.unreachableAfter {
-            let fault = contact.fault?.description ?? "does not answer"
+        if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
+            let fault = contact.lastFailure?.description ?? "does not answer"
             findings.append(
                 Finding(
                     "region-unreachable", .warning, subject: subject,
@@ -85,7 +86,7 @@ struct ReplicaFindings: Sendable {
             for (group, entries) in index.entries {
                 switch group {
                 case .superseded: break
-                case .notFollowed(let region):
+                case .awaitingRejoin(let region):
                     findings.append(
                         Finding(
                             "region-not-rejoined", .warning, subject: "region \(region)",
@@ -93,14 +94,17 @@ struct ReplicaFindings: Sendable {
                                 "The region is back, and still serves its old values of the secrets that this region took over: \(entries.count). "
                                 + "Run the command on a node of \(region).",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
-                case .failed: findings += try list(entries.lazy.map(\.key)) { try failedReplica(row: $0, in: txn) }
+                case .failed:
+                    findings += try truncatedFindings(entries.lazy.map(\.key)) {
+                        try failedReplicaFinding(row: $0, in: txn)
+                    }
                 }
             }
             return findings
         }
     }
 
-    private func failedReplica(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
+    private func failedReplicaFinding(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
         guard let plaintext = try store.open(store.tables.replication, key: key.span.bytes, in: txn) else { return nil }
         let row = try ReplicationRow(decoding: plaintext.span.bytes)
         let arn = store.scope.arn(account: row.key.account, SecretReference(name: row.key.name, suffix: row.suffix))
@@ -113,7 +117,7 @@ struct ReplicaFindings: Sendable {
             return Finding(
                 "replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
                 text: "The replica in \(replica.region) has failed: \(result.reason(for: replica, of: row.key))",
-                advice: result.isRetryable ? Self.waitAdvice : retryCommand, grace: Self.grace)
+                advice: result.isRetryable ? Self.waitAdvice : retryCommand, grace: Self.gracePeriod)
         }
         return nil
     }
@@ -125,29 +129,31 @@ struct ReplicaFindings: Sendable {
         try store.withIndex(DeliveryGroup.self) { index, txn in
             var findings: [Finding] = []
             for case (.failedCopy, let entries) in index.entries {
-                findings += try list(entries.lazy.map(\.key)) { try failedCopy(row: $0, in: txn) }
+                findings += try truncatedFindings(entries.lazy.map(\.key)) { try failedCopyFinding(row: $0, in: txn) }
             }
             return findings
         }
     }
 
-    private func failedCopy(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
+    private func failedCopyFinding(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
         guard let value = try store.tables.deliveries.raw.get(key.span.bytes, in: txn) else { return nil }
         let row = try DeliveryRow(decoding: value)
-        guard let association = try store.failedCopy(of: row, in: txn) else { return nil }
+        guard let association = try store.failedAssociation(of: row, in: txn) else { return nil }
         let arn = store.scope.arn(account: row.key.account, SecretReference(name: row.key.name, suffix: row.suffix))
         return Finding(
             "account-replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
             text: "The replica \(association.replica) has failed: \(association.result.reason(key: nil, at: ""))",
             advice: Self.waitAdvice,
-            since: row.since, grace: Self.grace)
+            since: row.pendingSince, grace: Self.gracePeriod)
     }
 
     /// Builds findings for the first rows, and summarizes the rest as a count.
-    private func list(_ rows: some RandomAccessCollection<[UInt8]>, _ finding: ([UInt8]) throws -> Finding?) rethrows
+    private func truncatedFindings(
+        _ rows: some RandomAccessCollection<[UInt8]>, _ makeFinding: ([UInt8]) throws -> Finding?
+    ) rethrows
         -> [Finding]
     {
-        let listed = try rows.prefix(scope.listedMax).compactMap(finding)
+        let listed = try rows.prefix(scope.listedMax).compactMap(makeFinding)
         guard let last = listed.last, rows.count > listed.count else { return listed }
         return listed + [last.overflow(rows.count - listed.count)]
     }

@@ -2,12 +2,12 @@ internal import API
 internal import State
 
 extension Call {
-    /// Guards a call that is useless unless a function can run now.
+    /// Rejects a call that needs a function to run now, while rotations are paused.
     ///
-    /// - Throws: The error built by `refusal`, if the cluster was restored and its rotations are still paused.
-    func refuseWhilePaused(_ refusal: (String) -> APIError) throws(APIError) {
+    /// - Throws: The error built by `makeError`, if the cluster was restored and its rotations are still paused.
+    func refuseWhilePaused(_ makeError: (String) -> APIError) throws(APIError) {
         guard try store.runQuery({ try $0.areRotationsPaused() }) else { return }
-        throw refusal(
+        throw makeError(
             "This cluster was restored from a snapshot, and runs no function until its operator runs 'conclave rotation resume'."
         )
     }

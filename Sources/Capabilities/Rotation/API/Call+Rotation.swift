@@ -21,7 +21,9 @@ struct RotationOutput: OutputStructure {
 
 /// Helpers shared by the rotation operations.
 extension Call {
-    func rotate(_ secret: SecretRecord, _ command: RotationCommand) throws(APIError) -> Reply<RotationOutput> {
+    func proposeRotationCommand(_ secret: SecretRecord, _ command: RotationCommand) throws(APIError) -> Reply<
+        RotationOutput
+    > {
         try state.propose(.rotation(secret.reference, command), in: secret.account).map { outcome throws(APIError) in
             switch try SecretAnswer(outcome) {
             case .secret(let arn): return RotationOutput(secret: SecretOutput(arn))
@@ -41,14 +43,14 @@ extension Call {
         if try check.isDenied(action) { try check.require(action) }
     }
 
-    /// Resolves the given function, or else the secret's configured one. Both the caller and Secrets Manager must be
-    /// allowed to invoke it.
+    /// Resolves `requestedARN`, or the secret's configured function if it is nil or empty. Both the caller and Secrets
+    /// Manager must be allowed to invoke the function.
     func rotationFunction(
-        _ given: String?, for secret: SecretRecord,
+        _ requestedARN: String?, for secret: SecretRecord,
         condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
     ) throws(APIError) -> Reply<LambdaFunction> {
         if let refusal = secret.readOnlyRefusal { throw APIError(refusal) }
-        guard let text = given?.isEmpty == false ? given : secret.rotation?.settings?.function else {
+        guard let text = requestedARN?.isEmpty == false ? requestedARN : secret.rotation?.settings?.function else {
             throw APIError(.invalidRequest, "No Lambda rotation function ARN is associated with this secret.")
         }
         guard let name = FunctionARN(text, in: services.scope) else {
@@ -58,7 +60,7 @@ extension Call {
             )
         }
         return try read { try $0.function(name) }.map { function throws(APIError) in
-            try services.authorizer.check(.function(name), self, condition: condition).require(Action(Invoke.right))
+            try services.authorizer.check(.function(name), self, condition: condition).require(Action(Invoke.iamAction))
             // AWS's RotateSecret does not distinguish a missing function from a forbidden one, but TestRotation does.
             if function == nil, endpoint.operation is TestRotation.Type {
                 throw APIError(.resourceNotFound, "Function not found: \(name)")
@@ -73,8 +75,9 @@ extension Call {
     /// never sees the value, and it keeps its key.
     func copyOfCurrentValue(of secret: SecretRecord) throws(APIError) -> Reply<NewVersion?> {
         let address = SecretAddress(key: secret.key, suffix: secret.suffix)
-        return try read { try $0.value(at: address, VersionSelector()) }.map { found throws(APIError) -> NewVersion? in
-            guard case .success(let stored) = found else { return nil }
+        return try read { try $0.value(at: address, VersionSelector()) }.map {
+            lookupResult throws(APIError) -> NewVersion? in
+            guard case .success(let stored) = lookupResult else { return nil }
             do {
                 return try store.valueCipher.copy(
                     of: stored, as: .random(), at: now, under: try store.material(of: stored.value), by: principal.arn)
@@ -93,7 +96,7 @@ extension Call {
         let id = InvocationID(rotationToken.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
         return try requireLive(secret).flatMap { record throws(APIError) in
             try read { try $0.invocation(id, of: record.account) }.map { invocation throws(APIError) in
-                guard case .step(_, record.reference, version, _)? = invocation?.purpose else {
+                guard case .rotationStep(_, record.reference, version, _)? = invocation?.purpose else {
                     throw APIError(
                         .invalidRequest,
                         "The RotationToken is not that of a step which runs for this version of this secret.")

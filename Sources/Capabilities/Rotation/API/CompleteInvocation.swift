@@ -27,7 +27,7 @@ enum CompleteInvocation: Operation {
         try call.read { store -> [FunctionCommand] in
             guard let id = input.id, let invocation = try store.invocation(id, of: call.account) else { return [] }
             let result = try storedResult(of: input.result, invocation, store, call)
-            return [.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)]
+            return [.completeInvocation(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)]
         }.flatMap { commands throws(APIError) in
             try call.propose(commands).map { _ in
                 // Trigger a commit, so that runners that long-poll on this node see the next step.
@@ -42,7 +42,7 @@ enum CompleteInvocation: Operation {
     private static func storedResult(
         of result: InvocationResult, _ invocation: Invocation, _ store: StateStore, _ call: Call
     ) throws -> InvocationResult {
-        guard case .step(_, let secret, _, let isTest) = invocation.purpose else {
+        guard case .rotationStep(_, let secret, _, let isTest) = invocation.purpose else {
             let limit = StateLimits.functionPayloadBytesMax
             if result.text.utf8.count <= limit { return result }
             return .failure(
@@ -57,11 +57,12 @@ enum CompleteInvocation: Operation {
             parts.isEmpty && result.isError
             ? "The function failed without an error message." : parts.joined(separator: ": ")
         if !result.isError, !isTest {
-            // A successful step keeps only its notes. Nodes older than release 0.9 would drop them.
-            guard let notes = message.firstRange(of: "Note: "), try store.level() >= .v0_9 else {
+            // A successful step keeps only the text from `Note: ` onwards. Nodes older than release 0.9 would drop that
+            // text, so nothing is kept below that level.
+            guard let noteMarker = message.firstRange(of: "Note: "), try store.level() >= .v0_9 else {
                 return InvocationResult(isError: false, text: "")
             }
-            message.removeSubrange(..<notes.lowerBound)
+            message.removeSubrange(..<noteMarker.lowerBound)
         }
         let address = SecretAddress(
             key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
@@ -86,28 +87,28 @@ enum GetFunctionCode: Operation {
 
     struct Input: InputStructure {
         let function: String
-        let hash: String
-        let part: UInt16
+        let codeHash: String
+        let partIndex: UInt16
 
         init(reading members: inout Members) {
             function = members.required("FunctionName", StringShape(1...64, pattern: FunctionARN.namePattern))
-            hash = members.required("CodeSha256", StringShape(1...64))
-            part = UInt16(clamping: members.required("Part", IntegerShape(range: 0...Int64(UInt16.max))))
+            codeHash = members.required("CodeSha256", StringShape(1...64))
+            partIndex = UInt16(clamping: members.required("Part", IntegerShape(range: 0...Int64(UInt16.max))))
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try call.read { store -> PlainOutput? in
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        try call.read { store -> ClosureOutput? in
             let function = try store.function(
                 FunctionARN(FunctionKey(account: call.account, name: input.function), in: store.scope))
-            guard function?.content.codeHash == input.hash, let id = function?.code,
-                let part = try store.code(id, part: input.part)
+            guard function?.content.codeHash == input.codeHash, let id = function?.code,
+                let part = try store.code(id, part: input.partIndex)
             else {
                 return nil
             }
-            return PlainOutput { json in
+            return ClosureOutput { json in
                 json.member("Content", base64: SecretBytes(copying: part.span.bytes))
                 json.member("PartCount", Int64(id.partCount))
             }

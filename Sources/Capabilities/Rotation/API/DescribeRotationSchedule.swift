@@ -23,26 +23,26 @@ enum DescribeRotationSchedule: SecretOperation {
         }
     }
 
-    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.require(secret).flatMap { record throws(APIError) in
-            let given = try input.rules?.rules(allowsShortSchedules: call.services.takesShortSchedules)
+            let requestedRules = try input.rules?.rules(allowsShortSchedules: call.services.allowsShortSchedules)
             return try call.read { store in
                 var rotation = try store.rotationReport(of: record).rotation
                 let previousSettings = rotation.settings
                 rotation.settings = RotationSettings(
-                    function: "", rules: given ?? previousSettings?.rules, isEnabled: true)
+                    function: "", rules: requestedRules ?? previousSettings?.rules, isEnabled: true)
                 rotation.run = nil
                 let keepsWindow =
                     !input.rotatesImmediately && previousSettings?.isEnabled == true
                     && rotation.settings?.rules == previousSettings?.rules
                 if !keepsWindow { rotation.scheduleNextWindow(after: call.now) }
-                let planned = upcoming(rotation, secret: record.number, from: call.now)
-                return PlainOutput { json in
-                    json.array("Rotations", planned) { json, each in
+                let plannedRotations = upcomingRotations(rotation, secretNumber: record.number, from: call.now)
+                return ClosureOutput { json in
+                    json.array("Rotations", plannedRotations) { json, plannedRotation in
                         json.object { json in
-                            json.member("Date", each.at)
-                            json.member("WindowStart", each.window.lowerBound)
-                            json.member("WindowEnd", each.window.upperBound)
+                            json.member("Date", plannedRotation.at)
+                            json.member("WindowStart", plannedRotation.window.lowerBound)
+                            json.member("WindowEnd", plannedRotation.window.upperBound)
                         }
                     }
                 }
@@ -52,12 +52,14 @@ enum DescribeRotationSchedule: SecretOperation {
 
     private typealias PlannedRotation = (at: Timestamp, window: ClosedRange<Timestamp>)
 
-    private static func upcoming(_ rotation: SecretRotation, secret: UInt64, from now: Timestamp) -> [PlannedRotation] {
+    private static func upcomingRotations(_ rotation: SecretRotation, secretNumber: UInt64, from now: Timestamp)
+        -> [PlannedRotation]
+    {
         var rotation = rotation
         return (0..<rotationCount).compactMap { _ in
-            guard let window = rotation.window, let due = rotation.dueAt(secret: secret) else { return nil }
-            rotation.scheduleNextWindow(after: max(due, now))
-            return (max(due, now), window)
+            guard let window = rotation.window, let dueTime = rotation.dueAt(secret: secretNumber) else { return nil }
+            rotation.scheduleNextWindow(after: max(dueTime, now))
+            return (max(dueTime, now), window)
         }
     }
 }

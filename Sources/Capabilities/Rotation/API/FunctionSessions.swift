@@ -12,29 +12,32 @@ package final class FunctionSessions: RunnerSessionIssuer {
     /// - Throws: UnrecognizedClientException if the invocation has completed or timed out.
     package func requireActiveClaim(_ claim: Session.RunnerClaim, _ call: Call) throws(APIError) -> Reply<Call> {
         guard let owner = AccountID(claim.account) else { throw .unrecognizedClient }
-        return try call.current().flatMap { call throws(APIError) in
+        return try call.whenCurrent().flatMap { call throws(APIError) in
             try call.read { try $0.claimedInvocation(of: owner, number: claim.number) }.map {
-                found throws(APIError) -> Call in
-                guard let found, found.claim?.nonce == claim.nonce, let end = found.deadline, end > call.now else {
+                invocation throws(APIError) -> Call in
+                guard let invocation, invocation.claim?.nonce == claim.nonce, let deadline = invocation.deadline,
+                    deadline > call.now
+                else {
                     throw .unrecognizedClient
                 }
-                if case .answer = found.purpose { throw .unrecognizedClient }
+                if case .pendingResult = invocation.purpose { throw .unrecognizedClient }
                 return call
             }
         }
     }
 
     package func clarify(_ refusal: String, of action: Action, to principal: Principal) -> String {
-        FunctionRole.explaining(refusal, of: action, to: principal)
+        FunctionRole.clarifyDenial(refusal, of: action, to: principal)
     }
 
     package func everySecond() {}
 }
 
 extension Call {
-    /// The claim to embed in an invocation's session; nil while the cluster has nodes that could not decode it.
+    /// Returns the runner's claim on the invocation, to embed in the function's session; nil while the cluster has
+    /// nodes that could not decode it.
     func runnerClaim(on id: InvocationID, of account: AccountID) throws(APIError) -> Session.RunnerClaim? {
         guard try store.runQuery({ try $0.level() }) >= .v0_9 else { return nil }
-        return Session.RunnerClaim(account: account.description, number: id.number, nonce: id.nonce)
+        return Session.RunnerClaim(account: account.description, number: id.invocationNumber, nonce: id.nonce)
     }
 }

@@ -15,14 +15,16 @@ enum ListRunners: Operation {
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         let registry = call.services.state.component(RunnerRegistry.self)
-        return try call.read { try runningCounts(of: call.account, in: $0) }.flatMap { busy in
+        return try call.read { try runningCounts(of: call.account, in: $0) }.flatMap { runningCountByRunner in
             let output = call.eventLoop.makeFutureWithTask {
-                let (runners, isComplete) = try await registry.sightings(of: call.account)
-                return PlainOutput { json in
-                    json.array("Runners", runners) { json, each in
-                        json.object { write(each, running: busy[each.runner.name] ?? 0, to: &$0) }
+                let (runners, isComplete) = try await registry.recentActivity(of: call.account)
+                return ClosureOutput { json in
+                    json.array("Runners", runners) { json, activity in
+                        json.object {
+                            write(activity, runningCount: runningCountByRunner[activity.runner.name] ?? 0, to: &$0)
+                        }
                     }
                     json.member("Complete", isComplete)
                 }
@@ -34,17 +36,18 @@ enum ListRunners: Operation {
     /// Counts the claimed, unfinished invocations by runner name.
     private static func runningCounts(of account: AccountID, in store: StateStore) throws -> [String: Int64] {
         try store.claimedInvocations(of: account).reduce(into: [:]) { counts, invocation in
-            if case .answer = invocation.purpose { return }
-            if let name = invocation.claim?.runner { counts[name, default: 0] += 1 }
+            if case .pendingResult = invocation.purpose { return }
+            if let name = invocation.claim?.runnerName { counts[name, default: 0] += 1 }
         }
     }
 
-    private static func write(_ activity: RunnerRegistry.Sighting, running: Int64, to json: inout JSONWriter) {
+    private static func write(_ activity: RunnerRegistry.RunnerActivity, runningCount: Int64, to json: inout JSONWriter)
+    {
         let runner = activity.runner
         json.member("Name", runner.name)
         json.member("Caller", runner.caller)
         json.member("SecondsSinceSeen", activity.secondsAgo)
-        json.member("Running", running)
+        json.member("Running", runningCount)
         if let functions = runner.functions { json.array("Functions", functions) { $0.string($1) } }
         if runner.hasMoreFunctions { json.member("MoreFunctions", true) }
     }

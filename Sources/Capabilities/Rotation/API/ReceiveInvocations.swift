@@ -16,17 +16,18 @@ enum ReceiveInvocations: Operation {
     private static let waitSecondsMax: Int64 = 2
 
     struct Input: InputStructure {
-        let receipt: String
-        let runner: String
+        /// An idempotency token: a retry with the same ID returns the invocations that the first attempt claimed.
+        let receiptID: String
+        let runnerName: String
         let functions: [String]?
-        let count: Int
+        let maxResults: Int
         let waitSeconds: Int64
 
         init(reading members: inout Members) {
-            receipt = members.required("ReceiptId", Shapes.clientRequestToken)
-            runner = (members.optional("Runner", StringShape(0...64)) ?? "").printable
+            receiptID = members.required("ReceiptId", Shapes.clientRequestToken)
+            runnerName = (members.optional("Runner", StringShape(0...64)) ?? "").printable
             functions = members.optional("Functions", StringListShape(count: 1...1_000, element: StringShape(1...64)))
-            count = Int(members.optional("MaxResults", IntegerShape(range: 1...32)) ?? 1)
+            maxResults = Int(members.optional("MaxResults", IntegerShape(range: 1...32)) ?? 1)
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...20)) ?? 0
         }
     }
@@ -37,15 +38,16 @@ enum ReceiveInvocations: Operation {
         func write(to json: inout JSONWriter) { json.member("Invocations", objects: assignments) }
     }
 
-    private static let emptyAnswer = Output().encoded
+    private static let emptyResponse = Output().encoded
 
-    static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { answer == emptyAnswer }
+    static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { answer == emptyResponse }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        let runner = RunnerRegistry.Runner(name: input.runner, caller: call.principal.arn, functions: input.functions)
-        call.services.state.component(RunnerRegistry.self).note(runner, of: call.account)
+        let runner = RunnerRegistry.Runner(
+            name: input.runnerName, caller: call.principal.arn, functions: input.functions)
+        call.services.state.component(RunnerRegistry.self).recordPoll(runner, of: call.account)
         // While rotations are paused, return nothing, not even invocations that the original cluster had assigned to
         // this runner.
         guard try !call.store.runQuery({ try $0.areRotationsPaused() }) else {
@@ -54,17 +56,17 @@ enum ReceiveInvocations: Operation {
             }
             .map { _ in Output() }
         }
-        return try call.current().flatMap { call throws(APIError) in
+        return try call.whenCurrent().flatMap { call throws(APIError) in
             try call.read {
                 (own: try claimedInvocations(by: input, call, $0), next: try claimCommands(for: input, call, $0))
-            }.flatMap { found throws(APIError) in
+            }.flatMap { work throws(APIError) in
                 // This is a retry after a lost response, so return the invocations that this receipt already claimed.
-                guard found.own.isEmpty else { return try assign(found.own, call) }
-                guard found.next.isEmpty else {
-                    return try call.propose(found.next).flatMap { _ throws(APIError) in
+                guard work.own.isEmpty else { return try assign(work.own, call) }
+                guard work.next.isEmpty else {
+                    return try call.propose(work.next).flatMap { _ throws(APIError) in
                         try call.read { try claimedInvocations(by: input, call, $0) }
                     }
-                    .flatMap { own throws(APIError) in try assign(own, call) }
+                    .flatMap { claimedNow throws(APIError) in try assign(claimedNow, call) }
                 }
                 // New work only ends the long poll. The next call claims it, since this call's runner may be gone by
                 // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
@@ -77,21 +79,23 @@ enum ReceiveInvocations: Operation {
     }
 
     private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
-        let waiting = try store.waitingInvocations(of: call.account, functions: input.functions, limit: input.count)
+        let waiting = try store.waitingInvocations(
+            of: call.account, functions: input.functions, limit: input.maxResults)
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
             let claim = InvocationClaim(
-                nonce: SecureRandom.identifier().low, receipt: input.receipt, runner: input.runner)
-            let seconds = try store.function(of: invocation)?.claimSeconds ?? LambdaFunction.marginSeconds
-            return .claim(invocation.key, claim, until: call.services.now().adding(milliseconds: seconds * 1_000))
+                nonce: SecureRandom.identifier().low, receiptID: input.receiptID, runnerName: input.runnerName)
+            let seconds = try store.function(of: invocation)?.claimDurationSeconds ?? LambdaFunction.claimMarginSeconds
+            return .claimInvocation(
+                invocation.key, claim, until: call.services.now().adding(milliseconds: seconds * 1_000))
         }
     }
 
     private static func claimedInvocations(by input: Input, _ call: Call, _ store: StateStore) throws -> [(
         Invocation, LambdaFunction?
     )] {
-        try store.claimedInvocations(of: call.account).filter { $0.claim?.receipt == input.receipt }.map {
+        try store.claimedInvocations(of: call.account).filter { $0.claim?.receiptID == input.receiptID }.map {
             ($0, try store.function(of: $0))
         }
     }
@@ -113,7 +117,8 @@ enum ReceiveInvocations: Operation {
                 let result =
                     invocation.secret == nil
                     ? .failure(error.code.wire.type, reason) : InvocationResult(isError: true, text: reason)
-                completions.append(.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result))
+                completions.append(
+                    .completeInvocation(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result))
             }
         }
         return try call.propose(completions).map { [output] _ in output }
@@ -134,12 +139,12 @@ struct InvocationAssignment: OutputStructure {
     fileprivate init?(_ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ call: Call)
         throws(APIError)
     {
-        guard let end = invocation.deadline, end > call.now else { return nil }
+        guard let deadline = invocation.deadline, deadline > call.now else { return nil }
         guard let function else { throw .functionNotFound(invocation.key.function) }
         switch invocation.purpose {
-        case .answer: return nil
-        case .call(let event, _): payload = event
-        case .step(let step, let secret, let token, let isTest):
+        case .pendingResult: return nil
+        case .directCall(let event, _): payload = event
+        case .rotationStep(let step, let secret, let token, let isTest):
             let arn = call.state.arn(of: secret)
             guard function.canRotate(arn) else { throw .cannotInvoke }
             self.isTest = isTest
@@ -154,7 +159,8 @@ struct InvocationAssignment: OutputStructure {
         self.id = id
         self.function = try role.withDecryptedEnvironment(function, call)
         let claim = try call.runnerClaim(on: id, of: invocation.key.account)
-        session = try role.session(for: claim, until: end, rotating: invocation.secret.map(call.state.arn(of:)), call)
+        session = try role.session(
+            for: claim, until: deadline, rotating: invocation.secret.map(call.state.arn(of:)), call)
     }
 
     func write(to json: inout JSONWriter) {
@@ -168,10 +174,10 @@ struct InvocationAssignment: OutputStructure {
 
 extension LambdaFunction {
     /// Extra time for a runner to download the code, start it and report the result.
-    fileprivate static let marginSeconds: Int64 = 30
+    fileprivate static let claimMarginSeconds: Int64 = 30
 
     /// How long a runner's claim on an invocation lasts.
-    var claimSeconds: Int64 { content.timeoutSeconds + Self.marginSeconds }
+    var claimDurationSeconds: Int64 { content.timeoutSeconds + Self.claimMarginSeconds }
 }
 
 extension StateStore {

@@ -19,7 +19,7 @@ package enum RotateSecret: SecretOperation {
             token = members.optional("ClientRequestToken", Shapes.clientRequestToken)
             lambdaARN = members.optional("RotationLambdaARN", Shapes.rotationLambdaARN)
             rules = members.optional("RotationRules", StructureShape(RotationRulesInput.self))
-            _ = members.optional("ExternalSecretRotationMetadata", ExternalRotationItem.list)
+            _ = members.optional("ExternalSecretRotationMetadata", ExternalRotationItem.listShape)
             externalRoleARN = members.optional("ExternalSecretRotationRoleArn", Shapes.roleARN)
             rotatesImmediately = members.optional("RotateImmediately", BooleanShape())
         }
@@ -39,14 +39,14 @@ package enum RotateSecret: SecretOperation {
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
         let token = try requireToken(input.token, orElse: .invalidParameter)
         return try call.requireLive(secret).flatMap { record throws(APIError) in
-            let rules = try input.rules?.rules(allowsShortSchedules: call.services.takesShortSchedules)
+            let rules = try input.rules?.rules(allowsShortSchedules: call.services.allowsShortSchedules)
             return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap {
                 function throws(APIError) in
                 let start: Reply<RotationCommand.Start> =
                     input.rotatesImmediately == false
                     ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
                 return try start.flatMap { start throws(APIError) in
-                    try call.rotate(record, .rotate(function: function.arn.qualified, rules, start))
+                    try call.proposeRotationCommand(record, .rotate(function: function.arn.qualified, rules, start))
                 }
             }
         }
@@ -85,7 +85,7 @@ struct RotationRulesInput: InputStructure {
                 throw RotationSchedule.rateOutOfRange
             }
         } catch {
-            // AWS's message for this case is unknown.
+            // This message is Conclave's own, because AWS's message for this case is unknown.
             throw APIError(.invalidParameter, "Invalid rotation schedule. \(error.reason)")
         }
         return rules
@@ -94,7 +94,7 @@ struct RotationRulesInput: InputStructure {
 
 /// `ExternalSecretRotationMetadataItem`.
 struct ExternalRotationItem: InputStructure {
-    static let list = StructureListShape(ExternalRotationItem.self)
+    static let listShape = StructureListShape(ExternalRotationItem.self)
 
     init(reading members: inout Members) {
         _ = members.optional("Key", StringShape(1...256))
@@ -110,12 +110,12 @@ package enum CancelRotateSecret: SecretOperation {
         RotationOutput
     > {
         try call.requireLive(secret).flatMap { record throws(APIError) in
-            // There is nothing to write. Skipping the proposal lets this call work while nodes of an older release are
-            // running.
+            // The secret has no rotation state, so there is nothing to write. Skipping the proposal lets this call work
+            // while nodes of an older release are running.
             if record.rotation == nil, record.primaryRegion == nil {
                 return .now(RotationOutput(secret: SecretOutput(call.arn(of: record))))
             }
-            return try call.rotate(record, .cancel)
+            return try call.proposeRotationCommand(record, .cancel)
         }
     }
 }

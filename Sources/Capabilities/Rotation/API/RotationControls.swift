@@ -12,7 +12,9 @@ package enum RetryRotation: SecretOperation {
         RotationOutput
     > {
         try call.requireNoDeny(of: RotateSecret.name)
-        return try call.requireLive(secret).flatMap { record throws(APIError) in try call.rotate(record, .retry) }
+        return try call.requireLive(secret).flatMap { record throws(APIError) in
+            try call.proposeRotationCommand(record, .retry)
+        }
     }
 }
 
@@ -24,7 +26,9 @@ package enum AbandonRotation: SecretOperation {
         RotationOutput
     > {
         try call.requireNoDeny(of: CancelRotateSecret.name)
-        return try call.requireLive(secret).flatMap { record throws(APIError) in try call.rotate(record, .abandon) }
+        return try call.requireLive(secret).flatMap { record throws(APIError) in
+            try call.proposeRotationCommand(record, .abandon)
+        }
     }
 }
 
@@ -50,31 +54,32 @@ package enum TestRotation: SecretOperation {
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
-        let given = input.function.map {
+        let requestedARN = input.function.map {
             FunctionARN($0, of: secret.address?.key.account, in: call.services.scope)?.qualified ?? $0
         }
         try call.requireNoDeny(of: RotateSecret.name) { key in
             switch key {
-            case .known(.rotationFunction): given.map { .text($0) }
+            case .known(.rotationFunction): requestedARN.map { .text($0) }
             case .known(.rotateImmediately): .flag(false)
             default: nil
             }
         }
         return try call.requireLive(secret).flatMap { record throws(APIError) in
             try call.refuseWhilePaused { APIError(.invalidRequest, $0) }
-            return try call.rotationFunction(given, for: record).flatMap { function throws(APIError) in
+            return try call.rotationFunction(requestedARN, for: record).flatMap { function throws(APIError) in
                 let role = try FunctionRole(of: function, call)
                 try role.require(requiredActions, on: SecretAddress(key: record.key, suffix: record.suffix), call)
                 try role.requireKey(of: record, call)
                 let state = try call.read {
                     (rotation: try $0.rotationReport(of: record).rotation, level: try $0.level())
                 }
-                return try state.flatMap { now throws(APIError) in
-                    guard input.supportsCheck, now.level >= .v0_9, let run = now.rotation.stalledRun else {
+                return try state.flatMap { currentState throws(APIError) in
+                    guard input.supportsCheck, currentState.level >= .v0_9, let run = currentState.rotation.stalledRun
+                    else {
                         return try startTest(function, record, call)
                     }
                     return try startCheck(
-                        function, record, beside: run, isPasswordSet: now.rotation.hasSetPassword, call)
+                        function, record, during: run, isPasswordSet: currentState.rotation.hasSetPassword, call)
                 }
             }
         }
@@ -85,15 +90,15 @@ package enum TestRotation: SecretOperation {
     {
         try call.copyOfCurrentValue(of: record).flatMap { copy throws(APIError) in
             guard let copy else { throw APIError(StoreFailure.labelNotFound(.current)) }
-            return try call.rotate(record, .test(function: function.arn.qualified, copy: copy))
+            return try call.proposeRotationCommand(record, .test(function: function.arn.qualified, copy: copy))
         }
     }
 
-    /// Starts a check alongside a stalled rotation. The run holds AWSPENDING, so no test copy can be made. A function
-    /// written for AWS would succeed on the current version without testing anything, so it needs the pending password
-    /// to be set.
+    /// Starts a check while a rotation is stalled. That rotation holds AWSPENDING, so no test copy can be made. A
+    /// function written for AWS would succeed on the current version without testing anything, so it is refused unless
+    /// setSecret has set the pending password.
     private static func startCheck(
-        _ function: LambdaFunction, _ record: SecretRecord, beside run: RotationRun, isPasswordSet: Bool, _ call: Call
+        _ function: LambdaFunction, _ record: SecretRecord, during run: RotationRun, isPasswordSet: Bool, _ call: Call
     ) throws(APIError) -> Reply<RotationOutput> {
         let handler = function.content.handler
         guard isPasswordSet || handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler
@@ -106,6 +111,6 @@ package enum TestRotation: SecretOperation {
         guard let version = isPasswordSet ? run.token : record.version(labelled: .current)?.id else {
             throw APIError(StoreFailure.labelNotFound(.current))
         }
-        return try call.rotate(record, .check(function: function.arn.qualified, version: version))
+        return try call.proposeRotationCommand(record, .beginCheck(function: function.arn.qualified, version: version))
     }
 }

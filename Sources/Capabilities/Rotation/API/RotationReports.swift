@@ -28,20 +28,20 @@ enum ListRotations: Operation {
 
     struct Input: InputStructure {
         let nextToken: String?
-        let isTroubledOnly: Bool
+        let listsOnlyProblems: Bool
 
         init(reading members: inout Members) {
             nextToken = members.optional("NextToken", Shapes.nextToken)
-            isTroubledOnly = members.flag("Troubled")
+            listsOnlyProblems = members.flag("Troubled")
         }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        guard !input.isTroubledOnly else {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        guard !input.listsOnlyProblems else {
             guard input.nextToken == nil else { throw .invalidNextToken }
-            return try call.readOffloaded { try listTroubled(of: call.account, at: call.now, in: $0) }
+            return try call.readOffloaded { try listRotationProblems(of: call.account, at: call.now, in: $0) }
         }
         var query = ListQuery(account: call.account)
         query.order = .name
@@ -49,29 +49,30 @@ enum ListRotations: Operation {
         return try call.list(query, token: input.nextToken, call.pageScope([])) { $0.rotation?.settings != nil }.flatMap
         { page throws(APIError) in
             try call.read { store in
-                let all = try page.records.map {
+                let statuses = try page.records.map {
                     RotationStatus(report: try store.rotationReport(of: $0), arn: store.arn(of: $0), hasDetails: false)
                 }
-                return PlainOutput { json in
-                    json.member("Rotations", objects: all)
+                return ClosureOutput { json in
+                    json.member("Rotations", objects: statuses)
                     if let token = page.nextToken { json.member("NextToken", token) }
                 }
             }
         }
     }
 
-    /// Returns one page of troubled rotations. Uses the index, so failing secrets are found without a scan.
-    private static func listTroubled(of account: AccountID, at now: Timestamp, in store: StateStore) throws
-        -> PlainOutput
+    /// Returns one page of the rotations that have problems. Uses the index, so failing secrets are found without a
+    /// scan.
+    private static func listRotationProblems(of account: AccountID, at now: Timestamp, in store: StateStore) throws
+        -> ClosureOutput
     {
         let (arns, hasMore) = try store.secretsWithRotationProblems(
             of: account, at: now, limit: StateLimits.secretsPerPageMax)
-        let all = try arns.compactMap { arn in
+        let statuses = try arns.compactMap { arn in
             try store.record(at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix))
                 .map { RotationStatus(report: try store.rotationReport(of: $0), arn: arn, hasDetails: false) }
         }
-        return PlainOutput { json in
-            json.member("Rotations", objects: all)
+        return ClosureOutput { json in
+            json.member("Rotations", objects: statuses)
             if hasMore { json.member("Truncated", true) }
         }
     }
@@ -93,7 +94,7 @@ struct RotationStatus: OutputStructure {
             json.member("VersionId", run.token.rawValue)
             json.member("Step", "\(run.step)")
             json.member("Failures", Int64(run.failureCount))
-            if let runner = report.invocation?.claim?.runner { json.member("Runner", runner) }
+            if let runner = report.invocation?.claim?.runnerName { json.member("Runner", runner) }
         }
         if rotation.check != nil { json.member("Checking", true) }
         if let since = rotation.failingSince { json.member("FailingSince", since) }

@@ -14,8 +14,9 @@ extension Service {
             DescribeRotationSchedule.self,
             ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
         ],
-        writes: .afterBarrier,
-        recorded: RecordedParameters("ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters(
+            "ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
         secretMembers: Shapes.secretMembers,
-        components: secretComponents + [FunctionSessions.self, RunnerRegistry.self])
+        requiredComponents: secretComponents + [FunctionSessions.self, RunnerRegistry.self])
 }

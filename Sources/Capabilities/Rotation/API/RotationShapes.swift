@@ -11,7 +11,7 @@ extension Shapes {
 extension ShapePattern {
     /// `ScheduleExpressionType`.
     static let scheduleExpression = ShapePattern(
-        #"[0-9A-Za-z\(\)#\?\*\-\/, ]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "()#?*-/, "))
+        #"[0-9A-Za-z\(\)#\?\*\-\/, ]+"#, of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "()#?*-/, "))
 
     /// `DurationType`: hours, `3h`.
     static let duration = ShapePattern("[0-9]+h") { bytes in

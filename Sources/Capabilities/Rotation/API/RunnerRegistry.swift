@@ -7,8 +7,9 @@ internal import Synchronization
 /// Tracks the runners that recently polled this node. Kept only in memory, because runners poll every second and must
 /// not cause log writes.
 package final class RunnerRegistry: Component {
-    /// Collects ``answer(_:)`` from every other node. An element is nil if that node did not respond.
-    package typealias AskPeers = @Sendable (ByteBuffer) async throws -> [ByteBuffer?]
+    /// Sends a request to every other node, which handles it with ``handlePeerRequest(_:)``. An element is nil if that
+    /// node did not respond.
+    package typealias PeerBroadcast = @Sendable (ByteBuffer) async throws -> [ByteBuffer?]
 
     struct Runner: Hashable, Codable, Sendable {
         /// Maximum size of a runner's function names, encoded as JSON.
@@ -22,71 +23,82 @@ package final class RunnerRegistry: Component {
         let hasMoreFunctions: Bool
 
         init(name: String, caller: String, functions: [String]?) {
-            var room = Self.namesByteCountMax
-            let kept = functions?.prefix { name in
-                room -= name.utf8.count + #""","#.count
-                return room >= 0
+            var remainingByteCount = Self.namesByteCountMax
+            let namesThatFit = functions?.prefix { name in
+                remainingByteCount -= name.utf8.count + #""","#.count
+                return remainingByteCount >= 0
             }
             self.name = name
             self.caller = caller
-            self.functions = kept?.map(\.printable)
-            hasMoreFunctions = room < 0
+            self.functions = namesThatFit?.map(\.printable)
+            hasMoreFunctions = remainingByteCount < 0
         }
     }
 
-    /// An age, not a time, so that no two clocks are compared.
-    struct Sighting: Codable, Sendable {
+    /// A runner and the time since its last poll. It holds an age instead of a timestamp, so that the clocks of two
+    /// nodes are never compared.
+    struct RunnerActivity: Codable, Sendable {
         let runner: Runner
         let secondsAgo: Int64
     }
 
     private static let runnersPerAccountMax = 100
-    /// Longer than any invocation: a runner without room asks for nothing.
-    private static let memory = Swift.Duration.seconds(1_800)
+    /// How long a runner stays listed after its last poll. It is longer than any invocation, because a runner with no
+    /// free slot does not poll.
+    private static let retentionPeriod = Swift.Duration.seconds(1_800)
 
-    private let lastSeen = Mutex<[AccountID: [Runner: ContinuousClock.Instant]]>([:])
-    private let askPeers: AskPeers
+    private let lastPollTimes = Mutex<[AccountID: [Runner: ContinuousClock.Instant]]>([:])
+    private let broadcastToPeers: PeerBroadcast
 
-    package init(askPeers: @escaping AskPeers) { self.askPeers = askPeers }
+    package init(broadcastToPeers: @escaping PeerBroadcast) { self.broadcastToPeers = broadcastToPeers }
 
-    func note(_ runner: Runner, of account: AccountID) {
-        lastSeen.withLock { all in
-            all[account, default: [:]][runner] = .now
-            guard let known = all[account], known.count > Self.runnersPerAccountMax else { return }
-            if let oldest = known.min(by: { $0.value < $1.value }) { all[account]?[oldest.key] = nil }
+    func recordPoll(_ runner: Runner, of account: AccountID) {
+        lastPollTimes.withLock { timesByAccount in
+            timesByAccount[account, default: [:]][runner] = .now
+            guard let accountRunners = timesByAccount[account], accountRunners.count > Self.runnersPerAccountMax else {
+                return
+            }
+            if let oldest = accountRunners.min(by: { $0.value < $1.value }) {
+                timesByAccount[account]?[oldest.key] = nil
+            }
         }
     }
 
     package func everySecond() {
-        let limit = ContinuousClock.now - Self.memory
-        lastSeen.withLock { all in all = all.mapValues { $0.filter { $0.value > limit } }.filter { !$0.value.isEmpty } }
+        let cutoff = ContinuousClock.now - Self.retentionPeriod
+        lastPollTimes.withLock { timesByAccount in
+            timesByAccount = timesByAccount.mapValues { $0.filter { $0.value > cutoff } }.filter { !$0.value.isEmpty }
+        }
     }
 
-    /// What all nodes have seen, the latest first. A runner that has moved to another node appears once.
-    func sightings(of account: AccountID) async throws -> (sightings: [Sighting], isComplete: Bool) {
-        let answers = try await askPeers(ByteBuffer(string: account.description))
-            .map { $0.flatMap { try? JSONDecoder().decode([Sighting].self, from: Data($0.readableBytesView)) } }
-        var known: Set<Runner> = []
-        let all = (ownSightings(of: account) + answers.flatMap { $0 ?? [] }).sorted { $0.secondsAgo < $1.secondsAgo }
+    /// Returns the account's runners that have polled any node, most recent first. A runner that has moved to another
+    /// node appears once. `isComplete` is false if a node did not respond.
+    func recentActivity(of account: AccountID) async throws -> (sightings: [RunnerActivity], isComplete: Bool) {
+        let peerActivity = try await broadcastToPeers(ByteBuffer(string: account.description))
+            .map { $0.flatMap { try? JSONDecoder().decode([RunnerActivity].self, from: Data($0.readableBytesView)) } }
+        var seenRunners: Set<Runner> = []
+        let allActivity = (localActivity(of: account) + peerActivity.flatMap { $0 ?? [] }).sorted {
+            $0.secondsAgo < $1.secondsAgo
+        }
         return (
-            Array(all.filter { known.insert($0.runner).inserted }.prefix(Self.runnersPerAccountMax)),
-            answers.allSatisfy { $0 != nil }
+            Array(allActivity.filter { seenRunners.insert($0.runner).inserted }.prefix(Self.runnersPerAccountMax)),
+            peerActivity.allSatisfy { $0 != nil }
         )
     }
 
-    /// For another node, whose question is the number of an account.
-    func answer(_ question: ByteBuffer) -> ByteBuffer {
-        guard let account = AccountID(String(buffer: question)),
-            let json = try? JSONEncoder().encode(ownSightings(of: account))
+    /// Returns this node's runner activity to another node, as JSON. The request is an account ID.
+    func handlePeerRequest(_ request: ByteBuffer) -> ByteBuffer {
+        guard let account = AccountID(String(buffer: request)),
+            let json = try? JSONEncoder().encode(localActivity(of: account))
         else {
             return ByteBuffer()
         }
         return ByteBuffer(bytes: json)
     }
 
-    private func ownSightings(of account: AccountID) -> [Sighting] {
-        (lastSeen.withLock { $0[account] } ?? [:]).map {
-            Sighting(runner: $0.key, secondsAgo: (ContinuousClock.now - $0.value).components.seconds)
+    private func localActivity(of account: AccountID) -> [RunnerActivity] {
+        (lastPollTimes.withLock { $0[account] } ?? [:]).map {
+            RunnerActivity(runner: $0.key, secondsAgo: (ContinuousClock.now - $0.value).components.seconds)
         }
     }
 }

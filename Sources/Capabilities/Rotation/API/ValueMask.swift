@@ -9,7 +9,7 @@ internal import JSON
 /// contains.
 struct ValueMask {
     private static let windowByteCount = 6
-    /// Shorter values occur in any text, and are not secret.
+    /// Minimum size of a masked value. Shorter values occur in any text, and are not secret.
     private static let valueByteCountMin = 3
     private static let textByteCountMax = 1_024
     /// Maximum length of an ordinary word, such as "authentication".
@@ -45,28 +45,29 @@ struct ValueMask {
     /// Returns the first `textByteCountMax` bytes of the text, with `***` in place of anything that matches a value.
     func masking(_ text: String) -> String {
         let bytes = Array(text.utf8.prefix(Self.textByteCountMax))
-        var isFound = bytes.map { _ in false }
-        markMatches(in: bytes.indices.map { (bytes[$0], $0..<$0 + 1) }, skipping: { _ in false }, &isFound)
-        markMatches(in: Self.withoutPercentEscapes(bytes), skipping: \.isQuoting, &isFound)
+        var isMatched = bytes.map { _ in false }
+        markMatches(in: bytes.indices.map { (bytes[$0], $0..<$0 + 1) }, skipping: { _ in false }, &isMatched)
+        markMatches(in: Self.withoutPercentEscapes(bytes), skipping: \.isQuoting, &isMatched)
         var isHidden = bytes.map { _ in false }
-        for indices in bytes.indices.split(whereSeparator: { !isFound[$0] }) {
-            let run = indices.startIndex..<indices.endIndex
-            guard !isOrdinaryWord(run, in: bytes) else { continue }
-            for index in Self.wordRange(at: run, in: bytes) { isHidden[index] = true }
+        for indices in bytes.indices.split(whereSeparator: { !isMatched[$0] }) {
+            let matchRange = indices.startIndex..<indices.endIndex
+            guard !isOrdinaryWord(matchRange, in: bytes) else { continue }
+            for index in Self.wordRange(at: matchRange, in: bytes) { isHidden[index] = true }
         }
-        var shown: [UInt8] = []
+        var output: [UInt8] = []
         for index in bytes.indices {
             if !isHidden[index] {
-                shown.append(bytes[index])
+                output.append(bytes[index])
             } else if index == 0 || !isHidden[index - 1] {
-                shown += "***".utf8
+                output += "***".utf8
             }
         }
-        return String(decoding: shown, as: UTF8.self)
+        return String(decoding: output, as: UTF8.self)
     }
 
     /// - Parameter isSkipped: Selects the bytes to ignore, both in the text and in the values.
-    private func markMatches(in text: [PositionedByte], skipping isSkipped: (UInt8) -> Bool, _ isFound: inout [Bool]) {
+    private func markMatches(in text: [PositionedByte], skipping isSkipped: (UInt8) -> Bool, _ isMatched: inout [Bool])
+    {
         let text = text.filter { !isSkipped($0.byte) }
         for (length, secrets) in Dictionary(grouping: secrets, by: { min($0.count, Self.windowByteCount) }) {
             var starts: [UInt64: [Int]] = [:]
@@ -76,7 +77,7 @@ struct ValueMask {
                     Self.forEachWindow(of: secret, length, skipping: isSkipped) { window, _ in
                         for start in starts.removeValue(forKey: window) ?? [] {
                             for index in text[start].place.lowerBound..<text[start + length - 1].place.upperBound {
-                                isFound[index] = true
+                                isMatched[index] = true
                             }
                         }
                     }
@@ -87,8 +88,8 @@ struct ValueMask {
 
     /// Whether a match is coincidental: it is spelled like a word, is not next to a quote, escape or ellipsis, and is
     /// neither a whole value nor a field of one.
-    private func isOrdinaryWord(_ run: Range<Int>, in bytes: [UInt8]) -> Bool {
-        var word = bytes[run]
+    private func isOrdinaryWord(_ matchRange: Range<Int>, in bytes: [UInt8]) -> Bool {
+        var word = bytes[matchRange]
         if word.first?.isAlphanumeric == false { word.removeFirst() }
         if word.last?.isAlphanumeric == false { word.removeLast() }
         guard word.count <= Self.wordByteCountMax, word.first?.isLetter == true,
@@ -101,8 +102,8 @@ struct ValueMask {
         }
         // A short match inside a longer word, such as "dev" in "device".
         if word.count < Self.windowByteCount, before?.isLetter == true || after.first?.isLetter == true { return true }
-        let isWhole = before?.isAlphanumeric != true && after.first?.isAlphanumeric != true
-        if isWhole,
+        let isWholeWord = before?.isAlphanumeric != true && after.first?.isAlphanumeric != true
+        if isWholeWord,
             secrets.contains(where: {
                 $0.withUnsafeBytes { $0.split(whereSeparator: \.isFieldSeparator).contains { $0.elementsEqual(word) } }
             })
@@ -110,14 +111,14 @@ struct ValueMask {
             return false
         }
         return !secrets.contains { secret in
-            secret.count <= run.count && secret.withUnsafeBytes { bytes[run].firstRange(of: $0) != nil }
+            secret.count <= matchRange.count && secret.withUnsafeBytes { bytes[matchRange].firstRange(of: $0) != nil }
         }
     }
 
     /// Extends a match to whole words, excluding the surrounding spaces and quotes.
-    private static func wordRange(at run: Range<Int>, in bytes: [UInt8]) -> Range<Int> {
-        let inner = run.filter { bytes[$0] != UInt8(ascii: " ") && !bytes[$0].isQuoting }
-        guard var start = inner.first, let last = inner.last else { return run }
+    private static func wordRange(at matchRange: Range<Int>, in bytes: [UInt8]) -> Range<Int> {
+        let inner = matchRange.filter { bytes[$0] != UInt8(ascii: " ") && !bytes[$0].isQuoting }
+        guard var start = inner.first, let last = inner.last else { return matchRange }
         var end = last + 1
         while start > 0, bytes[start].isAlphanumeric, bytes[start - 1].isAlphanumeric { start -= 1 }
         while end < bytes.count, bytes[end - 1].isAlphanumeric, bytes[end].isAlphanumeric { end += 1 }

@@ -7,9 +7,9 @@ internal import NIOHTTP1
 
 /// `conclave function`: a shortcut for the equivalent `aws lambda` and `aws iam` commands.
 ///
-/// The executable combines these subcommands with that of the runner, which is a separate program.
+/// The executable adds `conclave function runner` to these subcommands, because the runner is a separate program.
 package enum FunctionCommands {
-    package static var all: [any ParsableCommand.Type] { [FunctionCreate.self, List.self, Delete.self] }
+    package static var subcommands: [any ParsableCommand.Type] { [FunctionCreate.self, List.self, Delete.self] }
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -23,12 +23,12 @@ package enum FunctionCommands {
             var marker: String?
             repeat {
                 let page = try await client.lambda(.GET, query: marker.map { "Marker=" + $0.percentEncoded } ?? "")
-                    .accepted()
+                    .successBody()
                 views += page.list("Functions").map(FunctionView.init)
                 marker = page["NextMarker"]?.text
             } while marker != nil
             let table = TextTable.text(["NAME", "KIND", "ARN"], views.map { [$0.name, $0.kind, $0.arn] })
-            options.show(
+            options.printResult(
                 ["functions": views],
                 views.isEmpty ? "There is no function. 'conclave function create' makes one.\n" : table)
         }
@@ -47,7 +47,7 @@ package enum FunctionCommands {
         func run() async throws {
             let client = try await options.connect()
             let path = "/" + name.percentEncoded
-            let view = FunctionView(try await client.lambda(.GET, path + "/configuration").accepted())
+            let view = FunctionView(try await client.lambda(.GET, path + "/configuration").successBody())
             let rotations =
                 force
                 ? [] : try await client.rotations().filter { [view.arn, view.arn + ":$LATEST"].contains($0.function) }
@@ -56,7 +56,7 @@ package enum FunctionCommands {
                     "'\(view.name)' rotates '\(rotation.name)': give that secret another function first, or say --force"
                 )
             }
-            try await client.lambda(.DELETE, path).accepted()
+            try await client.lambda(.DELETE, path).successBody()
             let role = RotationRole(function: view.name, client: client)
             if role.matches(arn: view.role) { try await role.remove() }
             for rotation in rotations where rotation.state == "paused" {
@@ -64,7 +64,7 @@ package enum FunctionCommands {
                     "The paused rotation of '\(rotation.name)' needs this function: create it again to resume, or abandon that rotation."
                 )
             }
-            options.show(view, "Deleted \(view.arn).\n")
+            options.printResult(view, "Deleted \(view.arn).\n")
         }
     }
 }

@@ -60,7 +60,7 @@ struct FunctionCreate: AsyncParsableCommand {
         let path = "/" + name.percentEncoded
         let existing = try await client.lambda(.GET, path + "/configuration")
         guard existing.status == 404 else {
-            try existing.accepted()
+            try existing.successBody()
             throw ClientFailure(
                 "the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'"
             )
@@ -70,9 +70,9 @@ struct FunctionCreate: AsyncParsableCommand {
             let role =
                 if let role { role } else { try await generatedRole.create(rotating: secret, reading: readSecret) }
             let view = FunctionView(
-                try await client.lambda(.POST, body: requestBody(role: role, code: code)).accepted())
+                try await client.lambda(.POST, body: requestBody(role: role, code: code)).successBody())
             try await addInvokePermission(path, client)
-            options.show(view, view.arn + "\n")
+            options.printResult(view, view.arn + "\n")
         } catch {
             // Ignore cleanup errors, and report the original error.
             if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 {
@@ -87,7 +87,7 @@ struct FunctionCreate: AsyncParsableCommand {
             #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#
         let answer = try await client.lambda(.POST, path + "/policy", body: permission)
         if answer.status != 201 { _ = try? await client.lambda(.DELETE, path) }
-        try answer.accepted()
+        try answer.successBody()
     }
 
     private func requestBody(role: String, code: String?) -> String {

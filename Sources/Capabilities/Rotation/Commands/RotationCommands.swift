@@ -16,14 +16,14 @@ struct RotationCommands: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         /// Calls `operation`, if given, and then prints the rotation's status.
-        func show(after operation: String? = nil) async throws {
+        func printStatus(after operation: String? = nil) async throws {
             let client = try await options.connect()
             if let operation { _ = try await client.call(operation, ["SecretId": secret]) }
-            let view = try await view(client)
-            options.show(view, view.text)
+            let view = try await fetchStatus(client)
+            options.printResult(view, view.text)
         }
 
-        func view(_ client: CommandClient) async throws -> RotationView {
+        func fetchStatus(_ client: CommandClient) async throws -> RotationView {
             RotationView(try await client.call("DescribeRotation", ["SecretId": secret]))
         }
     }
@@ -48,7 +48,7 @@ struct RotationCommands: AsyncParsableCommand {
             discussion: "Example:\n  conclave rotation show shop/db")
         @OptionGroup var target: Target
 
-        func run() async throws { try await target.show() }
+        func run() async throws { try await target.printStatus() }
     }
 
     struct Retry: AsyncParsableCommand {
@@ -57,7 +57,7 @@ struct RotationCommands: AsyncParsableCommand {
             discussion: "Example:\n  conclave rotation retry shop/db")
         @OptionGroup var target: Target
 
-        func run() async throws { try await target.show(after: "RetryRotation") }
+        func run() async throws { try await target.printStatus(after: "RetryRotation") }
     }
 
     struct Abandon: AsyncParsableCommand {
@@ -71,7 +71,7 @@ struct RotationCommands: AsyncParsableCommand {
                 """)
         @OptionGroup var target: Target
 
-        func run() async throws { try await target.show(after: "AbandonRotation") }
+        func run() async throws { try await target.printStatus(after: "AbandonRotation") }
     }
 
     struct Check: AsyncParsableCommand {
@@ -96,22 +96,22 @@ struct RotationCommands: AsyncParsableCommand {
             let client = try await target.options.connect()
             let members = ["SecretId": target.secret, "FunctionName": function, "WhileFailing": "Check"]
             let version = try await client.call("TestRotation", members)["VersionId"]?.text
-            var start = ContinuousClock.now
-            var view = try await target.view(client)
+            var waitingSince = ContinuousClock.now
+            var view = try await target.fetchStatus(client)
             func latestTestEvent() -> RotationView.Event? {
                 view.events.last { $0.versionId == version && $0.isTestEvent }
             }
             while view.checking != nil || latestTestEvent()?.kind == "testStarted" {
-                if view.state != "waiting" { start = .now }
-                guard .now - start < Self.claimTimeout else {
+                if view.state != "waiting" { waitingSince = .now }
+                guard .now - waitingSince < Self.claimTimeout else {
                     throw ClientFailure(
                         "no runner has fetched the test: start 'conclave function runner' with a key of this account")
                 }
                 try await Task.sleep(for: .milliseconds(200))
-                view = try await target.view(client)
+                view = try await target.fetchStatus(client)
             }
             guard let lastEvent = latestTestEvent() else { throw ClientFailure("the test is gone; check again") }
-            target.options.show(lastEvent, lastEvent.summary + "\n")
+            target.options.printResult(lastEvent, lastEvent.summary + "\n")
             if view.versionId == version, view.state != "paused", target.options.format == .text {
                 FileHandles.print("The rotation is unfinished; 'conclave rotation retry' retries it now.\n")
             }

@@ -22,20 +22,20 @@ extension RotationCommands {
                 Example:
                   conclave rotation resume --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             let json = try node.sendRequest(RotationRequest.resumeRotations)
             // A node of release 0.9.0 answers without a body.
-            guard let resumed = try? JSONText.value(RotationRequest.Resumed.self, from: json),
-                let end = resumed.deletedAt
+            guard let resumed = try? JSONText.value(RotationRequest.ResumeResponse.self, from: json),
+                let deletionTime = resumed.deletedAt
             else {
                 return node.printSuccess("Rotations are resumed.")
             }
             if node.format == .json { return FileHandles.print(JSONText.line(resumed)) }
             FileHandles.print(
                 """
-                Rotations are resumed. These are overdue for deletion, and will be deleted at \(end):
+                Rotations are resumed. These are overdue for deletion, and will be deleted at \(deletionTime):
                 \(TextTable.text(["KIND", "ARN"], resumed.overdue.map { [$0.kind.rawValue, $0.arn] }))\
                 To keep one, use RestoreSecret for a secret, CancelKeyDeletion for a key, or PutParameter with other policies for a parameter.
 
@@ -48,7 +48,7 @@ extension RotationCommands {
 enum RotationRequest: AdminRequest {
     case resumeRotations
 
-    struct Resumed: Codable {
+    struct ResumeResponse: Codable {
         var done = true
         let overdue: [OverdueDeletion]
         /// When the overdue resources will be deleted; nil if nothing is overdue.
@@ -59,24 +59,24 @@ enum RotationRequest: AdminRequest {
     var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { AuditFields(.write, "ResumeRotations") }
 
-    func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
+    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         let store = node.store
         let member = node.member
         try await member.catchUp()
-        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.handle.now),
+        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.stateHandle.now),
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
         {
             throw OperatorError(
                 "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
-        let outcome = try await member.change(.function(.resumeAll))
-        guard outcome == .done else { return AdminHandler.Answer(error: "rotations cannot be resumed: \(outcome)") }
+        let outcome = try await member.proposeAndWait(.function(.resumeAllRotations))
+        guard outcome == .done else { return AdminHandler.Response(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
-        let hold = try store.deletionHold(at: member.handle.now)
+        let hold = try store.deletionHold(at: member.stateHandle.now)
         let overdue = try await runBlocking { try hold.map { try store.deletions(heldBy: $0) } ?? [] }
-        let end =
+        let deletionTime =
             overdue.isEmpty
             ? nil : hold?.endsAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
-        return AdminHandler.Answer(json: Resumed(overdue: overdue, deletedAt: end.map { String($0) }))
+        return AdminHandler.Response(json: ResumeResponse(overdue: overdue, deletedAt: deletionTime.map { String($0) }))
     }
 }

@@ -25,7 +25,7 @@ struct RotationRole {
         // An existing role is left over from an interrupted command, and is reused.
         try await client.iam(
             "CreateRole", ["RoleName": name, "Path": Self.path, "AssumeRolePolicyDocument": Self.trustPolicy],
-            unless: "EntityAlreadyExists")
+            ignoring: "EntityAlreadyExists")
         guard let arn = try await arn() else {
             throw ClientFailure("another role is called '\(name)': choose another name, or give --role")
         }
@@ -52,14 +52,14 @@ struct RotationRole {
     func remove() async throws {
         guard try await arn() != nil else { return }
         try await client.iam(
-            "DeleteRolePolicy", ["RoleName": name, "PolicyName": Self.policyName], unless: "NoSuchEntity")
+            "DeleteRolePolicy", ["RoleName": name, "PolicyName": Self.policyName], ignoring: "NoSuchEntity")
         try await client.iam("DeleteRole", ["RoleName": name])
     }
 
     /// Returns the role's ARN, or nil unless the role exists and was created by this command.
     private func arn() async throws -> String? {
-        let found = try await client.iam("GetRole", ["RoleName": name], unless: "NoSuchEntity").text("Arn")
-        return found.flatMap { matches(arn: $0) && $0.split(separator: ":").count == 5 ? $0 : nil }
+        let roleARN = try await client.iam("GetRole", ["RoleName": name], ignoring: "NoSuchEntity").text("Arn")
+        return roleARN.flatMap { matches(arn: $0) && $0.split(separator: ":").count == 5 ? $0 : nil }
     }
 
     /// Builds the role's policy. KMS keys are allowed only through Secrets Manager, and so only for the secrets that

@@ -14,14 +14,14 @@ struct RotationView: Encodable {
         var isTestEvent: Bool { kind.hasPrefix("test") }
 
         var summary: String {
-            let what =
+            let headline =
                 switch kind {
                 case "stepDone": "\(step) done"
                 case "stepFailed": "\(step) failed"
                 case "testStarted", "testSucceeded", "testFailed": "test " + kind.dropFirst("test".count).lowercased()
                 default: "rotation \(kind)"
                 }
-            return detail.isEmpty ? what : "\(what): \(detail)"
+            return detail.isEmpty ? headline : "\(headline): \(detail)"
         }
     }
 
@@ -63,9 +63,9 @@ struct RotationView: Encodable {
                 detail: text("Detail"))
         }
         // A check that runs alongside a rotation neither clears nor replaces the rotation's error.
-        let rotations = Set(events.filter { $0.kind.hasPrefix("step") }.map(\.versionId))
+        let rotationVersionIDs = Set(events.filter { $0.kind.hasPrefix("step") }.map(\.versionId))
         lastError =
-            events.reversed().filter { !$0.isTestEvent || !rotations.contains($0.versionId) }
+            events.reversed().filter { !$0.isTestEvent || !rotationVersionIDs.contains($0.versionId) }
             .prefix { $0.kind != "succeeded" && $0.kind != "testSucceeded" }.first { $0.kind.hasSuffix("Failed") }?
             .summary
     }
@@ -85,17 +85,18 @@ struct RotationView: Encodable {
     private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice())\n" }
 
     var text: String {
-        let facts = [
+        let fields = [
             ("state", stateDescription), ("function", function), ("schedule", schedule), ("last rotated", lastRotated),
             ("next try", nextTry),
             ("version", versionId), ("last error", lastError),
         ]
-        let head = TextTable.text(["secret", name], facts.compactMap { label, value in value.map { [label, $0] } })
+        let summaryTable = TextTable.text(
+            ["secret", name], fields.compactMap { label, value in value.map { [label, $0] } })
         let log =
             events.isEmpty
             ? ""
             : "\n" + TextTable.text(["TIME", "VERSION", "WHAT"], events.map { [$0.time, $0.versionId, $0.summary] })
-        return head + log + pauseNotice
+        return summaryTable + log + pauseNotice
     }
 
     private var colour: ColouredText.Colour? {

@@ -84,23 +84,24 @@ extension Call {
     /// function.
     ///
     /// - Parameter revision: The request's `RevisionId`.
-    func changeFunction(
-        ifAt revision: String? = nil, attemptsLeft: Int = changeAttemptsMax,
+    func updateFunction(
+        ifRevision revision: String? = nil, attemptsLeft: Int = changeAttemptsMax,
         _ change: @escaping @Sendable (inout LambdaFunction) throws(APIError) -> Void
     ) throws(APIError) -> Reply<LambdaFunction> {
-        try function().flatMap { old throws(APIError) in
-            try old.check(revision: revision)
-            var new = old
-            try change(&new)
-            new.revision = .random()
-            let command = FunctionCommand.put(name: old.arn.key.name, known: old.revision, new.stored)
+        try function().flatMap { currentFunction throws(APIError) in
+            try currentFunction.check(revision: revision)
+            var updatedFunction = currentFunction
+            try change(&updatedFunction)
+            updatedFunction.revision = .random()
+            let command = FunctionCommand.putFunction(
+                name: currentFunction.arn.key.name, known: currentFunction.revision, updatedFunction.stored)
             return try Reply.result { () throws(APIError) in try propose(command) }.flatMap {
-                [new] result throws(APIError) in
+                [updatedFunction] result throws(APIError) in
                 if case .failure(.functionChanged) = result, attemptsLeft > 1 {
-                    return try changeFunction(ifAt: revision, attemptsLeft: attemptsLeft - 1, change)
+                    return try updateFunction(ifRevision: revision, attemptsLeft: attemptsLeft - 1, change)
                 }
                 try result.get()
-                return .now(new)
+                return .now(updatedFunction)
             }
         }
     }
@@ -113,12 +114,12 @@ extension Call {
 
     /// Proposes all commands at once, and completes when all of them have been applied.
     func propose(_ commands: [FunctionCommand]) throws(APIError) -> Reply<Void> {
-        var all = Reply.now(())
+        var combinedReply = Reply.now(())
         for command in commands {
             let reply = try propose(command)
-            all = all.flatMap { _ in reply }
+            combinedReply = combinedReply.flatMap { _ in reply }
         }
-        return all
+        return combinedReply
     }
 }
 

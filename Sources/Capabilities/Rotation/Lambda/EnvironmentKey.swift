@@ -20,7 +20,8 @@ struct EnvironmentKey: Codable, Sendable {
 
     init(_ arn: String, encrypting variables: [String: String], of function: FunctionARN, _ call: Call) throws(APIError)
     {
-        // Nodes of the previous release would run the function without its variables.
+        // Refused until the upgrade is complete, because nodes of the previous release would run the function without
+        // its variables.
         guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
             throw .invalidValue("A function can have a KMSKeyArn once the upgrade to release 0.9.0 is complete.")
         }
@@ -42,11 +43,13 @@ struct EnvironmentKey: Codable, Sendable {
         let plaintext = json.withUnsafeBytes { SecretBytes(copying: $0) }
         self.arn = arn
         ciphertext =
-            variables.isEmpty ? nil : Data(material.encrypt(plaintext, context: Self.context(of: function).texts))
+            variables.isEmpty
+            ? nil : Data(material.encrypt(plaintext, context: Self.context(of: function).flattenedPairs))
     }
 
-    /// - Parameter isGranted: Whether the caller is the function itself, which only an explicit Deny stops.
-    func variables(of function: FunctionARN, isGranted: Bool = false, _ call: Call) throws(APIError) -> [String: String]
+    /// - Parameter isFunctionCaller: Whether the caller is the function itself, which only an explicit Deny stops.
+    func decryptVariables(of function: FunctionARN, isFunctionCaller: Bool = false, _ call: Call) throws(APIError)
+        -> [String: String]
     {
         guard let ciphertext else { return [:] }
         let blob = [UInt8](ciphertext)
@@ -59,10 +62,10 @@ struct EnvironmentKey: Codable, Sendable {
                 guard let key = try call.services.keys.key(name) else {
                     throw APIError(key: name.notFound(in: call.services.scope))
                 }
-                try Self.require(.decrypt, on: key, isGranted: isGranted, for: function, call)
+                try Self.require(.decrypt, on: key, isFunctionCaller: isFunctionCaller, for: function, call)
                 return try key.material(generation)
             }
-            guard let plaintext = try? material.decrypt(blob, context: Self.context(of: function).texts),
+            guard let plaintext = try? material.decrypt(blob, context: Self.context(of: function).flattenedPairs),
                 let variables = try? JSONDecoder().decode(
                     [String: String].self, from: plaintext.withUnsafeBytes { Data($0) })
             else { throw .invalidCiphertext }
@@ -84,7 +87,7 @@ struct EnvironmentKey: Codable, Sendable {
         _ action: Action, of key: KeyName, for function: FunctionARN, _ call: Call,
         _ use: () throws(APIError) -> KeyMaterial
     ) throws(APIError) -> KeyMaterial {
-        // Add the function first, because a record's first resource is the subject of the call.
+        // Add the function first, because a record's first resource is the target of the call.
         call.state.audit?.add { $0.add(.resource, function.description) }
         call.record(key: key)
         do throws(APIError) {
@@ -100,7 +103,8 @@ struct EnvironmentKey: Codable, Sendable {
     }
 
     private static func require(
-        _ action: Action, on key: LoadedKey, alias: String? = nil, isGranted: Bool = false, for function: FunctionARN,
+        _ action: Action, on key: LoadedKey, alias: String? = nil, isFunctionCaller: Bool = false,
+        for function: FunctionARN,
         _ call: Call
     ) throws(APIError) {
         var check = try call.keyCheck(key, KeyUse(context: context(of: function), alias: alias))
@@ -109,7 +113,7 @@ struct EnvironmentKey: Codable, Sendable {
             .known(.viaAWSService): .flag(true),
         ]
         let decision = try check.decide(action).decision
-        if isGranted, case .implicitlyDenied = decision { return }
+        if isFunctionCaller, case .implicitlyDenied = decision { return }
         if let refusal = decision.refusal(of: action, to: call.principal.arn, on: key.arn) {
             throw APIError(.accessDenied, refusal)
         }
@@ -118,13 +122,14 @@ struct EnvironmentKey: Codable, Sendable {
 
 extension LambdaFunction {
     /// The function as the caller may see it: with its variables, or with the reason why they cannot be decrypted.
-    func shown(to call: Call) -> LambdaFunction {
+    func withEnvironmentVisible(to call: Call) -> LambdaFunction {
         guard let key = content.environmentKey else { return self }
-        var shown = self
-        do throws(APIError) { shown.decryptedEnvironment = .success(try key.variables(of: arn, call)) } catch {
-            shown.decryptedEnvironment = .failure(error)
+        var function = self
+        do throws(APIError) { function.decryptedEnvironment = .success(try key.decryptVariables(of: arn, call)) } catch
+        {
+            function.decryptedEnvironment = .failure(error)
         }
-        return shown
+        return function
     }
 
     /// Sets the environment variables and their KMS key.
@@ -135,9 +140,12 @@ extension LambdaFunction {
         let oldARN = content.environmentKey?.arn ?? ""
         let newARN = keyARN ?? oldARN
         guard variables != nil || newARN != oldARN else { return }
-        var plain = variables ?? content.environment
-        if variables == nil, let old = content.environmentKey { plain = try old.variables(of: arn, call) }
-        content.environmentKey = newARN.isEmpty ? nil : try EnvironmentKey(newARN, encrypting: plain, of: arn, call)
-        content.environment = newARN.isEmpty ? plain : [:]
+        var plaintextVariables = variables ?? content.environment
+        if variables == nil, let oldKey = content.environmentKey {
+            plaintextVariables = try oldKey.decryptVariables(of: arn, call)
+        }
+        content.environmentKey =
+            newARN.isEmpty ? nil : try EnvironmentKey(newARN, encrypting: plaintextVariables, of: arn, call)
+        content.environment = newARN.isEmpty ? plaintextVariables : [:]
     }
 }

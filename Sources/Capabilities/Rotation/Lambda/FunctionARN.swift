@@ -4,10 +4,11 @@ package import State
 /// The ARN of a function in this region: `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
 package struct FunctionARN: CustomStringConvertible, Sendable {
     static let latest = "$LATEST"
-    static let namePattern = ShapePattern("[a-zA-Z0-9-_]+", of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
+    static let namePattern = ShapePattern(
+        "[a-zA-Z0-9-_]+", of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-_"))
     /// The characters allowed in a lookup (Lambda API, `NamespacedFunctionName`), a superset of those allowed in a
     /// function's name.
-    private static let characters = CharacterSet128(CharacterSet128.alphanumerics + "-_.$")
+    private static let allowedCharacters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-_.$")
 
     package let key: FunctionKey
     /// Functions have only one version, so any qualifier other than `$LATEST` matches nothing.
@@ -22,15 +23,15 @@ package struct FunctionARN: CustomStringConvertible, Sendable {
 
     /// - Parameter account: If given, `text` may also be `NAME` or `ACCOUNT:function:NAME`.
     package init?(_ text: String, of account: AccountID? = nil, in scope: ARNScope) {
-        let head = ["arn", scope.partition, "lambda", scope.region]
+        let arnPrefix = ["arn", scope.partition, "lambda", scope.region]
         var fields = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         if let account, fields.count <= 4 {
-            fields = head + (fields.count <= 2 ? ["\(account)", "function"] : []) + fields
+            fields = arnPrefix + (fields.count <= 2 ? ["\(account)", "function"] : []) + fields
         }
-        guard (7...8).contains(fields.count), fields.starts(with: head), let owner = AccountID(fields[4]),
+        guard (7...8).contains(fields.count), fields.starts(with: arnPrefix), let owner = AccountID(fields[4]),
             fields[5] == "function",
             fields[6...].allSatisfy({
-                (1...128).contains($0.utf8.count) && $0.utf8.allSatisfy(Self.characters.contains)
+                (1...128).contains($0.utf8.count) && $0.utf8.allSatisfy(Self.allowedCharacters.contains)
             })
         else { return nil }
         self.init(FunctionKey(account: owner, name: fields[6]), in: scope)

@@ -1,7 +1,7 @@
 internal import API
 internal import Policies
 
-private let architectures = StringListShape(count: 1...1, element: StringShape(oneOf: ["x86_64", "arm64"]))
+private let architecturesShape = StringListShape(count: 1...1, element: StringShape(oneOf: ["x86_64", "arm64"]))
 private let publishUnsupported = APIError.invalidValue("Functions have one version here, $LATEST. Leave Publish out.")
 
 /// Supplies the condition key `iam:PassedToService`, with which policies restrict the services that a role may be
@@ -30,14 +30,14 @@ enum CreateFunction: FunctionOperation {
             settings = FunctionSettings(reading: &members)
             _ = members.required("Role", StringShape())
             code = members.required("Code", StructureShape(FunctionCode.self))
-            architecture = members.optional("Architectures", architectures)?.first
-            tags = members.optional("Tags", TagFunction.tags) ?? [:]
+            architecture = members.optional("Architectures", architecturesShape)?.first
+            tags = members.optional("Tags", TagFunction.tagsShape) ?? [:]
             publishes = members.flag("Publish")
         }
     }
 
     static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
-        input.settings.rights + (input.tags.isEmpty ? [] : [RequiredPermission("lambda:TagResource")])
+        input.settings.requiredPermissions + (input.tags.isEmpty ? [] : [RequiredPermission("lambda:TagResource")])
     }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
@@ -51,25 +51,28 @@ enum CreateFunction: FunctionOperation {
             throw .invalidFunctionName(input.target.name)
         }
         guard !input.publishes else { throw publishUnsupported }
-        return try input.code.checked(call).flatMap { code throws(APIError) in try create(input, code, call) }.map {
-            $0.shown(to: call)
+        return try input.code.validated(call).flatMap { code throws(APIError) in try create(input, code, call) }.map {
+            $0.withEnvironmentVisible(to: call)
         }
     }
 
-    private static func create(_ input: Input, _ code: FunctionCode.Checked, _ call: Call) throws(APIError) -> Reply<
-        LambdaFunction
-    > {
+    private static func create(_ input: Input, _ code: FunctionCode.ValidatedZip, _ call: Call) throws(APIError)
+        -> Reply<
+            LambdaFunction
+        >
+    {
         let arn = call.functionARN
         return try call.read { try $0.function(arn) }.flatMap { existing throws(APIError) in
             guard existing == nil else { throw APIError(.lambda(.conflict), "Function already exist: \(arn.key.name)") }
             var function = LambdaFunction(arn)
             try input.settings.apply(to: &function, hasCode: input.code.zip != nil, call)
-            try function.add(input.tags)
+            try function.addTags(input.tags)
             if let architecture = input.architecture { function.content.architecture = architecture }
             return try FunctionCode.upload(code, call) { [function] attachCode throws(APIError) in
                 var function = function
                 attachCode(&function)
-                return try call.propose(.put(name: arn.key.name, known: nil, function.stored)).map { [function] _ in
+                return try call.propose(.putFunction(name: arn.key.name, known: nil, function.stored)).map {
+                    [function] _ in
                     function
                 }
             }
@@ -95,7 +98,7 @@ enum UpdateFunctionCode: FunctionOperation {
         init(reading members: inout Members) {
             target = FunctionTarget(reading: &members)
             code = FunctionCode(reading: &members)
-            architecture = members.optional("Architectures", architectures)?.first
+            architecture = members.optional("Architectures", architecturesShape)?.first
             revision = members.optional("RevisionId", StringShape())
             publishes = members.flag("Publish")
             isDryRun = members.flag("DryRun")
@@ -105,19 +108,21 @@ enum UpdateFunctionCode: FunctionOperation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
         guard !input.publishes else { throw publishUnsupported }
         guard input.code.zip != nil else { throw .noCode }
-        return try input.code.checked(call).flatMap { code throws(APIError) in try update(input, code, call) }.map {
-            $0.shown(to: call)
+        return try input.code.validated(call).flatMap { code throws(APIError) in try update(input, code, call) }.map {
+            $0.withEnvironmentVisible(to: call)
         }
     }
 
-    private static func update(_ input: Input, _ code: FunctionCode.Checked, _ call: Call) throws(APIError) -> Reply<
-        LambdaFunction
-    > {
+    private static func update(_ input: Input, _ code: FunctionCode.ValidatedZip, _ call: Call) throws(APIError)
+        -> Reply<
+            LambdaFunction
+        >
+    {
         try call.function().flatMap { function throws(APIError) in
             try function.check(revision: input.revision)
             if input.isDryRun { return .now(function) }
             return try FunctionCode.upload(code, call) { attachCode throws(APIError) in
-                try call.changeFunction(ifAt: input.revision) { function in
+                try call.updateFunction(ifRevision: input.revision) { function in
                     attachCode(&function)
                     if let architecture = input.architecture { function.content.architecture = architecture }
                 }
@@ -143,14 +148,16 @@ enum UpdateFunctionConfiguration: FunctionOperation {
         }
     }
 
-    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { input.settings.rights }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        input.settings.requiredPermissions
+    }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { passedToServiceCondition(key) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
-        try call.changeFunction(ifAt: input.revision) { function throws(APIError) in
+        try call.updateFunction(ifRevision: input.revision) { function throws(APIError) in
             try input.settings.apply(to: &function, hasCode: function.code != nil, call)
-        }.map { $0.shown(to: call) }
+        }.map { $0.withEnvironmentVisible(to: call) }
     }
 }
 
@@ -164,7 +171,9 @@ enum DeleteFunction: FunctionOperation {
             throw .invalidValue("$LATEST version cannot be deleted without deleting the function.")
         }
         return try call.function().flatMap { function throws(APIError) in
-            try call.propose(.put(name: function.arn.key.name, known: function.revision, nil)).map { _ in NoOutput() }
+            try call.propose(.putFunction(name: function.arn.key.name, known: function.revision, nil)).map { _ in
+                NoOutput()
+            }
         }
     }
 }

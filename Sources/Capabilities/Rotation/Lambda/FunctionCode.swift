@@ -16,15 +16,15 @@ struct FunctionCode: InputStructure {
     typealias AttachCode = @Sendable (inout LambdaFunction) -> Void
 
     let zip: SecretBytes?
-    private let hasKey: Bool
+    private let hasSourceKMSKey: Bool
 
     init(reading members: inout Members) {
         zip = members.optional("ZipFile", SecretBlobShape(length: 0...Int.max))
-        hasKey = members.optional("SourceKMSKeyArn", StringShape())?.isEmpty == false
+        hasSourceKMSKey = members.optional("SourceKMSKeyArn", StringShape())?.isEmpty == false
     }
 
     /// A decoded zip file that passed the basic format check; empty for a function without code.
-    struct Checked: Sendable {
+    struct ValidatedZip: Sendable {
         fileprivate let zip: ZipFile
         /// SHA-256, in base64.
         fileprivate let hash: String
@@ -36,21 +36,21 @@ struct FunctionCode: InputStructure {
     }
 
     /// Decodes, checks and hashes the zip file, off the event loop.
-    func checked(_ call: Call) throws(APIError) -> Reply<Checked> {
-        guard !hasKey else {
+    func validated(_ call: Call) throws(APIError) -> Reply<ValidatedZip> {
+        guard !hasSourceKMSKey else {
             throw .invalidValue(
                 "This server encrypts code under the cluster's keys, not a KMS key. Leave SourceKMSKeyArn out.")
         }
-        guard let zip else { return .now(Checked(.parsed(SecretBytes(count: 0) { _ in }))) }
-        let uploaded = zip.count == 0 ? call.uploadedMember as? UploadedZip : nil
+        guard let zip else { return .now(ValidatedZip(.parsed(SecretBytes(count: 0) { _ in }))) }
+        let uploadedZip = zip.count == 0 ? call.uploadedMember as? UploadedZip : nil
         return try call.offload {
-            let file = try uploaded?.decode() ?? .parsed(zip)
-            try Self.check(file)
-            return Checked(file)
+            let file = try uploadedZip?.decode() ?? .parsed(zip)
+            try Self.validate(file)
+            return ValidatedZip(file)
         }
     }
 
-    private static func check(_ zip: ZipFile) throws(APIError) {
+    private static func validate(_ zip: ZipFile) throws(APIError) {
         guard zip.count < Self.byteCountMax else {
             throw APIError(.tooLarge, "Zipped size must be smaller than \(Self.byteCountMax) bytes")
         }
@@ -70,11 +70,11 @@ struct FunctionCode: InputStructure {
     /// Stores the code of the function that the call targets, if the account has room for both the function and the
     /// code.
     ///
-    /// - Parameter store: Receives a closure that attaches the code to a function, and must store that function. If it
-    ///   fails, the uploaded code is dropped.
+    /// - Parameter saveFunction: Receives a closure that attaches the code to a function, and must store that function.
+    ///   If it fails, the uploaded code is dropped.
     static func upload(
-        _ code: Checked, _ call: Call,
-        then store: @escaping @Sendable (@escaping AttachCode) throws(APIError) -> Reply<LambdaFunction>
+        _ code: ValidatedZip, _ call: Call,
+        then saveFunction: @escaping @Sendable (@escaping AttachCode) throws(APIError) -> Reply<LambdaFunction>
     ) throws(APIError) -> Reply<LambdaFunction> {
         let key = call.functionARN.key
         let zip = code.zip
@@ -95,10 +95,12 @@ struct FunctionCode: InputStructure {
                 function.code = id.partCount > 0 ? id : nil
                 function.content.codeByteCount = Int64(zip.count)
                 function.content.codeHash = hash
-                function.content.changedAt = call.millisecond
+                function.content.changedAt = call.epochMilliseconds
             }
             return try Reply<LambdaFunction>.result { () throws(APIError) in
-                try Self.put(zip, as: id, from: 0, call).flatMap { _ throws(APIError) in try store(attachCode) }
+                try Self.proposeParts(zip, as: id, from: 0, call).flatMap { _ throws(APIError) in
+                    try saveFunction(attachCode)
+                }
             }.map { result throws(APIError) in
                 if case .failure = result { call.proposeCleanup(.dropUpload(id)) }
                 return try result.get()
@@ -106,10 +108,12 @@ struct FunctionCode: InputStructure {
         }
     }
 
-    private static func put(_ zip: ZipFile, as id: CodeID, from first: UInt16, _ call: Call) throws(APIError) -> Reply<
-        Void
-    > {
-        let parts = (first..<id.partCount).prefix(partsPerBatch)
+    private static func proposeParts(_ zip: ZipFile, as id: CodeID, from firstPart: UInt16, _ call: Call)
+        throws(APIError) -> Reply<
+            Void
+        >
+    {
+        let parts = (firstPart..<id.partCount).prefix(partsPerBatch)
         guard !parts.isEmpty else { return .now(()) }
         let commands = parts.map { part in
             let bytes = zip.withUnsafeBytes { zip in
@@ -120,7 +124,7 @@ struct FunctionCode: InputStructure {
             return FunctionCommand.putCode(id, part: part, bytes)
         }
         return try call.propose(commands).flatMap { _ throws(APIError) in
-            try put(zip, as: id, from: parts.upperBound, call)
+            try proposeParts(zip, as: id, from: parts.upperBound, call)
         }
     }
 }

@@ -6,8 +6,9 @@ internal import State
 
 /// A statement of a function's policy (lambda-api.md 2.6).
 struct FunctionPermission: Codable, InputStructure {
-    static let id = StringShape(
-        1...100, pattern: ShapePattern("([a-zA-Z0-9-_.]+)", of: CharacterSet128(CharacterSet128.alphanumerics + "-_.")))
+    static let idShape = StringShape(
+        1...100,
+        pattern: ShapePattern("([a-zA-Z0-9-_.]+)", of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-_.")))
 
     var id: String
     let action: String
@@ -21,7 +22,7 @@ struct FunctionPermission: Codable, InputStructure {
     let organization: String?
 
     init(reading members: inout Members) {
-        id = members.required("StatementId", Self.id)
+        id = members.required("StatementId", Self.idShape)
         action = members.required("Action", StringShape(1...128))
         principal = members.required("Principal", StringShape(1...2_048))
         sourceARN = members.optional("SourceArn", StringShape(1...2_048))
@@ -29,7 +30,7 @@ struct FunctionPermission: Codable, InputStructure {
         organization = members.optional("PrincipalOrgID", StringShape(12...34))
     }
 
-    /// Writes single values and never lists, which Terraform could not read.
+    /// Writes each element as a single value, never as a list, because Terraform cannot read lists there.
     func write(on function: FunctionARN, to json: inout JSONWriter) {
         json.member("Sid", id)
         json.member("Effect", "Allow")
@@ -40,10 +41,11 @@ struct FunctionPermission: Codable, InputStructure {
         }
         json.member("Action", action)
         json.member("Resource", function.description)
-        let equal = ["AWS:SourceAccount": sourceAccount, "aws:PrincipalOrgID": organization].compactMapValues { $0 }
-        guard sourceARN != nil || !equal.isEmpty else { return }
+        let equalsConditions = ["AWS:SourceAccount": sourceAccount, "aws:PrincipalOrgID": organization].compactMapValues
+        { $0 }
+        guard sourceARN != nil || !equalsConditions.isEmpty else { return }
         json.object("Condition") { json in
-            if !equal.isEmpty { json.member("StringEquals", equal) }
+            if !equalsConditions.isEmpty { json.member("StringEquals", equalsConditions) }
             if let sourceARN { json.member("ArnLike", ["AWS:SourceArn": sourceARN]) }
         }
     }
@@ -78,11 +80,11 @@ extension LambdaFunction {
     }
 
     /// The policy text with the current ARNs of its users and roles. A deleted principal is shown by its unique ID.
-    fileprivate func shownPolicy(_ directory: IdentityDirectory) throws(APIError) -> String {
+    fileprivate func displayPolicyText(_ identities: IdentityCache) throws(APIError) -> String {
         var function = self
         for (index, permission) in content.permissions.enumerated() {
             guard let id = permission.principalID else { continue }
-            function.content.permissions[index].principal = try directory.arn(ofPrincipal: id) ?? id
+            function.content.permissions[index].principal = try identities.arn(ofPrincipal: id) ?? id
         }
         return function.policyText
     }
@@ -91,7 +93,7 @@ extension LambdaFunction {
     func canRotate(_ secret: SecretARN) -> Bool {
         guard secret.account == arn.key.account, let policy else { return false }
         return policy.allowsService(
-            "secretsmanager.amazonaws.com", Invoke.right, on: arn.description, for: secret.description)
+            "secretsmanager.amazonaws.com", Invoke.iamAction, on: arn.description, for: secret.description)
     }
 }
 
@@ -122,27 +124,27 @@ enum AddPermission: FunctionOperation {
         key == .other("lambda:principal") ? .text(input.permission.principal) : nil
     }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         if let name = input.unsupportedMember {
             throw .invalidValue("\(name) is not supported: there are no function URLs or Alexa events. Leave it out.")
         }
-        var given = input.permission
-        if let account = AccountID(given.principal) {
-            given.principal = "arn:\(call.services.scope.partition):iam::\(account):root"
+        var normalizedPermission = input.permission
+        if let account = AccountID(normalizedPermission.principal) {
+            normalizedPermission.principal = "arn:\(call.services.scope.partition):iam::\(account):root"
         }
-        let permission = given
+        let permission = normalizedPermission
         guard permission.action == "*" || permission.action.hasPrefix("lambda:") else {
             throw .invalidValue("The Action must begin with 'lambda:'.")
         }
         guard !permission.action.contains(where: { $0 == " " || $0 == "," }) else {
             throw .invalidValue("A permission has one Action.")
         }
-        let directory = call.services.identities
-        return try call.changeFunction(ifAt: input.revision) { function throws(APIError) in
-            try add(permission, to: &function, directory)
+        let identities = call.services.identities
+        return try call.updateFunction(ifRevision: input.revision) { function throws(APIError) in
+            try add(permission, to: &function, identities)
         }
         .map { function in
-            PlainOutput { $0.member("Statement", JSONWriter.text { permission.write(on: function.arn, to: &$0) }) }
+            ClosureOutput { $0.member("Statement", JSONWriter.text { permission.write(on: function.arn, to: &$0) }) }
         }
     }
 
@@ -150,16 +152,16 @@ enum AddPermission: FunctionOperation {
         "The provided principal was invalid. Please check the principal and try again.")
 
     /// - Returns: Nil if the principal is not a user or role.
-    private static func uniqueID(of principal: String, _ directory: IdentityDirectory) throws(APIError) -> String? {
+    private static func uniqueID(of principal: String, _ identities: IdentityCache) throws(APIError) -> String? {
         guard principal.split(separator: ":").last.map({ $0.hasPrefix("user/") || $0.hasPrefix("role/") }) == true
         else { return nil }
-        do throws(APIError) { return try directory.id(ofPrincipal: principal) } catch {
+        do throws(APIError) { return try identities.id(ofPrincipal: principal) } catch {
             throw error.code == .malformedPolicyDocument ? invalidPrincipal : error
         }
     }
 
     private static func add(
-        _ permission: FunctionPermission, to function: inout LambdaFunction, _ directory: IdentityDirectory
+        _ permission: FunctionPermission, to function: inout LambdaFunction, _ identities: IdentityCache
     ) throws(APIError) {
         guard !function.content.permissions.contains(where: { $0.id == permission.id }) else {
             throw APIError(
@@ -167,9 +169,9 @@ enum AddPermission: FunctionOperation {
                 "The statement id (\(permission.id)) provided already exists. Please provide a new statement id, or remove the existing statement."
             )
         }
-        var stored = permission
-        stored.principalID = try uniqueID(of: permission.principal, directory)
-        function.content.permissions.append(stored)
+        var storedPermission = permission
+        storedPermission.principalID = try uniqueID(of: permission.principal, identities)
+        function.content.permissions.append(storedPermission)
         let text = function.policyText
         guard text.utf8.count <= policyByteCountMax else {
             throw APIError(
@@ -183,10 +185,10 @@ enum AddPermission: FunctionOperation {
                 "The policy would have more than \(countMax) statements. Remove a permission first.")
         }
         // Validate the new statement on its own, since new statements are parsed more strictly than stored ones.
-        var alone = function
-        alone.content.permissions = [permission]
-        alone.content.permissions[0].id = "0"
-        guard (try? Policy(alone.policyText, for: .resource)) != nil, function.policy != nil else {
+        var singleStatementFunction = function
+        singleStatementFunction.content.permissions = [permission]
+        singleStatementFunction.content.permissions[0].id = "0"
+        guard (try? Policy(singleStatementFunction.policyText, for: .resource)) != nil, function.policy != nil else {
             throw invalidPrincipal
         }
     }
@@ -203,13 +205,13 @@ enum RemovePermission: FunctionOperation {
 
         init(reading members: inout Members) {
             target = FunctionTarget(reading: &members)
-            id = members.required("StatementId", FunctionPermission.id)
+            id = members.required("StatementId", FunctionPermission.idShape)
             revision = members.query("RevisionId").first
         }
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
-        try call.changeFunction(ifAt: input.revision) { function throws(APIError) in
+        try call.updateFunction(ifRevision: input.revision) { function throws(APIError) in
             let permissions = function.content.permissions
             guard !permissions.isEmpty else {
                 throw APIError(.lambda(.notFound), "No policy is associated with the given resource.")
@@ -227,13 +229,13 @@ enum GetFunctionPolicy: FunctionOperation {
     static let route = RESTRoute("GET", "/2015-03-31/functions/{FunctionName}/policy")
     static let isReadOnly = true
 
-    static func run(_ input: FunctionTarget, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    static func run(_ input: FunctionTarget, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.function().map { function throws(APIError) in
             guard !function.content.permissions.isEmpty else {
                 throw APIError(.lambda(.notFound), "The resource you requested does not exist.")
             }
-            let policy = try function.shownPolicy(call.services.identities)
-            return PlainOutput { json in
+            let policy = try function.displayPolicyText(call.services.identities)
+            return ClosureOutput { json in
                 json.member("Policy", policy)
                 json.member("RevisionId", function.revision.rawValue)
             }

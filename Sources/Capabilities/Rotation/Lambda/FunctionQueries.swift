@@ -3,15 +3,17 @@ internal import JSON
 internal import State
 
 /// A read-only operation on one function (lambda-api.md 2.5).
-protocol FunctionQuery: FunctionOperation where Input == FunctionTarget, Output == PlainOutput {
+protocol FunctionQuery: FunctionOperation where Input == FunctionTarget, Output == ClosureOutput {
     static func write(_ function: LambdaFunction, to json: inout JSONWriter)
 }
 
 extension FunctionQuery {
     static var isReadOnly: Bool { true }
 
-    static func run(_ input: FunctionTarget, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try call.function().map { $0.shown(to: call) }.map { function in PlainOutput { write(function, to: &$0) } }
+    static func run(_ input: FunctionTarget, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        try call.function().map { $0.withEnvironmentVisible(to: call) }.map { function in
+            ClosureOutput { write(function, to: &$0) }
+        }
     }
 }
 
@@ -65,7 +67,7 @@ enum ListFunctions: RESTOperation {
     static let cost = CostClass.query
     static let route = RESTRoute("GET", "/2015-03-31/functions")
     static let isReadOnly = true
-    private static let pageMax = 50
+    private static let pageSizeMax = 50
 
     struct Input: InputStructure {
         /// The name of the last function on the previous page.
@@ -80,22 +82,22 @@ enum ListFunctions: RESTOperation {
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        guard let requested = Int(input.maxItems ?? "\(pageMax)"), requested > 0 else {
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        guard let requestedCount = Int(input.maxItems ?? "\(pageSizeMax)"), requestedCount > 0 else {
             throw .invalidValue("MaxItems must be a number from 1 on.")
         }
         guard input.marker.utf8.count <= 64 else {
             throw .invalidValue("The Marker is not one that ListFunctions gave.")
         }
-        let count = min(requested, pageMax)
+        let count = min(requestedCount, pageSizeMax)
         return try call.readOffloaded { store in
-            let found = try store.functions(of: call.account, after: input.marker, limit: count + 1)
-            let page = try found.prefix(count).map {
-                try LambdaFunction($0, of: call.account, in: store.scope).shown(to: call)
+            let storedFunctions = try store.functions(of: call.account, after: input.marker, limit: count + 1)
+            let page = try storedFunctions.prefix(count).map {
+                try LambdaFunction($0, of: call.account, in: store.scope).withEnvironmentVisible(to: call)
             }
-            return PlainOutput { json in
+            return ClosureOutput { json in
                 json.member("Functions", objects: page)
-                if found.count > count, let last = page.last { json.member("NextMarker", last.content.name) }
+                if storedFunctions.count > count, let last = page.last { json.member("NextMarker", last.content.name) }
             }
         }
     }

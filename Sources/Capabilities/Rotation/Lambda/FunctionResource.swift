@@ -13,29 +13,32 @@ final class FunctionResource: CapabilityResource {
     /// A function's policy can only grant access, so it never restricts the root.
     func canRestrictRoot(_ call: Call) -> Bool { false }
 
-    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
-        try claim.require(of: rights, call)
+    func authorize(_ requirement: AccessRequirement, _ permissions: CallerPermissions, _ call: Call) throws(APIError)
+        -> Reply<Call>
+    {
+        try requirement.require(of: permissions, call)
         return .now(call)
     }
 
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+    func describe(_ call: Call, _ permissions: CallerPermissions, inputConditions: @escaping ConditionValues)
+        throws(APIError)
         -> ResourceDescription
     {
         let function = try call.store.runQuery { try $0.function(arn) }
         return ResourceDescription(
             name: ResourceName(arn: arn.description), displayName: arn.description, policy: function?.policy,
-            conditions: { key in input(key) ?? function?.condition(key) })
+            conditions: { key in inputConditions(key) ?? function?.condition(key) })
     }
 
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool { false }
 
     func isOutdated(by error: APIError) -> Bool { false }
 
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
+    func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?) {
         fields.add(.resource, arn.description)
     }
 }
 
 extension Resource {
-    static func function(_ arn: FunctionARN) -> Resource { .other(FunctionResource(arn)) }
+    static func function(_ arn: FunctionARN) -> Resource { .capability(FunctionResource(arn)) }
 }

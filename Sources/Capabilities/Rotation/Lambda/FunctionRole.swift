@@ -22,22 +22,24 @@ struct FunctionRole {
 
     /// - Throws: Lambda's error if the role does not exist in the function's account, or does not trust Lambda.
     init(of function: LambdaFunction, _ call: Call) throws(APIError) {
-        guard let identities = try call.services.identities.current(function.arn.key.account)?.identities,
+        guard let identities = try call.services.identities.currentAccount(function.arn.key.account)?.identities,
             let role = AssumableRole(function.content.role, in: identities),
             role.trusts(Self.service, for: function.arn.description, during: call)
         else { throw .roleNotForLambda }
-        source = role.source
+        source = role.sessionSource
         self.function = function.arn.key
     }
 
-    /// Issues credentials that stop working when the runner's claim ends or the runner's own key does.
+    /// Issues credentials that stop working when the runner's claim on the invocation ends, or when the runner's own
+    /// access key stops working.
     ///
     /// - Parameter secret: For a rotation step, the only secret that the credentials may change.
-    func session(for claim: Session.RunnerClaim?, until end: Timestamp, rotating secret: SecretARN?, _ call: Call)
+    func session(for claim: Session.RunnerClaim?, until expiresAt: Timestamp, rotating secret: SecretARN?, _ call: Call)
         throws(APIError) -> NewSession
     {
         var session = Session(
-            source, name: function.name, issuedAt: call.second, expiresAt: end.millisecondsSince1970 / 1_000)
+            source, name: function.name, issuedAt: call.epochSeconds, expiresAt: expiresAt.millisecondsSince1970 / 1_000
+        )
         session.policy = secret.map(Self.policy)
         session.runnerClaim = claim
         return try NewSession(session, in: function.account.description, call)
@@ -48,13 +50,14 @@ struct FunctionRole {
         throws(APIError)
     {
         let functionCall = try impersonating(call)
-        let directory = call.services.identities
-        guard let found = try? call.services.state.store.protection(of: secret),
-            let account = try directory.current(function.account),
-            let rights = CallerRights(functionCall.principal, in: account)
+        let identities = call.services.identities
+        guard let attributes = try? call.services.state.store.accessAttributes(of: secret),
+            let account = try identities.currentAccount(function.account),
+            let permissions = CallerPermissions(functionCall.principal, in: account)
         else { throw .secretNotFound }
-        let resource = Resource.secret(.local(secret), id: found.arn.description, facts: directory.facts(of: found))
-        let check = try AccessCheck(functionCall, rights, on: resource) { key in
+        let resource = Resource.secret(
+            .local(secret), id: attributes.arn.description, attributes: identities.attributes(of: attributes))
+        let check = try AccessCheck(functionCall, permissions, on: resource) { key in
             key == .known(.versionStage) ? stage.map { .text($0.rawValue) } : nil
         }
         for operation in operations { try check.require(Action("secretsmanager:\(operation)")) }
@@ -71,11 +74,12 @@ struct FunctionRole {
     /// - Throws: If the function's KMS key cannot decrypt the variables.
     func withDecryptedEnvironment(_ function: LambdaFunction, _ call: Call) throws(APIError) -> LambdaFunction {
         guard let key = function.content.environmentKey else { return function }
-        var runnable = function
+        var decryptedFunction = function
         var functionCall = try impersonating(call)
         functionCall.state.audit = call.state.audit
-        runnable.decryptedEnvironment = .success(try key.variables(of: function.arn, isGranted: true, functionCall))
-        return runnable
+        decryptedFunction.decryptedEnvironment = .success(
+            try key.decryptVariables(of: function.arn, isFunctionCaller: true, functionCall))
+        return decryptedFunction
     }
 
     /// Returns a copy of the call with the function's role as its principal.
@@ -112,15 +116,16 @@ struct FunctionRole {
 
     /// Rewrites a denial by a step's session policy to state the rule, because that policy is generated and users never
     /// see it.
-    static func explaining(_ refusal: String, of action: Action, to principal: Principal) -> String {
-        let ending = "with an explicit deny in a session policy"
-        guard refusal.hasSuffix(ending), principal.session?.policy?.hasPrefix(policyStart) == true else {
+    static func clarifyDenial(_ refusal: String, of action: Action, to principal: Principal) -> String {
+        let denialSuffix = "with an explicit deny in a session policy"
+        guard refusal.hasSuffix(denialSuffix), principal.session?.policy?.hasPrefix(policyPrefix) == true else {
             return refusal
         }
         let rule =
             action.name.hasPrefix("kms:")
             ? "use KMS keys only through Secrets Manager" : "read secrets, and change only the one that it rotates"
-        return refusal.dropLast(ending.count) + "because a rotation function may \(rule), whatever its role allows"
+        return refusal.dropLast(denialSuffix.count)
+            + "because a rotation function may \(rule), whatever its role allows"
     }
 
     /// The session policy of a rotation step. It uses explicit denies, because another secret's policy could grant what
@@ -129,10 +134,10 @@ struct FunctionRole {
     private static func policy(rotating secret: SecretARN) -> String {
         // No escaping is needed: neither the actions nor an ARN contain a character that is special in JSON or in
         // policies.
-        policyStart + "\"\(secret)\"}]}"
+        policyPrefix + "\"\(secret)\"}]}"
     }
 
-    private static let policyStart = """
+    private static let policyPrefix = """
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"},\
         {"Effect":"Deny","Action":"secretsmanager:CreateSecret","Resource":"*"},\
         {"Effect":"Deny","Action":"kms:*","Resource":"*","Condition":{"Null":{"kms:ViaService":"true"}}},\

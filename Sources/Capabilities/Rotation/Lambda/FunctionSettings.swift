@@ -17,15 +17,16 @@ struct FunctionSettings: InputStructure {
         "LAMBDA_TASK_ROOT", "LAMBDA_RUNTIME_DIR",
     ]
     private static let runtimes = (9...14).map { "python3.\($0)" } + ["provided", "provided.al2", "provided.al2023"]
-    private static let handler = StringShape(1...128, pattern: ShapePattern(#"[^\s]+"#) { $0.allSatisfy { $0 > 0x20 } })
+    private static let handlerShape = StringShape(
+        1...128, pattern: ShapePattern(#"[^\s]+"#) { $0.allSatisfy { $0 > 0x20 } })
 
     private struct Environment: InputStructure {
-        private static let characters = CharacterSet128(CharacterSet128.alphanumerics + "_")
-        private static let name = ShapePattern("[a-zA-Z]([a-zA-Z0-9_])+") { bytes in
-            bytes.count > 1 && bytes.allSatisfy(characters.contains) && Character(Unicode.Scalar(bytes[0])).isLetter
+        private static let nameCharacters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "_")
+        private static let namePattern = ShapePattern("[a-zA-Z]([a-zA-Z0-9_])+") { bytes in
+            bytes.count > 1 && bytes.allSatisfy(nameCharacters.contains) && Character(Unicode.Scalar(bytes[0])).isLetter
         }
 
-        private static let shape = StringMapShape(key: StringShape(pattern: name), value: StringShape())
+        private static let shape = StringMapShape(key: StringShape(pattern: namePattern), value: StringShape())
 
         let variables: [String: String]
 
@@ -38,11 +39,11 @@ struct FunctionSettings: InputStructure {
     private let runtime: String?
     private let handler: String?
     private let description: String?
-    private let timeout: Int64?
-    private let memory: Int64?
+    private let timeoutSeconds: Int64?
+    private let memoryMegabytes: Int64?
     private let environment: [String: String]?
     private let keyARN: String?
-    private let inert: InertSettings
+    private let inertSettings: InertSettings
     private let hasLayers: Bool
     private let isImage: Bool
     private let hasCodeSigning: Bool
@@ -50,51 +51,53 @@ struct FunctionSettings: InputStructure {
     init(reading members: inout Members) {
         role = members.optional("Role", Shapes.roleARN)
         runtime = members.optional("Runtime", StringShape(1...64))
-        handler = members.optional("Handler", Self.handler)
+        handler = members.optional("Handler", Self.handlerShape)
         description = members.optional("Description", StringShape(0...256))
-        timeout = members.optional("Timeout", IntegerShape(range: 1...900))
-        memory = members.optional("MemorySize", IntegerShape(range: 128...10_240))
+        timeoutSeconds = members.optional("Timeout", IntegerShape(range: 1...900))
+        memoryMegabytes = members.optional("MemorySize", IntegerShape(range: 128...10_240))
         environment = members.optional("Environment", StructureShape(Environment.self))?.variables
         hasLayers = members.optional("Layers", StringListShape(element: StringShape()))?.isEmpty == false
         keyARN = members.optional("KMSKeyArn", StringShape(0...2_048))
-        inert = InertSettings(reading: &members)
+        inertSettings = InertSettings(reading: &members)
         isImage = members.optional("PackageType", StringShape()) == "Image"
         hasCodeSigning = members.optional("CodeSigningConfigArn", StringShape())?.isEmpty == false
     }
 
     /// Setting a role requires `iam:PassRole`, since the caller can then act with that role's permissions.
-    var rights: [RequiredPermission] { [RequiredPermission("iam:PassRole", on: role)].compactMap { $0 } }
+    var requiredPermissions: [RequiredPermission] { [RequiredPermission("iam:PassRole", on: role)].compactMap { $0 } }
 
     func apply(to function: inout LambdaFunction, hasCode: Bool, _ call: Call) throws(APIError) {
         guard !hasLayers else {
             throw .invalidValue("This server has no layers. Put their files into the function's zip file.")
         }
-        // Ignoring the setting would let the caller believe that only signed code runs.
+        // Code signing is refused, because ignoring the setting would let the caller believe that only signed code
+        // runs.
         guard !hasCodeSigning else {
             throw .invalidValue("This server checks no signatures of code. Leave CodeSigningConfigArn out.")
         }
-        try inert.checkSize()
+        try inertSettings.checkSize()
         var content = function.content
         content.role = role ?? content.role
         content.runtime = runtime ?? content.runtime
         content.handler = handler ?? content.handler
         content.description = description ?? content.description
-        content.timeoutSeconds = timeout ?? content.timeoutSeconds
-        content.memoryMegabytes = memory ?? content.memoryMegabytes
-        // A node of the previous release would erase these settings the next time it changed the function.
+        content.timeoutSeconds = timeoutSeconds ?? content.timeoutSeconds
+        content.memoryMegabytes = memoryMegabytes ?? content.memoryMegabytes
+        // These settings are stored only once the upgrade is complete, because a node of the previous release would
+        // erase them the next time it changed the function.
         if try call.store.runQuery({ try $0.level() }) >= .v0_9 {
-            content.inertSettings = inert.merged(with: content.inertSettings)
+            content.inertSettings = inertSettings.merged(with: content.inertSettings)
         }
-        content.changedAt = call.millisecond
+        content.changedAt = call.epochMilliseconds
         if isImage, content.runtime.isEmpty { throw .noCode }
-        try Self.checkKind(of: content, hasCode: hasCode)
-        try Self.check(environment ?? [:])
+        try Self.checkRuntimeAndHandler(of: content, hasCode: hasCode)
+        try Self.checkEnvironment(environment ?? [:])
         function.content = content
         try function.setEnvironment(environment, keyARN: keyARN, call)
         if role != nil { _ = try FunctionRole(of: function, call) }
     }
 
-    private static func checkKind(of content: LambdaFunction.Content, hasCode: Bool) throws(APIError) {
+    private static func checkRuntimeAndHandler(of content: LambdaFunction.Content, hasCode: Bool) throws(APIError) {
         guard !content.runtime.isEmpty, !content.handler.isEmpty else {
             throw .invalidValue(
                 "Runtime and Handler are mandatory parameters for functions created with deployment packages.")
@@ -114,20 +117,20 @@ struct FunctionSettings: InputStructure {
         }
     }
 
-    private static func check(_ environment: [String: String]) throws(APIError) {
-        let start =
+    private static func checkEnvironment(_ environment: [String: String]) throws(APIError) {
+        let messagePrefix =
             "Lambda was unable to configure your environment variables because the environment variables you have provided"
         let reservedKeys = reservedVariables.intersection(environment.keys).sorted()
         guard reservedKeys.isEmpty else {
             throw .invalidValue(
-                "\(start) contains reserved keys that are currently not supported for modification. Reserved keys used in this request: "
+                "\(messagePrefix) contains reserved keys that are currently not supported for modification. Reserved keys used in this request: "
                     + reservedKeys.joined(separator: ", "))
         }
         guard environment.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= environmentByteCountMax else {
-            throw .invalidValue("\(start) exceeded the 4KB limit.")
+            throw .invalidValue("\(messagePrefix) exceeded the 4KB limit.")
         }
         guard !environment.values.contains(where: { $0.utf8.contains(0) }) else {
-            throw .invalidValue("\(start) contain a NUL character.")
+            throw .invalidValue("\(messagePrefix) contain a NUL character.")
         }
     }
 }

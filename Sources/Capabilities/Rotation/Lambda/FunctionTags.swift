@@ -4,11 +4,11 @@ internal import Policies
 internal import Secrets
 internal import State
 
-private let path = "/2017-03-31/tags/{FunctionName}"
+private let tagsPath = "/2017-03-31/tags/{FunctionName}"
 
 enum ListFunctionTags: FunctionQuery {
     static let name = "ListTags"
-    static let route = RESTRoute("GET", path)
+    static let route = RESTRoute("GET", tagsPath)
 
     static func write(_ function: LambdaFunction, to json: inout JSONWriter) {
         json.member("Tags", function.content.tags)
@@ -17,8 +17,8 @@ enum ListFunctionTags: FunctionQuery {
 
 enum TagFunction: FunctionOperation {
     static let name = "TagResource"
-    static let route = RESTRoute("POST", path, status: 204)
-    static let tags = StringMapShape(key: Shapes.tagKey, value: Shapes.tagValue, count: 0...100)
+    static let route = RESTRoute("POST", tagsPath, status: 204)
+    static let tagsShape = StringMapShape(key: Shapes.tagKey, value: Shapes.tagValue, count: 0...100)
 
     struct Input: FunctionInput {
         let target: FunctionTarget
@@ -26,20 +26,21 @@ enum TagFunction: FunctionOperation {
 
         init(reading members: inout Members) {
             target = FunctionTarget(reading: &members)
-            tags = members.required("Tags", TagFunction.tags)
+            tags = members.required("Tags", TagFunction.tagsShape)
         }
     }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.tags.condition(key) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
-        try call.changeFunction { function throws(APIError) in try function.add(input.tags) }.map { _ in NoOutput() }
+        try call.updateFunction { function throws(APIError) in try function.addTags(input.tags) }.map { _ in NoOutput()
+        }
     }
 }
 
 enum UntagFunction: FunctionOperation {
     static let name = "UntagResource"
-    static let route = RESTRoute("DELETE", path, status: 204)
+    static let route = RESTRoute("DELETE", tagsPath, status: 204)
 
     struct Input: FunctionInput {
         let target: FunctionTarget
@@ -56,19 +57,19 @@ enum UntagFunction: FunctionOperation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
-        try call.changeFunction { function in for key in input.keys { function.content.tags[key] = nil } }.map { _ in
+        try call.updateFunction { function in for key in input.keys { function.content.tags[key] = nil } }.map { _ in
             NoOutput()
         }
     }
 }
 
 extension LambdaFunction {
-    mutating func add(_ tags: [String: String]) throws(APIError) {
+    mutating func addTags(_ tags: [String: String]) throws(APIError) {
         content.tags.merge(tags) { $1 }
         guard content.tags.count <= StateLimits.tagsPerSecretMax else {
             throw .invalidValue("Number of tags exceeds resource tag limit.")
         }
-        // Policies match tag keys case-insensitively, and could not tell such keys apart.
+        // Rejects keys that differ only in case, because policies match tag keys case-insensitively.
         guard Set(content.tags.keys.map { $0.lowercased() }).count == content.tags.count else {
             throw .invalidValue("Two tag keys differ only in the case of their letters.")
         }

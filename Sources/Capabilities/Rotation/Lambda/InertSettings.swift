@@ -9,8 +9,8 @@ internal import JSON
 struct InertSettings: Codable, InputStructure {
     /// AWS's patterns are not checked, because a stack that is applied here has no real subnets, queues or file systems
     /// to name.
-    private static let id = StringShape(0...256)
-    private static let arn = StringShape(0...2_048)
+    private static let idShape = StringShape(0...256)
+    private static let arnShape = StringShape(0...2_048)
     /// AWS's size limit for `ImageConfig`.
     private static let imageByteCountMax = 16 << 10
 
@@ -20,9 +20,11 @@ struct InertSettings: Codable, InputStructure {
         let allowsIPv6: Bool
 
         init(reading members: inout Members) {
-            subnets = members.optional("SubnetIds", StringListShape(count: 0...16, element: InertSettings.id)) ?? []
+            subnets =
+                members.optional("SubnetIds", StringListShape(count: 0...16, element: InertSettings.idShape)) ?? []
             securityGroups =
-                members.optional("SecurityGroupIds", StringListShape(count: 0...5, element: InertSettings.id)) ?? []
+                members.optional("SecurityGroupIds", StringListShape(count: 0...5, element: InertSettings.idShape))
+                ?? []
             allowsIPv6 = members.flag("Ipv6AllowedForDualStack")
         }
     }
@@ -32,7 +34,7 @@ struct InertSettings: Codable, InputStructure {
         let mountPath: String
 
         init(reading members: inout Members) {
-            arn = members.required("Arn", InertSettings.arn)
+            arn = members.required("Arn", InertSettings.arnShape)
             mountPath = members.required("LocalMountPath", StringShape(0...160))
         }
 
@@ -65,9 +67,9 @@ struct InertSettings: Codable, InputStructure {
         var byteCount: Int { (entryPoint + command + [directory]).reduce(0) { $0 + $1.utf8.count } }
 
         init(reading members: inout Members) {
-            let words = StringListShape(count: 0...1_500, element: StringShape())
-            entryPoint = members.optional("EntryPoint", words) ?? []
-            command = members.optional("Command", words) ?? []
+            let argumentsShape = StringListShape(count: 0...1_500, element: StringShape())
+            entryPoint = members.optional("EntryPoint", argumentsShape) ?? []
+            command = members.optional("Command", argumentsShape) ?? []
             directory = members.optional("WorkingDirectory", StringShape(0...1_000)) ?? ""
         }
 
@@ -86,7 +88,7 @@ struct InertSettings: Codable, InputStructure {
         var isEmpty: Bool { keyARN.isEmpty && retentionDays == nil && timeoutSeconds == nil }
 
         init(reading members: inout Members) {
-            keyARN = members.optional("KMSKeyArn", InertSettings.arn) ?? ""
+            keyARN = members.optional("KMSKeyArn", InertSettings.arnShape) ?? ""
             retentionDays = members.optional("RetentionPeriodInDays", IntegerShape())
             timeoutSeconds = members.optional("ExecutionTimeout", IntegerShape())
         }
@@ -105,7 +107,7 @@ struct InertSettings: Codable, InputStructure {
         let gibibytesPerCPU: String?
 
         init(reading members: inout Members) {
-            provider = members.optional("CapacityProviderArn", InertSettings.arn) ?? ""
+            provider = members.optional("CapacityProviderArn", InertSettings.arnShape) ?? ""
             concurrency = members.optional("PerExecutionEnvironmentMaxConcurrency", IntegerShape())
             gibibytesPerCPU = members.optional("ExecutionEnvironmentMemoryGiBPerVCpu", NumberTextShape())
         }
@@ -124,8 +126,8 @@ struct InertSettings: Codable, InputStructure {
         let alias: String
 
         init(reading members: inout Members) {
-            arn = members.optional("RuntimeArn", InertSettings.arn) ?? ""
-            alias = members.optional("RuntimeAlias", InertSettings.id) ?? ""
+            arn = members.optional("RuntimeArn", InertSettings.arnShape) ?? ""
+            alias = members.optional("RuntimeAlias", InertSettings.idShape) ?? ""
         }
 
         func write(to json: inout JSONWriter) {
@@ -154,7 +156,7 @@ struct InertSettings: Codable, InputStructure {
         network = members.optional("VpcConfig", StructureShape(Network.self))
         fileSystems = members.optional("FileSystemConfigs", StructureListShape(FileSystem.self, count: 0...1))
         logging = members.optional("LoggingConfig", StructureShape(Logging.self))
-        deadLetterTarget = members.optional("DeadLetterConfig", WrappedShape("TargetArn", Self.arn, default: ""))
+        deadLetterTarget = members.optional("DeadLetterConfig", WrappedShape("TargetArn", Self.arnShape, default: ""))
         tracingMode = members.optional(
             "TracingConfig",
             WrappedShape("Mode", StringShape(oneOf: ["Active", "PassThrough"]), default: "PassThrough"))
@@ -166,10 +168,10 @@ struct InertSettings: Codable, InputStructure {
             "TenancyConfig", WrappedShape("TenantIsolationMode", StringShape(oneOf: ["PER_TENANT"]), default: ""))
         image = members.optional("ImageConfig", StructureShape(Image.self))
         durability = members.optional("DurableConfig", StructureShape(Durability.self))
-        let instances = WrappedShape(
+        let capacityShape = WrappedShape(
             "LambdaManagedInstancesCapacityProviderConfig", StructureShape(Capacity.self), default: Capacity.placeholder
         )
-        capacity = members.optional("CapacityProviderConfig", instances)
+        capacity = members.optional("CapacityProviderConfig", capacityShape)
         customRuntime = members.optional("RuntimeConfig", StructureShape(CustomRuntime.self))
         acceleratorMemory = members.optional(
             "AcceleratorConfig", WrappedShape("AcceleratorMemorySize", IntegerShape(), default: 0))
@@ -184,21 +186,21 @@ struct InertSettings: Codable, InputStructure {
 
     /// Returns these settings, with the values from `old` for those that the request omitted.
     func merged(with old: InertSettings?) -> InertSettings {
-        var all = self
-        all.network = network ?? old?.network
-        all.fileSystems = fileSystems ?? old?.fileSystems
-        all.logging = logging ?? old?.logging
-        all.deadLetterTarget = deadLetterTarget ?? old?.deadLetterTarget
-        all.tracingMode = tracingMode ?? old?.tracingMode
-        all.storageMegabytes = storageMegabytes ?? old?.storageMegabytes
-        all.snapStart = snapStart ?? old?.snapStart
-        all.tenantIsolation = tenantIsolation ?? old?.tenantIsolation
-        all.image = image ?? old?.image
-        all.durability = durability ?? old?.durability
-        all.capacity = capacity ?? old?.capacity
-        all.customRuntime = customRuntime ?? old?.customRuntime
-        all.acceleratorMemory = acceleratorMemory ?? old?.acceleratorMemory
-        return all
+        var result = self
+        result.network = network ?? old?.network
+        result.fileSystems = fileSystems ?? old?.fileSystems
+        result.logging = logging ?? old?.logging
+        result.deadLetterTarget = deadLetterTarget ?? old?.deadLetterTarget
+        result.tracingMode = tracingMode ?? old?.tracingMode
+        result.storageMegabytes = storageMegabytes ?? old?.storageMegabytes
+        result.snapStart = snapStart ?? old?.snapStart
+        result.tenantIsolation = tenantIsolation ?? old?.tenantIsolation
+        result.image = image ?? old?.image
+        result.durability = durability ?? old?.durability
+        result.capacity = capacity ?? old?.capacity
+        result.customRuntime = customRuntime ?? old?.customRuntime
+        result.acceleratorMemory = acceleratorMemory ?? old?.acceleratorMemory
+        return result
     }
 
     /// Writes these settings as members of `FunctionConfiguration`.
@@ -264,7 +266,7 @@ private struct NumberTextShape: Shape {
 private struct WrappedShape<Content: Shape>: Shape {
     private let name: String
     private let content: Content
-    /// Also the value of an empty structure.
+    /// The shape's placeholder, which is also the value of a structure that lacks the member.
     let placeholder: Content.Value
 
     init(_ name: String, _ content: Content, default value: Content.Value) {

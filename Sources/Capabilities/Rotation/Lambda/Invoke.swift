@@ -11,7 +11,7 @@ internal import TLS
 enum Invoke: FunctionOperation {
     static let name = "Invoke"
     static let action = "InvokeFunction"
-    static let right = "lambda:InvokeFunction"
+    static let iamAction = "lambda:InvokeFunction"
     static let route = RESTRoute("POST", "/2015-03-31/functions/{FunctionName}/invocations")
     /// How long a caller waits for a runner to claim the invocation.
     private static let claimTimeout = TimeAmount.seconds(20)
@@ -56,12 +56,14 @@ enum Invoke: FunctionOperation {
             // them.
             let key = InvocationKey(
                 account: call.account, function: arn.key.name, number: SecureRandom.identifier().low | 1 << 63)
-            let isAwaited = input.type != "Event"
+            let isSynchronous = input.type != "Event"
             let command = FunctionCommand.invoke(
-                function: key.function, number: key.number, payload: input.payload, isAwaited: isAwaited)
+                function: key.function, number: key.number, payload: input.payload, isAwaited: isSynchronous)
             return try call.propose(command).flatMap { _ throws(APIError) in
-                guard isAwaited else { return .now(Output(status: 202)) }
-                return try awaitResult(of: key, function, call).map { Output(result: $0, includesLog: input.wantsLog) }
+                guard isSynchronous else { return .now(Output(status: 202)) }
+                return try waitForResult(of: key, function, call).map {
+                    Output(result: $0, includesLog: input.wantsLog)
+                }
             }
         }
     }
@@ -75,29 +77,30 @@ enum Invoke: FunctionOperation {
         throw .invalidValue("A built-in function takes steps from rotations alone. Call RotateSecret.")
     }
 
-    private static func awaitResult(of key: InvocationKey, _ function: LambdaFunction, _ call: Call) throws(APIError)
+    private static func waitForResult(of key: InvocationKey, _ function: LambdaFunction, _ call: Call) throws(APIError)
         -> Reply<InvocationResult>
     {
         // The function runs even if the client disconnects. Ending the wait on disconnect would remove the invocation
         // too early.
-        try call.wait(until: .now() + claimTimeout, endsWithClient: false) { try $0.invocation(key)?.claim }.flatMap {
-            claim throws(APIError) in
-            let deadline = NIODeadline.now() + .seconds(claim == nil ? 0 : function.claimSeconds)
-            return try call.wait(until: deadline, endsWithClient: false) { store -> InvocationResult? in
-                guard case .answer(let result)? = try store.invocation(key)?.purpose else { return nil }
-                return result
-            }.map { result throws(APIError) in
-                // If this proposal is lost, the invocation still expires at its deadline.
-                call.proposeCleanup(.forget(key))
-                if let claim {
+        try call.wait(until: .now() + claimTimeout, cancelsOnDisconnect: false) { try $0.invocation(key)?.claim }
+            .flatMap {
+                claim throws(APIError) in
+                let deadline = NIODeadline.now() + .seconds(claim == nil ? 0 : function.claimDurationSeconds)
+                return try call.wait(until: deadline, cancelsOnDisconnect: false) { store -> InvocationResult? in
+                    guard case .pendingResult(let result)? = try store.invocation(key)?.purpose else { return nil }
                     return result
-                        ?? .failure("Runtime.Unknown", "The runner '\(claim.runner)' has not reported in time.")
+                }.map { result throws(APIError) in
+                    // If this proposal is lost, the invocation still expires at its deadline.
+                    call.proposeCleanup(.removeInvocation(key))
+                    if let claim {
+                        return result
+                            ?? .failure("Runtime.Unknown", "The runner '\(claim.runnerName)' has not reported in time.")
+                    }
+                    throw APIError(
+                        .lambda(.conflict),
+                        "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
                 }
-                throw APIError(
-                    .lambda(.conflict),
-                    "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
             }
-        }
     }
 
     // MARK: Members carried in headers or as the whole body

@@ -14,13 +14,13 @@ extension Service {
             ListFunctionTags.self, TagFunction.self, UntagFunction.self,
             Invoke.self,
         ],
-        writes: .afterBarrier,
-        recorded: RecordedParameters(
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters(
             """
             Action Architectures Description DryRun FunctionName Handler InvocationType KMSKeyArn MaxItems MemorySize Principal Role Runtime
             SourceAccount SourceArn StatementId Tags Timeout
             """),
-        secretMembers: Shapes.secretMembers, components: [KMSKeyCache.self])
+        secretMembers: Shapes.secretMembers, requiredComponents: [KMSKeyCache.self])
 }
 
 /// Error codes that only Lambda has, or that have a different HTTP status in Lambda.

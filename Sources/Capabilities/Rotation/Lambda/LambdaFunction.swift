@@ -78,10 +78,10 @@ extension LambdaFunction: OutputStructure {
         json.member("Description", content.description)
         json.member("Timeout", content.timeoutSeconds)
         json.member("MemorySize", content.memoryMegabytes)
-        let changed = Date(timeIntervalSince1970: Double(content.changedAt) / 1_000)
+        let lastModified = Date(timeIntervalSince1970: Double(content.changedAt) / 1_000)
         json.member(
             "LastModified",
-            String(Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(changed).dropLast()) + "+0000")
+            String(Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(lastModified).dropLast()) + "+0000")
         json.member("Version", FunctionARN.latest)
         json.member("RevisionId", revision.rawValue)
         json.member("State", "Active")

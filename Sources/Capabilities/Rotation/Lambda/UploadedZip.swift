@@ -12,32 +12,32 @@ final class UploadedZip: UploadedMember {
     private static let backslash = UInt8(ascii: "\\")
 
     private let upload: Upload
-    private let text: Range<Int>
+    private let base64Range: Range<Int>
     /// The length of the zip file, once it has overwritten the base64 text. Cached because a retried call must not
     /// decode twice.
     private let decodeResult = Mutex<Result<Int, APIError>?>(nil)
 
-    private init(_ upload: Upload, text: Range<Int>) {
+    private init(_ upload: Upload, base64Range: Range<Int>) {
         self.upload = upload
-        self.text = text
+        self.base64Range = base64Range
     }
 
     /// - Returns: The zip file, and a copy of the body in which `ZipFile` is empty.
     /// - Throws: RequestEntityTooLargeException if that copy still exceeds the normal body limit.
     static func split(_ upload: Upload) throws(APIError) -> (member: UploadedZip, others: SecretBytes) {
         try upload.withBytes { body throws(APIError) in
-            guard let text = findBase64Range(in: UnsafeRawBufferPointer(body)),
-                body.count - text.count <= HTTPLimits.bodyBytesMax
+            guard let base64Range = findBase64Range(in: UnsafeRawBufferPointer(body)),
+                body.count - base64Range.count <= HTTPLimits.bodyBytesMax
             else {
                 throw APIError(
                     .tooLarge, "The members other than ZipFile may have \(HTTPLimits.bodyBytesMax) bytes together.")
             }
-            let others = SecretBytes(count: body.count - text.count) { others in
-                others.copyMemory(from: UnsafeRawBufferPointer(rebasing: body[..<text.lowerBound]))
-                UnsafeMutableRawBufferPointer(rebasing: others[text.lowerBound...])
-                    .copyMemory(from: UnsafeRawBufferPointer(rebasing: body[text.upperBound...]))
+            let remainingBody = SecretBytes(count: body.count - base64Range.count) { remainingBody in
+                remainingBody.copyMemory(from: UnsafeRawBufferPointer(rebasing: body[..<base64Range.lowerBound]))
+                UnsafeMutableRawBufferPointer(rebasing: remainingBody[base64Range.lowerBound...])
+                    .copyMemory(from: UnsafeRawBufferPointer(rebasing: body[base64Range.upperBound...]))
             }
-            return (UploadedZip(upload, text: text), others)
+            return (UploadedZip(upload, base64Range: base64Range), remainingBody)
         }
     }
 
@@ -80,12 +80,12 @@ final class UploadedZip: UploadedMember {
     func decode() throws(APIError) -> ZipFile {
         let result = decodeResult.withLock { decodeResult -> Result<Int, APIError> in
             if let decodeResult { return decodeResult }
-            let result = upload.withBytes { Self.decode(UnsafeMutableRawBufferPointer(rebasing: $0[text])) }
-            if case .success(let count) = result { upload.discard(after: text.lowerBound + count) }
+            let result = upload.withBytes { Self.decode(UnsafeMutableRawBufferPointer(rebasing: $0[base64Range])) }
+            if case .success(let count) = result { upload.discard(after: base64Range.lowerBound + count) }
             decodeResult = result
             return result
         }
-        return .uploaded(upload, text.lowerBound..<text.lowerBound + (try result.get()))
+        return .uploaded(upload, base64Range.lowerBound..<base64Range.lowerBound + (try result.get()))
     }
 
     private static func decode(_ text: UnsafeMutableRawBufferPointer) -> Result<Int, APIError> {
@@ -101,27 +101,27 @@ final class UploadedZip: UploadedMember {
     /// - Returns: The new length, or nil if an escape does not stand for an ASCII character.
     private static func unescape(_ text: UnsafeMutableRawBufferPointer) -> Int? {
         guard let base = text.baseAddress, memchr(base, CInt(backslash), text.count) != nil else { return text.count }
-        var read = 0
-        var written = 0
-        while read < text.count {
-            var byte = text[read]
+        var readIndex = 0
+        var writeIndex = 0
+        while readIndex < text.count {
+            var byte = text[readIndex]
             if byte != backslash {
-                read += 1
-            } else if text[read...].starts(with: #"\/"#.utf8) {
+                readIndex += 1
+            } else if text[readIndex...].starts(with: #"\/"#.utf8) {
                 byte = UInt8(ascii: "/")
-                read += 2
+                readIndex += 2
             } else {
-                guard text.count - read >= 6, text[read...].starts(with: #"\u00"#.utf8),
-                    let high = PercentEncoding.value(of: text[read + 4]),
-                    let low = PercentEncoding.value(of: text[read + 5])
+                guard text.count - readIndex >= 6, text[readIndex...].starts(with: #"\u00"#.utf8),
+                    let high = PercentEncoding.value(of: text[readIndex + 4]),
+                    let low = PercentEncoding.value(of: text[readIndex + 5])
                 else { return nil }
                 byte = high << 4 | low
-                read += 6
+                readIndex += 6
             }
-            text[written] = byte
-            written += 1
+            text[writeIndex] = byte
+            writeIndex += 1
         }
-        return written
+        return writeIndex
     }
 }
 

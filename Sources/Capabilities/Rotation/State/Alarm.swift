@@ -12,39 +12,40 @@ struct Alarm {
     }
 
     private let kind: Kind
-    private let number: UInt64
+    /// Makes the row's key unique: the secret number, the invocation number or the upload's nonce.
+    private let targetNumber: UInt64
     /// The encoded key of the rotation, invocation or upload that the alarm refers to.
-    fileprivate var subject: [UInt8] = []
+    fileprivate var encodedTarget: [UInt8] = []
 
     /// Fires when a rotation, or its next attempt, is due.
     static func rotation(_ record: SecretRecord) -> Alarm {
-        var alarm = Alarm(kind: .rotation, number: record.number)
-        alarm.subject.write(record.account)
-        alarm.subject.write(record.reference)
+        var alarm = Alarm(kind: .rotation, targetNumber: record.number)
+        alarm.encodedTarget.write(record.account)
+        alarm.encodedTarget.write(record.reference)
         return alarm
     }
 
     /// Fires when an invocation reaches its deadline.
     static func invocation(_ key: InvocationKey) -> Alarm {
-        var alarm = Alarm(kind: .invocation, number: key.number)
-        alarm.subject.write(key)
+        var alarm = Alarm(kind: .invocation, targetNumber: key.number)
+        alarm.encodedTarget.write(key)
         return alarm
     }
 
     /// Fires when uploaded code is still not attached to a function at its deadline.
     static func upload(_ id: CodeID, of account: AccountID) -> Alarm {
-        var alarm = Alarm(kind: .upload, number: id.nonce)
-        alarm.subject.write(account)
-        alarm.subject.write(id)
+        var alarm = Alarm(kind: .upload, targetNumber: id.nonce)
+        alarm.encodedTarget.write(account)
+        alarm.encodedTarget.write(id)
         return alarm
     }
 
     /// Builds a rotation's alarm for key lookup only, when just the secret's number is known.
-    fileprivate static func rotation(number: UInt64) -> Alarm { Alarm(kind: .rotation, number: number) }
+    fileprivate static func rotation(number: UInt64) -> Alarm { Alarm(kind: .rotation, targetNumber: number) }
 
     /// Writes the row directly, bypassing the Raft log. Used by salvage.
     func store(at time: Timestamp, in tables: StateTables, _ txn: inout WriteTransaction) throws {
-        let subject = subject
+        let subject = encodedTarget
         try tables.alarms.raw.put(key(at: time).span.bytes, subject.span.bytes, in: &txn)
     }
 
@@ -52,7 +53,7 @@ struct Alarm {
         ShortBytes {
             $0.write(time)
             $0.write(kind.rawValue)
-            $0.write(number)
+            $0.write(targetNumber)
         }
     }
 }
@@ -65,19 +66,19 @@ extension Transition {
         guard old != new else { return }
         if let old { try delete(tables.alarms, key: alarm.key(at: old).span.bytes, in: &txn) }
         if let new {
-            try put(tables.alarms, key: alarm.key(at: new).span.bytes, value: alarm.subject.span.bytes, in: &txn)
+            try put(tables.alarms, key: alarm.key(at: new).span.bytes, value: alarm.encodedTarget.span.bytes, in: &txn)
         }
     }
 }
 
 extension StateStore {
     /// Returns the secret with that number, if its rotation has an alarm at `time`.
-    func secretOfAlarm(_ number: UInt64, at time: Timestamp, in txn: borrowing ReadTransaction) throws
+    func secretOfAlarm(_ secretNumber: UInt64, at time: Timestamp, in txn: borrowing ReadTransaction) throws
         -> SecretReference?
     {
-        let key = Alarm.rotation(number: number).key(at: time)
-        guard let subject = try tables.alarms.raw.get(key.span.bytes, in: txn) else { return nil }
-        return try ByteReader.decode(subject) { reader throws(DecodingFailure) in
+        let key = Alarm.rotation(number: secretNumber).key(at: time)
+        guard let encodedTarget = try tables.alarms.raw.get(key.span.bytes, in: txn) else { return nil }
+        return try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
             _ = try reader.account()
             return try reader.reference()
         }
@@ -87,21 +88,23 @@ extension StateStore {
     /// skipped during the ``RestorePause``.
     func dueCommands(by now: Timestamp, limit: Int) throws -> [(account: AccountID, command: Command)] {
         try environment.read { txn in
-            var due: [(account: AccountID, command: Command)] = []
+            var commands: [(account: AccountID, command: Command)] = []
             let isPaused = try areRotationsPaused(in: txn)
-            try tables.alarms.raw.forEach(in: txn) { key, subject in
+            try tables.alarms.raw.forEach(in: txn) { key, encodedTarget in
                 let (time, kind): (Timestamp, Alarm.Kind) = try ByteReader.decode(key) {
                     reader throws(DecodingFailure) in
                     defer { reader.skipRest() }
                     return (try reader.timestamp(), try reader.enumCase())
                 }
-                guard due.count < limit, time <= now else { return .stop }
+                guard commands.count < limit, time <= now else { return .stop }
                 if isPaused, kind == .rotation { return .continue }
-                due.append(
-                    try ByteReader.decode(subject) { reader throws(DecodingFailure) in try reader.command(for: kind) })
+                commands.append(
+                    try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
+                        try reader.command(for: kind)
+                    })
                 return .continue
             }
-            return due
+            return commands
         }
     }
 }
@@ -111,11 +114,11 @@ extension ByteReader {
         account: AccountID, command: Command
     ) {
         switch kind {
-        case .rotation: return (try account(), .rotation(try reference(), .wake(token: .random())))
+        case .rotation: return (try account(), .rotation(try reference(), .startIfDue(token: .random())))
         case .upload: return (try account(), .function(.dropUpload(try codeID())))
         case .invocation:
             let key = try invocationKey()
-            return (key.account, .function(.expire(key)))
+            return (key.account, .function(.expireInvocation(key)))
         }
     }
 }

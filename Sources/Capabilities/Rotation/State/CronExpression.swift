@@ -4,7 +4,7 @@ internal import Encodings
 /// hours only, every year, in UTC.
 struct CronExpression: Sendable {
     /// Days of the week are numbered from 1 (Sunday).
-    private enum Days {
+    private enum DaySelector {
         case ofMonth([Int])
         case lastOfMonth
         case ofWeek([Int])
@@ -21,7 +21,7 @@ struct CronExpression: Sendable {
     /// Sorted in ascending order.
     let hours: [Int]
     private let months: [Int]
-    private let days: Days
+    private let days: DaySelector
 
     /// - Parameter fields: The fields between the parentheses, in upper case.
     init(_ fields: [Substring]) throws(ScheduleError) {
@@ -36,13 +36,13 @@ struct CronExpression: Sendable {
         days = fields[2] == "?" ? try Self.days(ofWeek: fields[4]) : try Self.days(ofMonth: fields[2])
     }
 
-    private static func days(ofMonth text: Substring) throws(ScheduleError) -> Days {
+    private static func days(ofMonth text: Substring) throws(ScheduleError) -> DaySelector {
         if text == "L" { return .lastOfMonth }
         if text.hasSuffix("L"), CronField.weekdays.names.contains(text.dropLast()) { return try days(ofWeek: text) }
         return .ofMonth(try CronField.days.values(text))
     }
 
-    private static func days(ofWeek text: Substring) throws(ScheduleError) -> Days {
+    private static func days(ofWeek text: Substring) throws(ScheduleError) -> DaySelector {
         if text == "L" { return .ofWeek([7]) }
         if text.hasSuffix("L") { return .last(weekday: try CronField.weekdays.value(text.dropLast())) }
         let parts = text.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
@@ -57,7 +57,9 @@ struct CronExpression: Sendable {
     /// with February 30.
     func nextHour(after hour: Int64) -> Int64? {
         for day in hour / 24...hour / 24 + Self.daysSearchedMax where matches(day) {
-            if let found = hours.lazy.map({ day * 24 + Int64($0) }).first(where: { $0 > hour }) { return found }
+            if let matchingHour = hours.lazy.map({ day * 24 + Int64($0) }).first(where: { $0 > hour }) {
+                return matchingHour
+            }
         }
         return nil
     }
@@ -66,13 +68,13 @@ struct CronExpression: Sendable {
         let date = CivilDate(daysSince1970: day)
         guard months.contains(date.month) else { return false }
         // 1970 began on a Thursday.
-        let today = Int((day + 4) % 7) + 1
+        let dayOfWeek = Int((day + 4) % 7) + 1
         return switch days {
         case .ofMonth(let days): days.contains(date.day)
         case .lastOfMonth: CivilDate(daysSince1970: day + 1).day == 1
-        case .ofWeek(let days): days.contains(today)
-        case .nth(let count, let weekday): today == weekday && (date.day + 6) / 7 == count
-        case .last(let weekday): today == weekday && CivilDate(daysSince1970: day + 7).month != date.month
+        case .ofWeek(let days): days.contains(dayOfWeek)
+        case .nth(let count, let weekday): dayOfWeek == weekday && (date.day + 6) / 7 == count
+        case .last(let weekday): dayOfWeek == weekday && CivilDate(daysSince1970: day + 7).month != date.month
         }
     }
 }
@@ -116,9 +118,9 @@ private struct CronField {
         var first = range.lowerBound
         var last = range.upperBound
         if parts[0] != "*", !(hasStep && parts[0].isEmpty) {
-            let ends = parts[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
-            first = try value(ends[0])
-            if ends.count == 2 || !hasStep { last = try value(ends[ends.count - 1]) }
+            let bounds = parts[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+            first = try value(bounds[0])
+            if bounds.count == 2 || !hasStep { last = try value(bounds[bounds.count - 1]) }
         }
         return stride(from: first, through: last < first ? last + range.count : last, by: step).map {
             $0 > range.upperBound ? $0 - range.count : $0

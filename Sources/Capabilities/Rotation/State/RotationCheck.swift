@@ -23,7 +23,8 @@ extension SecretRotation {
         run.flatMap { !$0.isTest && ($0.failureCount > 0 || $0.phase == .paused) ? $0 : nil }
     }
 
-    /// Whether `setSecret` has succeeded for the current run. Relies on ``retainKeyEvents(of:)``.
+    /// Whether `setSecret` has succeeded for the current run. Its event is still there, because
+    /// ``retainEssentialEvents(of:)`` keeps it from being evicted.
     package var hasSetPassword: Bool {
         events.contains { $0.token == run?.token && $0.kind == .stepDone && $0.step == .setSecret }
     }
@@ -39,16 +40,17 @@ extension SecretRotation {
 
     /// Keeps two events of the current run that retries and checks would otherwise evict: the successful `setSecret`
     /// and the last error. The oldest other events are dropped instead.
-    mutating func retainKeyEvents(of old: SecretRotation) {
+    mutating func retainEssentialEvents(of old: SecretRotation) {
         guard let token = run?.token, events.count == StateLimits.rotationEventsMax else { return }
-        let all = old.events.filter { !events.contains($0) } + events
-        let runIndices = all.indices.filter { all[$0].token == token }
-        let kept = [
-            runIndices.last { all[$0].kind == .stepDone && all[$0].step == .setSecret },
-            runIndices.last { all[$0].kind == .stepFailed },
+        let allEvents = old.events.filter { !events.contains($0) } + events
+        let runIndices = allEvents.indices.filter { allEvents[$0].token == token }
+        let essentialIndices = [
+            runIndices.last { allEvents[$0].kind == .stepDone && allEvents[$0].step == .setSecret },
+            runIndices.last { allEvents[$0].kind == .stepFailed },
         ]
-        let dropped = all.indices.filter { !kept.contains($0) }.prefix(all.count - events.count)
-        events = all.indices.filter { !dropped.contains($0) }.map { all[$0] }
+        let droppedIndices = allEvents.indices.filter { !essentialIndices.contains($0) }.prefix(
+            allEvents.count - events.count)
+        events = allEvents.indices.filter { !droppedIndices.contains($0) }.map { allEvents[$0] }
     }
 
     /// Starts a check. If one is already pending for the same function, the caller shares it.

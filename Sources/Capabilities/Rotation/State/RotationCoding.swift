@@ -30,10 +30,10 @@ extension ByteWriter {
         case .cancel: write(UInt8(3))
         case .retry: write(UInt8(4))
         case .abandon: write(UInt8(5))
-        case .wake(let token):
+        case .startIfDue(let token):
             write(UInt8(6))
             write(token)
-        case .check(let function, let version):
+        case .beginCheck(let function, let version):
             write(UInt8(7))
             write(function)
             write(version)
@@ -112,8 +112,8 @@ extension ByteReader {
         case 3: .cancel
         case 4: .retry
         case 5: .abandon
-        case 6: .wake(token: try versionID())
-        case 7: .check(function: try functionNameOrARN(), version: try versionID())
+        case 6: .startIfDue(token: try versionID())
+        case 7: .beginCheck(function: try functionNameOrARN(), version: try versionID())
         default: throw .unknownValue
         }
     }

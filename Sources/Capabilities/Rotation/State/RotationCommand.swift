@@ -16,9 +16,9 @@ package enum RotationCommand: Equatable, Sendable {
     case abandon
     /// Proposed by the leader: starts the rotation or attempt that is due at the mutation's time. A duplicate finds
     /// nothing due and has no effect.
-    case wake(token: VersionID)
+    case startIfDue(token: VersionID)
     /// Begins a ``RotationCheck``.
-    case check(function: String, version: VersionID)
+    case beginCheck(function: String, version: VersionID)
 
     package enum Start: Equatable, Sendable {
         case now(token: VersionID)

@@ -24,9 +24,9 @@ struct RotationGroup: RowGroup {
     static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
         throws -> [Self: Timestamp]
     {
-        let rotation = try store.rotation(
+        let rotation = try store.decodeRotation(
             in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
-        // Replica secrets are skipped too, since their function is in another region.
+        // Skips disabled rotations, and also replica secrets, whose function ARN names another region.
         guard let settings = rotation.settings, settings.isEnabled,
             let account = FunctionARN(settings.function, in: store.scope)?.key.account
         else { return [:] }
@@ -58,10 +58,13 @@ extension StateStore {
     func rotationWithARN(
         row key: [UInt8], of account: AccountID, in txn: borrowing ReadTransaction
     ) throws -> (rotation: SecretRotation, arn: SecretARN)? {
-        guard let number = StateKeys.number(decoding: key.span.bytes), let rotation = try rotation(of: number, in: txn)
+        guard let secretNumber = StateKeys.number(decoding: key.span.bytes),
+            let rotation = try rotation(of: secretNumber, in: txn)
         else { return nil }
         var secret: SecretReference?
-        if let due = rotation.dueAt(secret: number) { secret = try secretOfAlarm(number, at: due, in: txn) }
+        if let dueTime = rotation.dueAt(secret: secretNumber) {
+            secret = try secretOfAlarm(secretNumber, at: dueTime, in: txn)
+        }
         if secret == nil, let key = rotation.invocation ?? rotation.check?.invocation {
             secret = try invocation(key, in: txn)?.secret
         }

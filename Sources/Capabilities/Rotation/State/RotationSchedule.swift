@@ -31,8 +31,8 @@ package struct RotationSchedule: Sendable {
         case cron(CronExpression)
     }
 
-    private static let hour: Int64 = 3_600
-    private static let day = 24 * hour
+    private static let secondsPerHour: Int64 = 3_600
+    private static let secondsPerDay = 24 * secondsPerHour
     private static let hoursApartMin: Int64 = 4
     private static let daysApartMax: Int64 = 1_000
 
@@ -45,7 +45,7 @@ package struct RotationSchedule: Sendable {
                 try Self.rate(Int64(rules.days ?? 0), "DAYS")
             }
         let (defaultSeconds, maxSeconds) = try Self.windowSeconds(of: recurrence)
-        let requestedSeconds = rules.duration.map { Int64(UInt8($0.dropLast()) ?? 0) * Self.hour }
+        let requestedSeconds = rules.duration.map { Int64(UInt8($0.dropLast()) ?? 0) * Self.secondsPerHour }
         guard requestedSeconds != 0 else { throw ScheduleError("Duration must be at least 1h.") }
         windowSeconds = requestedSeconds ?? defaultSeconds
         guard windowSeconds <= maxSeconds else {
@@ -71,7 +71,7 @@ package struct RotationSchedule: Sendable {
         switch (unit.hasSuffix("S") ? unit.dropLast() : unit, count) {
         case ("DAY", 1...daysApartMax): .days(count)
         case ("HOUR", hoursApartMin...24 * daysApartMax): .hours(count)
-        case ("SECOND", 1...day): .seconds(count)
+        case ("SECOND", 1...secondsPerDay): .seconds(count)
         default: throw rateOutOfRange
         }
     }
@@ -81,16 +81,16 @@ package struct RotationSchedule: Sendable {
     private static func windowSeconds(of recurrence: Recurrence) throws(ScheduleError) -> (usual: Int64, longest: Int64)
     {
         switch recurrence {
-        case .days: return (day, day)
-        case .hours(let count): return (hour, min(count * hour, day))
+        case .days: return (secondsPerDay, secondsPerDay)
+        case .hours(let count): return (secondsPerHour, min(count * secondsPerHour, secondsPerDay))
         case .seconds(let count): return (count, count)
         case .cron(let cron):
-            let restOfDay = day - Int64(cron.hours[cron.hours.count - 1]) * hour
+            let restOfDay = secondsPerDay - Int64(cron.hours[cron.hours.count - 1]) * secondsPerHour
             guard let gap = zip(cron.hours, cron.hours.dropFirst()).map({ Int64($1 - $0) }).min() else {
                 return (restOfDay, restOfDay)
             }
             guard gap >= hoursApartMin else { throw ScheduleError("Rotations must be at least 4 hours apart.") }
-            return (hour, min(gap * hour, restOfDay))
+            return (secondsPerHour, min(gap * secondsPerHour, restOfDay))
         }
     }
 
@@ -102,7 +102,7 @@ package struct RotationSchedule: Sendable {
 
     /// The window that follows a rotation at `time`, from its first second to its last.
     package func window(after time: Timestamp) -> ClosedRange<Timestamp> {
-        let start = start(after: time.millisecondsSince1970 / 1_000)
+        let start = windowStart(after: time.millisecondsSince1970 / 1_000)
         return Timestamp(
             millisecondsSince1970: start * 1_000)...Timestamp(
                 millisecondsSince1970: (start + windowSeconds - 1) * 1_000)
@@ -111,13 +111,13 @@ package struct RotationSchedule: Sendable {
     /// Days between the next two windows, at least one. Reported as `AutomaticallyAfterDays` when the rules have an
     /// expression.
     package func daysApart(after time: Timestamp) -> Int64 {
-        let first = start(after: time.millisecondsSince1970 / 1_000)
-        return max(1, (start(after: first) - first) / Self.day)
+        let first = windowStart(after: time.millisecondsSince1970 / 1_000)
+        return max(1, (windowStart(after: first) - first) / Self.secondsPerDay)
     }
 
-    private func start(after second: Int64) -> Int64 {
-        let hour = Self.hour
-        let day = Self.day
+    private func windowStart(after second: Int64) -> Int64 {
+        let hour = Self.secondsPerHour
+        let day = Self.secondsPerDay
         let midnight = second / day * day
         return switch recurrence {
         case .days(let count): midnight + count * day

@@ -48,10 +48,10 @@ package struct RotationSecretObserver: SecretObserver {
     ) -> String? { nil }
 
     package func addPolicyAttributes(
-        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore,
+        _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,
         _ txn: borrowing some Transaction & ~Copyable
     ) throws {
-        protection.rotationFunction = try store.rotation(of: record.number, in: txn)?.settings?.function
+        attributes.rotationFunction = try store.rotation(of: record.number, in: txn)?.settings?.function
     }
 
     package func dueDeletions(

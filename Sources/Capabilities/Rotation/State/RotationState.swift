@@ -23,12 +23,12 @@ extension TableDescription {
     static let rotations = TableDescription("rotations", snapshotOrder: 17, sweep: .sealed(.rotations), verify: nil)
     /// Account and name -> sealed ``StoredFunction``.
     static let functions = TableDescription("functions", snapshotOrder: 18, sweep: .sealed(.functions), verify: nil)
-    /// ``CodeID`` and number -> a sealed part of a function's zip file.
+    /// ``CodeID`` and part index -> a sealed part of a function's zip file.
     static let code = TableDescription("code", snapshotOrder: 19, sweep: .sealed(.code), verify: nil)
     /// ``InvocationKey`` -> sealed ``Invocation``.
     static let invocations = TableDescription(
         "invocations", snapshotOrder: 20, sweep: .sealed(.invocations), verify: nil)
-    /// Due time -> the rotation, invocation or upload that the leader must handle then. See ``Alarm``.
+    /// Due time -> the ``Alarm``'s rotation, invocation or upload, which the leader must handle then.
     static let alarms = TableDescription("alarms", snapshotOrder: 21, sweep: nil, verify: nil)
 }
 

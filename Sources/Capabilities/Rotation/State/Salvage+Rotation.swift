@@ -8,26 +8,28 @@ extension Salvage {
     func salvageRotations() throws {
         let tables = store.tables
         reportLostRows(of: tables.functions, content: "rotation functions")
-        if !lost(tables.code).isEmpty { report("rotation functions", "some have lost their code; upload it again") }
+        if !missingRows(tables.code).isEmpty {
+            reportLoss("rotation functions", "some have lost their code; upload it again")
+        }
         try clear(tables.alarms)
-        try update(tables.invocations) { key, txn in
+        try forEachKey(tables.invocations) { key, txn in
             guard let row = try store.open(tables.invocations, key: key.span.bytes, in: txn) else { return }
-            let invocation = try store.invocation(in: row)
+            let invocation = try store.decodeInvocation(in: row)
             if let deadline = invocation.deadline {
                 try Alarm.invocation(invocation.key).store(at: deadline, in: tables, &txn)
             }
         }
         try updateSecrets { record, txn in
             guard let rotation = try store.rotation(of: record.number, in: txn) else {
-                guard lost(tables.rotations).keys.contains(StateKeys.number(record.number).array) else { return }
-                return report(store.arn(of: record).description, "its rotation settings are lost")
+                guard missingRows(tables.rotations).keys.contains(StateKeys.number(record.number).array) else { return }
+                return reportLoss(store.arn(of: record).description, "its rotation settings are lost")
             }
-            if let due = rotation.dueAt(secret: record.number) {
-                try Alarm.rotation(record).store(at: due, in: tables, &txn)
+            if let dueTime = rotation.dueAt(secret: record.number) {
+                try Alarm.rotation(record).store(at: dueTime, in: tables, &txn)
             }
         }
-        if !lost(tables.rotations).isEmpty, lost(tables.rotations).keys.isEmpty {
-            report("rotations", "some secrets may have lost their settings")
+        if !missingRows(tables.rotations).isEmpty, missingRows(tables.rotations).keys.isEmpty {
+            reportLoss("rotations", "some secrets may have lost their settings")
         }
         afterAllSteps { [unowned self] in try deleteRows(of: tables.rotations, exceptNumbers: resourceNumbers) }
     }

@@ -13,12 +13,14 @@ extension SecretRotation {
 
     /// Starts a rotation. If a version was left with AWSPENDING, it may already be in use, so the rotation finishes
     /// that version instead of creating another.
-    mutating func begin(_ token: VersionID, by function: String, of record: inout SecretRecord, at now: Timestamp) {
-        let unfinished = record.unfinishedVersion
-        if unfinished == nil { record.detach(.pending) }
+    mutating func beginRotation(
+        _ token: VersionID, by function: String, of record: inout SecretRecord, at now: Timestamp
+    ) {
+        let unfinishedVersionID = record.unfinishedVersion
+        if unfinishedVersionID == nil { record.detach(.pending) }
         run = RotationRun(
-            token: unfinished ?? token, function: function, isTest: false, startedAt: now, step: .createSecret,
-            hasValue: unfinished != nil)
+            token: unfinishedVersionID ?? token, function: function, isTest: false, startedAt: now, step: .createSecret,
+            hasValue: unfinishedVersionID != nil)
         appendEvent(.started, at: now)
     }
 
@@ -31,11 +33,11 @@ extension SecretRotation {
     /// Starts the next attempt of a run that is backing off or paused. It restarts from the first step with the same
     /// token, as rotation functions expect.
     mutating func resume() {
-        guard var next = run, !next.isAttemptInProgress else { return }
-        next.function = settings?.function ?? next.function
-        next.step = .createSecret
-        next.phase = .ready
-        run = next
+        guard var resumedRun = run, !resumedRun.isAttemptInProgress else { return }
+        resumedRun.function = settings?.function ?? resumedRun.function
+        resumedRun.step = .createSecret
+        resumedRun.phase = .ready
+        run = resumedRun
     }
 
     /// Disables rotation. Labels and versions are kept, so that the run can resume later (behaviour 3.14).
@@ -49,7 +51,7 @@ extension SecretRotation {
 
     mutating func abandon(_ reason: String, at now: Timestamp) {
         guard let isTest = run?.isTest else { return }
-        end(isTest ? .testFailed : .abandoned, reason, at: now)
+        endRun(isTest ? .testFailed : .abandoned, reason, at: now)
         // Moves the window, since the next rotation would otherwise start immediately.
         if !isTest, let window, window.lowerBound <= now { scheduleNextWindow(after: now) }
     }
@@ -58,46 +60,47 @@ extension SecretRotation {
     mutating func handleResult(_ result: InvocationResult, at now: Timestamp) {
         invocation = nil
         guard let run, run.phase == .invoked else { return }
-        if run.isTest { return end(result.isError ? .testFailed : .testSucceeded, result.text, at: now) }
-        if result.isError { return fail(result.text, at: now) }
-        guard let next = RotationStep(rawValue: run.step.rawValue + 1) else {
+        if run.isTest { return endRun(result.isError ? .testFailed : .testSucceeded, result.text, at: now) }
+        if result.isError { return recordFailure(result.text, at: now) }
+        guard let nextStep = RotationStep(rawValue: run.step.rawValue + 1) else {
             return currentVersion == run.token
-                ? succeed(at: now) : fail("The function has not moved AWSCURRENT to the new version.", at: now)
+                ? recordSuccess(at: now)
+                : recordFailure("The function has not moved AWSCURRENT to the new version.", at: now)
         }
         appendEvent(.stepDone, result.text, at: now)
-        self.run?.step = next
+        self.run?.step = nextStep
         self.run?.phase = .ready
     }
 
     /// Updates the rotation after any change to the secret, whether or not the rotation function made it.
     mutating func handleSecretChange(_ record: SecretRecord, at now: Timestamp) {
         if record.deletion != nil { disable(at: now) }
-        let previousCurrent = currentVersion
+        let previousVersionID = currentVersion
         currentVersion = record.version(labelled: .current)?.id
         if let run, !run.isTest {
-            let pending = record.version(labelled: .pending)?.id
-            if run.token == currentVersion || run.token == pending {
+            let pendingVersionID = record.version(labelled: .pending)?.id
+            if run.token == currentVersion || run.token == pendingVersionID {
                 self.run?.hasValue = true
                 // Succeeds in the same mutation that moves AWSCURRENT, so that no crash can separate the two.
-                if run.token == currentVersion, previousCurrent != currentVersion,
+                if run.token == currentVersion, previousVersionID != currentVersion,
                     run.step == .finishSecret || !run.isAttemptInProgress
                 {
-                    succeed(at: now)
+                    recordSuccess(at: now)
                 }
                 return
             }
-            if run.hasValue || pending != nil || currentVersion != previousCurrent {
+            if run.hasValue || pendingVersionID != nil || currentVersion != previousVersionID {
                 abandon("Somebody has written another value, or moved AWSPENDING.", at: now)
             }
         }
-        if currentVersion != previousCurrent, settings?.schedule?.isRateInDays == true {
+        if currentVersion != previousVersionID, settings?.schedule?.isRateInDays == true {
             scheduleNextWindow(after: now)
         }
     }
 
     /// Schedules a retry with exponential backoff. Retries never stop by themselves, since the database may already
     /// have the new password.
-    private mutating func fail(_ reason: String, at now: Timestamp) {
+    private mutating func recordFailure(_ reason: String, at now: Timestamp) {
         guard let count = run?.failureCount else { return }
         appendEvent(.stepFailed, reason, at: now)
         run?.failureCount = count &+ 1
@@ -106,15 +109,16 @@ extension SecretRotation {
                 milliseconds: min(Self.backoffMillisecondsMin << min(count, 20), Self.backoffMillisecondsMax)))
     }
 
-    private mutating func succeed(at now: Timestamp) {
+    private mutating func recordSuccess(at now: Timestamp) {
         guard let run else { return }
-        end(.succeeded, "", at: now)
+        endRun(.succeeded, "", at: now)
         lastRotatedAt = now
-        // If the clock has moved backwards, the same window must not be scheduled again.
+        // Counts from the run's start at the earliest, so that a clock that has moved backwards does not schedule the
+        // same window again.
         scheduleNextWindow(after: max(now, run.startedAt))
     }
 
-    private mutating func end(_ kind: RotationEvent.Kind, _ detail: String, at now: Timestamp) {
+    private mutating func endRun(_ kind: RotationEvent.Kind, _ detail: String, at now: Timestamp) {
         appendEvent(kind, detail, at: now)
         run = nil
     }

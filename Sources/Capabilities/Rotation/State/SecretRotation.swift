@@ -53,6 +53,7 @@ package struct RotationEvent: Equatable, Sendable {
 
     package var at: Timestamp
     package var kind: Kind
+    /// The ID of the version that the event's rotation or test is about.
     package var token: VersionID
     package var step: RotationStep
     package var detail: String
@@ -73,7 +74,7 @@ package struct SecretRotation: Equatable, Sendable {
     package var invocation: InvocationKey?
     /// The version that had AWSCURRENT when the secret was last observed.
     var currentVersion: VersionID?
-    /// The most recent events, oldest first. Holds at most ``Limits/rotationEventsMax``.
+    /// The most recent events, oldest first. Holds at most ``StateLimits/rotationEventsMax``.
     package var events: [RotationEvent] = []
     package var check: RotationCheck?
 
@@ -81,13 +82,15 @@ package struct SecretRotation: Equatable, Sendable {
     ///
     /// Secrets with the same schedule are spread over the first half of their window, which leaves the second half for
     /// retries.
-    package func dueAt(secret number: UInt64) -> Timestamp? {
+    package func dueAt(secret secretNumber: UInt64) -> Timestamp? {
         if let run { return if case .backingOff(let end) = run.phase { end } else { nil } }
         guard let window else { return nil }
-        let half = UInt64(window.upperBound.millisecondsSince1970 - window.lowerBound.millisecondsSince1970) / 2
+        let halfWindowMilliseconds =
+            UInt64(window.upperBound.millisecondsSince1970 - window.lowerBound.millisecondsSince1970) / 2
         // Multiples of the golden ratio are evenly distributed, however many there are.
-        let fraction = number &* 0x9E37_79B9_7F4A_7C15
-        return window.lowerBound.adding(milliseconds: Int64(fraction.multipliedFullWidth(by: half).high))
+        let fraction = secretNumber &* 0x9E37_79B9_7F4A_7C15
+        return window.lowerBound.adding(
+            milliseconds: Int64(fraction.multipliedFullWidth(by: halfWindowMilliseconds).high))
     }
 }
 
@@ -113,7 +116,7 @@ package final class RotationSummary: SecretAnnex {
         }
     }
 
-    package var readOnly: (region: String, refusal: StoreFailure)? { nil }
+    package var readOnlyReason: (region: String, refusal: StoreFailure)? { nil }
 
     package static func == (a: RotationSummary, b: RotationSummary) -> Bool {
         (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion) == (

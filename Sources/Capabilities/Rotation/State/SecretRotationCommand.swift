@@ -33,19 +33,20 @@ extension SecretRotationCommand: StateCommand {
     package var level: FeatureLevel {
         switch command {
         case .test(_, let copy), .rotate(_, _, .later(let copy?)): max(copy.level, .v0_5)
-        case .rotate, .cancel, .retry, .abandon, .wake: .v0_5
-        case .check: .v0_9
+        case .rotate, .cancel, .retry, .abandon, .startIfDue: .v0_5
+        case .beginCheck: .v0_9
         }
     }
 
     package func effects(in schema: Schema) -> CommandEffects {
-        let rights: CommandEffects.PermissionChange =
+        let permissionChange: CommandEffects.PermissionChange =
             switch command {
             // Policy conditions can refer to the rotation function.
-            case .rotate: .ofResource
-            case .test, .cancel, .retry, .abandon, .wake, .check: .unchanged
+            case .rotate: .resourceAttributes
+            case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck: .unchanged
             }
-        return CommandEffects(resource: secret.name.rawValue, others: [], rights: rights, commit: .whenDue)
+        return CommandEffects(
+            resource: secret.name.rawValue, otherResources: [], permissions: permissionChange, commit: .batched)
     }
 
     package var revocation: Revocation? { nil }
@@ -55,12 +56,12 @@ extension SecretRotationCommand: StateCommand {
         switch command {
         case .test(_, let copy): WrappedKey.dataKey(of: copy.value)
         case .rotate(_, _, .later(let copy)): WrappedKey.dataKey(of: copy?.value)
-        case .rotate(_, _, .now), .cancel, .retry, .abandon, .wake, .check: []
+        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck: []
         }
     }
 
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
-        try transition.protection(ofSecret: secret.name, in: txn)
+        try transition.accessFingerprint(ofSecret: secret.name, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {

@@ -8,26 +8,30 @@ package struct RotationReport: Sendable {
     package let record: SecretRecord
     package let rotation: SecretRotation
     package let invocation: Invocation?
-    /// Whether all rotations are paused because the cluster was restored. See ``RestorePause``.
+    /// Whether all rotations are paused because the cluster was restored from a snapshot and the operator has not
+    /// resumed them.
     package let isClusterPaused: Bool
 }
 
 /// Counts of the rotations that need an operator's attention.
 package struct RotationProblemCounts: Sendable {
     /// Rotations that have failed, are stuck, or were abandoned after the database got the new password.
-    package var failing = 0
+    package var failingCount = 0
     /// Secrets whose window has closed without a rotation.
-    package var overdue = 0
+    package var overdueCount = 0
 }
 
 extension StateStore {
     package func rotationReport(of record: SecretRecord) throws -> RotationReport {
         try environment.read { txn in
             let rotation = try rotation(of: record, in: txn)
-            var step: Invocation?
-            if let key = rotation.invocation ?? rotation.check?.invocation { step = try invocation(key, in: txn) }
+            var currentInvocation: Invocation?
+            if let key = rotation.invocation ?? rotation.check?.invocation {
+                currentInvocation = try invocation(key, in: txn)
+            }
             return RotationReport(
-                record: record, rotation: rotation, invocation: step, isClusterPaused: try areRotationsPaused(in: txn))
+                record: record, rotation: rotation, invocation: currentInvocation,
+                isClusterPaused: try areRotationsPaused(in: txn))
         }
     }
 
@@ -37,9 +41,9 @@ extension StateStore {
             let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             for (group, entries) in index.entries {
                 switch group.kind {
-                case .failing: counts.failing += entries.count
-                case .inProgress: counts.failing += index.entries(of: group, before: stuckCutoff).count
-                case .scheduled: counts.overdue += index.entries(of: group, before: now).count
+                case .failing: counts.failingCount += entries.count
+                case .inProgress: counts.failingCount += index.entries(of: group, before: stuckCutoff).count
+                case .scheduled: counts.overdueCount += index.entries(of: group, before: now).count
                 }
             }
             return counts
@@ -48,8 +52,8 @@ extension StateStore {
 
     /// Returns an account's secrets whose rotation is failing, stuck or overdue, in that order.
     ///
-    /// - Returns: The secrets, and whether any were left out because they exceed `limit` or their ARN cannot be
-    ///   resolved, which takes a scheduled alarm or an invocation; see ``rotationWithARN(row:of:in:)``.
+    /// - Returns: The secrets, and whether any were left out. A secret is left out if it exceeds `limit`, or if its
+    ///   rotation has neither an alarm nor an invocation from which to resolve the ARN.
     func secretsWithRotationProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (
         secrets: [SecretARN], hasMore: Bool
     ) {
@@ -70,8 +74,10 @@ extension StateStore {
         }
     }
 
-    package func rotation(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> SecretRotation? {
-        try open(tables.rotations, key: StateKeys.number(number).span.bytes, in: txn).map(rotation(in:))
+    package func rotation(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SecretRotation?
+    {
+        try open(tables.rotations, key: StateKeys.number(secretNumber).span.bytes, in: txn).map(decodeRotation(in:))
     }
 
     /// Returns the secret's rotation, or an empty one if none is stored.
@@ -80,7 +86,7 @@ extension StateStore {
             ?? SecretRotation(currentVersion: record.version(labelled: .current)?.id)
     }
 
-    func rotation(in row: [UInt8]) throws -> SecretRotation {
+    func decodeRotation(in row: [UInt8]) throws -> SecretRotation {
         try decode(tables.rotations) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() }
         }

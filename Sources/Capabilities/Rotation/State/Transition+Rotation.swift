@@ -18,118 +18,124 @@ extension Transition {
         -> Outcome
     {
         let record = try requireLiveSecret(secret, in: txn)
-        let old = try store.rotation(of: record, in: txn)
-        var new = RotationUpdate(record: record, rotation: old)
-        var version = old.run.flatMap { $0.isTest ? nil : $0.token }
+        let oldRotation = try store.rotation(of: record, in: txn)
+        var update = RotationUpdate(record: record, rotation: oldRotation)
+        var responseVersion = oldRotation.run.flatMap { $0.isTest ? nil : $0.token }
         switch command {
         case .rotate(let function, let rules, let start):
-            version = try rotate(&new, by: function, rules, start, in: txn)
+            responseVersion = try applyRotate(&update, by: function, rules, start, in: txn)
         case .test(let function, let copy):
-            new.abandonTest(at: mutation.at)
-            try test(&new, by: function, on: copy, in: txn)
-            version = copy.id
-        case .check(let function, let checked): try new.rotation.beginCheck(of: checked, by: function, at: mutation.at)
-        case .cancel: new.rotation.disable(at: mutation.at)
+            update.abandonTest(at: mutation.at)
+            try startTest(&update, by: function, on: copy, in: txn)
+            responseVersion = copy.id
+        case .beginCheck(let function, let checkedVersion):
+            try update.rotation.beginCheck(of: checkedVersion, by: function, at: mutation.at)
+        case .cancel: update.rotation.disable(at: mutation.at)
         case .retry:
-            guard version != nil else { throw StoreFailure.rotation(.notInProgress) }
-            guard old.run?.phase != .paused else { throw StoreFailure.rotation(.disabled) }
-            new.rotation.resume()
+            guard responseVersion != nil else { throw StoreFailure.rotation(.notInProgress) }
+            guard oldRotation.run?.phase != .paused else { throw StoreFailure.rotation(.disabled) }
+            update.rotation.resume()
         case .abandon:
-            guard old.run != nil || record.unfinishedVersion != nil else { throw StoreFailure.rotation(.notInProgress) }
-            new.abandonTest(at: mutation.at)
-            new.rotation.abandon("An operator has given it up.", at: mutation.at)
-            new.record.detach(.pending)
-            version = nil
-        case .wake(let token):
-            guard let due = old.dueAt(secret: record.number), due <= mutation.at, let function = old.settings?.function
+            guard oldRotation.run != nil || record.unfinishedVersion != nil else {
+                throw StoreFailure.rotation(.notInProgress)
+            }
+            update.abandonTest(at: mutation.at)
+            update.rotation.abandon("An operator has given it up.", at: mutation.at)
+            update.record.detach(.pending)
+            responseVersion = nil
+        case .startIfDue(let token):
+            guard let dueTime = oldRotation.dueAt(secret: record.number), dueTime <= mutation.at,
+                let function = oldRotation.settings?.function
             else { return .done }
-            if old.run == nil {
-                new.rotation.begin(token, by: function, of: &new.record, at: mutation.at)
+            if oldRotation.run == nil {
+                update.rotation.beginRotation(token, by: function, of: &update.record, at: mutation.at)
             } else {
-                new.rotation.resume()
+                update.rotation.resume()
             }
         }
-        try save(new, replacing: record, old, in: &txn)
-        return version.map { .version(arn(record), $0, stages: []) } ?? .secret(arn(record))
+        try save(update, replacing: record, oldRotation, in: &txn)
+        return responseVersion.map { .version(arn(record), $0, stages: []) } ?? .secret(arn(record))
     }
 
     /// - Returns: The version that the rotation or its test works on.
-    private func rotate(
-        _ new: inout RotationUpdate, by function: String, _ rules: RotationRules?, _ start: RotationCommand.Start,
+    private func applyRotate(
+        _ update: inout RotationUpdate, by function: String, _ rules: RotationRules?, _ start: RotationCommand.Start,
         in txn: borrowing WriteTransaction
     ) throws -> VersionID? {
-        let before = new.rotation.settings
-        new.abandonTest(at: mutation.at)
-        new.rotation.settings = RotationSettings(function: function, rules: rules ?? before?.rules, isEnabled: true)
-        if new.rotation.settings?.rules != before?.rules || before?.isEnabled != true {
-            new.rotation.scheduleNextWindow(after: mutation.at)
+        let previousSettings = update.rotation.settings
+        update.abandonTest(at: mutation.at)
+        update.rotation.settings = RotationSettings(
+            function: function, rules: rules ?? previousSettings?.rules, isEnabled: true)
+        if update.rotation.settings?.rules != previousSettings?.rules || previousSettings?.isEnabled != true {
+            update.rotation.scheduleNextWindow(after: mutation.at)
         }
-        if let unfinished = new.rotation.run?.token ?? new.record.unfinishedVersion {
+        if let unfinishedToken = update.rotation.run?.token ?? update.record.unfinishedVersion {
             // An unfinished rotation resumes when given its own token or, after a cancellation, any token (behaviour
             // 3.14).
-            guard start == .now(token: unfinished) || before?.isEnabled == false else {
+            guard start == .now(token: unfinishedToken) || previousSettings?.isEnabled == false else {
                 throw StoreFailure.rotation(.unfinished)
             }
-            if new.rotation.run == nil {
-                new.rotation.begin(unfinished, by: function, of: &new.record, at: mutation.at)
+            if update.rotation.run == nil {
+                update.rotation.beginRotation(unfinishedToken, by: function, of: &update.record, at: mutation.at)
             }
-            new.rotation.resume()
-            return unfinished
+            update.rotation.resume()
+            return unfinishedToken
         }
         switch start {
         case .now(let token):
-            var loadedRecord = new.record
+            var loadedRecord = update.record
             try store.load(token, into: &loadedRecord, in: txn)
             // If the version exists, this is a repeated request whose rotation has already finished.
             if loadedRecord.version(token) == nil {
-                new.rotation.begin(token, by: function, of: &new.record, at: mutation.at)
+                update.rotation.beginRotation(token, by: function, of: &update.record, at: mutation.at)
             }
             return token
         case .later(let copy):
-            if let copy { try test(&new, by: function, on: copy, in: txn) }
+            if let copy { try startTest(&update, by: function, on: copy, in: txn) }
             return copy?.id
         }
     }
 
-    private func test(
-        _ new: inout RotationUpdate, by function: String, on copy: NewVersion, in txn: borrowing WriteTransaction
+    /// Adds `copy` as the AWSPENDING version, and begins a test of the rotation function on it.
+    private func startTest(
+        _ update: inout RotationUpdate, by function: String, on copy: NewVersion, in txn: borrowing WriteTransaction
     ) throws {
-        guard new.rotation.run == nil, new.record.unfinishedVersion == nil else {
+        guard update.rotation.run == nil, update.record.unfinishedVersion == nil else {
             throw StoreFailure.rotation(.unfinished)
         }
-        new.removedVersions += try evictOldVersions(in: &new.record, in: txn)
-        try new.record.add(copy, stages: [.pending], valueNumber: nextValueNumber, at: mutation.at, mutation.level)
-        new.addedVersion = copy
-        new.rotation.beginTest(copy.id, by: function, at: mutation.at)
+        update.removedVersions += try evictOldVersions(in: &update.record, in: txn)
+        try update.record.add(copy, stages: [.pending], valueNumber: nextValueNumber, at: mutation.at, mutation.level)
+        update.addedVersion = copy
+        update.rotation.beginTest(copy.id, by: function, at: mutation.at)
     }
 
     /// Handles the result of a step. The step's invocation has already been removed.
-    mutating func endStep(
+    mutating func handleStepResult(
         of secret: SecretReference, _ key: InvocationKey, with result: InvocationResult, in txn: inout WriteTransaction
     ) throws {
         guard var record = try find(secret, in: txn) else { return }
         try attachAnnexes(to: &record, in: txn)
-        let old = try store.rotation(of: record, in: txn)
-        var new = RotationUpdate(record: record, rotation: old)
-        if old.check?.invocation == key {
-            new.rotation.endCheck(with: result, at: mutation.at)
+        let oldRotation = try store.rotation(of: record, in: txn)
+        var update = RotationUpdate(record: record, rotation: oldRotation)
+        if oldRotation.check?.invocation == key {
+            update.rotation.endCheck(with: result, at: mutation.at)
         } else {
-            guard old.invocation == key else { return }
-            if old.run?.phase == .invoked { new.dropTestCopy() }
-            new.rotation.handleResult(result, at: mutation.at)
+            guard oldRotation.invocation == key else { return }
+            if oldRotation.run?.phase == .invoked { update.dropTestCopy() }
+            update.rotation.handleResult(result, at: mutation.at)
         }
-        try save(new, replacing: record, old, in: &txn)
+        try save(update, replacing: record, oldRotation, in: &txn)
     }
 
     // MARK: Other commands
 
     /// Updates a secret's rotation. Called for every change to a secret.
     mutating func updateRotationAfterChange(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard let old = try store.rotation(of: record.number, in: txn) else { return }
+        guard let oldRotation = try store.rotation(of: record.number, in: txn) else { return }
         guard try store.primaryRegion(of: record, in: txn) == nil else { return }
-        var new = old
-        new.handleSecretChange(record, at: mutation.at)
-        try save(new, of: record, replacing: old, in: &txn)
+        var newRotation = oldRotation
+        newRotation.handleSecretChange(record, at: mutation.at)
+        try save(newRotation, of: record, replacing: oldRotation, in: &txn)
     }
 
     /// Whether the command removes AWSPENDING from a version that has no value yet. Such a version exists only in the
@@ -144,64 +150,70 @@ extension Transition {
     }
 
     mutating func removeRotation(of record: SecretRecord, in txn: inout WriteTransaction) throws {
-        guard let old = try store.rotation(of: record.number, in: txn) else { return }
-        if let key = old.invocation ?? old.check?.invocation { try cancelIfUnclaimed(key, in: &txn) }
-        try moveAlarm(.rotation(record), from: old.dueAt(secret: record.number), to: nil, in: &txn)
+        guard let oldRotation = try store.rotation(of: record.number, in: txn) else { return }
+        if let key = oldRotation.invocation ?? oldRotation.check?.invocation { try cancelIfUnclaimed(key, in: &txn) }
+        try moveAlarm(.rotation(record), from: oldRotation.dueAt(secret: record.number), to: nil, in: &txn)
         try delete(tables.rotations, key: StateKeys.number(record.number).span.bytes, in: &txn)
     }
 
     // MARK: Rows
 
     private mutating func save(
-        _ new: RotationUpdate, replacing record: SecretRecord, _ old: SecretRotation, in txn: inout WriteTransaction
+        _ update: RotationUpdate, replacing record: SecretRecord, _ oldRotation: SecretRotation,
+        in txn: inout WriteTransaction
     ) throws {
-        if let copy = new.addedVersion { try store(copy, at: takeValueNumber(), in: &txn) }
-        for version in new.removedVersions { try remove(version, in: &txn) }
-        try save(new.rotation, of: record, replacing: old, in: &txn)
-        guard new.record != record || RotationSummary(new.rotation) != RotationSummary(old) else { return }
-        var changed = new.record
-        changed.touch(at: mutation.at)
-        try save(&changed, replacing: SecretSortKeys(record), in: &txn)
+        if let copy = update.addedVersion { try store(copy, at: takeValueNumber(), in: &txn) }
+        for version in update.removedVersions { try remove(version, in: &txn) }
+        try save(update.rotation, of: record, replacing: oldRotation, in: &txn)
+        guard update.record != record || RotationSummary(update.rotation) != RotationSummary(oldRotation) else {
+            return
+        }
+        var updatedRecord = update.record
+        updatedRecord.touch(at: mutation.at)
+        try save(&updatedRecord, replacing: SecretSortKeys(record), in: &txn)
     }
 
     /// Stores a rotation, and updates its invocation and its alarm to match.
     mutating func save(
-        _ rotation: SecretRotation, of record: SecretRecord, replacing old: SecretRotation,
+        _ rotation: SecretRotation, of record: SecretRecord, replacing oldRotation: SecretRotation,
         in txn: inout WriteTransaction
     ) throws {
-        guard rotation != old else { return }
-        var new = rotation
-        if let key = new.invocation, new.run?.phase != .invoked, try cancelIfUnclaimed(key, in: &txn) {
-            new.invocation = nil
+        guard rotation != oldRotation else { return }
+        var newRotation = rotation
+        if let key = newRotation.invocation, newRotation.run?.phase != .invoked, try cancelIfUnclaimed(key, in: &txn) {
+            newRotation.invocation = nil
         }
-        if mutation.level >= .v0_9 { new.retainKeyEvents(of: old) }
-        try advanceCheck(&new, of: record, in: &txn)
-        auditRotationEvents(of: new, since: old, record)
-        if new.invocation == nil, new.check?.invocation == nil, let run = new.run, run.phase == .ready {
+        if mutation.level >= .v0_9 { newRotation.retainEssentialEvents(of: oldRotation) }
+        try advanceCheck(&newRotation, of: record, in: &txn)
+        auditRotationEvents(of: newRotation, since: oldRotation, record)
+        if newRotation.invocation == nil, newRotation.check?.invocation == nil, let run = newRotation.run,
+            run.phase == .ready
+        {
             // Later steps keep the queue position of the first step, so that a database is not left waiting with a new
             // password while a thousand other rotations start.
             let key = InvocationKey(
                 account: record.account, function: FunctionKey.name(in: run.function),
-                number: old.invocation?.number ?? index)
+                number: oldRotation.invocation?.number ?? index)
             let deadline = run.isTest ? invocationWaitDeadline : nil
             try add(
                 Invocation(
-                    key: key, purpose: .step(run.step, of: record.reference, run.token, isTest: run.isTest),
+                    key: key, purpose: .rotationStep(run.step, of: record.reference, run.token, isTest: run.isTest),
                     deadline: deadline), in: &txn)
-            new.invocation = key
-            new.run?.phase = .invoked
+            newRotation.invocation = key
+            newRotation.run?.phase = .invoked
         }
         try moveAlarm(
-            .rotation(record), from: old.dueAt(secret: record.number), to: new.dueAt(secret: record.number), in: &txn)
-        try seal(tables.rotations, key: StateKeys.number(record.number).span.bytes, in: &txn) { $0.write(new) }
+            .rotation(record), from: oldRotation.dueAt(secret: record.number),
+            to: newRotation.dueAt(secret: record.number), in: &txn)
+        try seal(tables.rotations, key: StateKeys.number(record.number).span.bytes, in: &txn) { $0.write(newRotation) }
     }
 
     /// Records the new events in the audit trail, under AWS's event names. A function's error text is omitted, since it
     /// could contain secrets.
     private mutating func auditRotationEvents(
-        of rotation: SecretRotation, since old: SecretRotation, _ record: SecretRecord
+        of rotation: SecretRotation, since oldRotation: SecretRotation, _ record: SecretRecord
     ) {
-        for event in rotation.events.reversed().prefix(while: { $0 != old.events.last }).reversed() {
+        for event in rotation.events.reversed().prefix(while: { $0 != oldRotation.events.last }).reversed() {
             let action: String
             switch event.kind {
             case .started: action = "RotationStarted"
@@ -214,9 +226,9 @@ extension Transition {
             case .stepDone, .paused: continue
             }
             let hasFailed = event.kind == .stepFailed || event.kind == .testFailed
-            let function = (event.kind == .testFailed ? old.check?.function : nil) ?? old.run?.function
+            let function = (event.kind == .testFailed ? oldRotation.check?.function : nil) ?? oldRotation.run?.function
             let error = hasFailed ? "Error when executing lambda \(function ?? "") during \(event.step) step" : nil
-            note(action, on: arn(record), ["VersionId": event.token.rawValue], error: error)
+            auditSecretEvent(action, on: arn(record), ["VersionId": event.token.rawValue], error: error)
         }
     }
 
@@ -234,7 +246,7 @@ extension Transition {
         }
         guard check.invocation == nil, rotation.invocation == nil, !run.isAttemptInProgress else { return }
         let key = InvocationKey(account: record.account, function: FunctionKey.name(in: check.function), number: index)
-        let purpose = Invocation.Purpose.step(
+        let purpose = Invocation.Purpose.rotationStep(
             .testSecret, of: record.reference, rotation.hasSetPassword ? run.token : check.version, isTest: true)
         try add(
             Invocation(

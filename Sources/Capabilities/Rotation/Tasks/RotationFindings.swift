@@ -10,7 +10,8 @@ internal import Synchronization
 final class RotationFindings: Sendable {
     /// How long a step may stay at the head of its account's queue, while no runner is busy, before it is reported.
     private static let idleTimeout = Swift.Duration.seconds(15)
-    /// The corresponding limit while runners are busy with other invocations.
+    /// How long a step may stay at the head of its account's queue, while runners are busy with other invocations,
+    /// before it is reported.
     private static let busyTimeout = Swift.Duration.milliseconds(StateLimits.invocationWaitMilliseconds)
     /// How many queue entries to scan, since tests and direct invocations may precede the first rotation step.
     private static let queueScanLimit = 8
@@ -18,25 +19,25 @@ final class RotationFindings: Sendable {
     /// The first rotation step in an account's queue. Runners claim in queue order, so a step that stays first has no
     /// runner.
     private struct QueueHead {
-        let step: Invocation
-        let seenAt: ContinuousClock.Instant
+        let invocation: Invocation
+        let firstSeenAt: ContinuousClock.Instant
         var isReported = false
     }
 
     private let store: StateStore
-    private let heads = Mutex<[AccountID: QueueHead]>([:])
+    private let queueHeads = Mutex<[AccountID: QueueHead]>([:])
 
     init(store: StateStore) { self.store = store }
 
     /// - Parameter instant: The same moment as `now`, on the monotonic clock.
     func findings(at now: Timestamp, _ instant: ContinuousClock.Instant) throws -> [Finding] {
         // While the cluster is paused no rotation can proceed, so other findings are irrelevant.
-        guard try !store.areRotationsPaused() else { return [Self.paused] }
-        let busyAccounts = try store.withIndex(RotationGroup.self) { index, _ in
+        guard try !store.areRotationsPaused() else { return [Self.pausedFinding] }
+        let rotatingAccounts = try store.withIndex(RotationGroup.self) { index, _ in
             Set(index.entries.keys.filter { $0.kind != .scheduled }.map(\.account))
         }
-        return try findings(in: .summary, at: now) + missingRunnerFindings(busyAccounts, at: instant)
-            + overdueDeletions(at: now)
+        return try findings(in: .summary, at: now) + missingRunnerFindings(rotatingAccounts, at: instant)
+            + overdueDeletionFindings(at: now)
     }
 
     /// Returns the per-secret findings: rotations that are failing or overdue.
@@ -45,9 +46,9 @@ final class RotationFindings: Sendable {
             var findings: [Finding] = []
             for (group, entries) in index.entries where scope.includes(group.account) {
                 switch group.kind {
-                case .failing: findings += try list(entries[...], of: group, limit: scope.listedMax, in: txn)
+                case .failing: findings += try makeFindings(entries[...], of: group, limit: scope.listedMax, in: txn)
                 case .scheduled:
-                    findings += try list(
+                    findings += try makeFindings(
                         index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
                 case .inProgress: break
                 }
@@ -56,34 +57,34 @@ final class RotationFindings: Sendable {
         }
     }
 
-    private static let paused = Finding(
+    private static let pausedFinding = Finding(
         "rotation-paused", .warning,
         text:
             "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster was restored from a snapshot. "
             + "Resume only when the original cluster is gone for good.",
         advice: "conclave rotation resume --data-dir DIRECTORY")
 
-    private func overdueDeletions(at now: Timestamp) throws -> [Finding] {
-        guard let hold = try store.deletionHold(at: now), let end = hold.endsAt,
+    private func overdueDeletionFindings(at now: Timestamp) throws -> [Finding] {
+        guard let hold = try store.deletionHold(at: now), let holdEnd = hold.endsAt,
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
         else {
             return []
         }
-        let time = UTCTime(millisecondsSince1970: end.millisecondsSince1970).text.prefix(19) + "Z"
+        let time = UTCTime(millisecondsSince1970: holdEnd.millisecondsSince1970).text.prefix(19) + "Z"
         return [
             Finding(
                 "deletions-overdue", .warning,
                 text:
                     "Secrets, parameters or KMS keys were overdue for deletion after the restore. They will be deleted at \(time).",
                 advice: "List them, and keep those that you need: conclave rotation resume --data-dir DIRECTORY",
-                since: hold.through, expires: end)
+                since: hold.dueUpTo, expires: holdEnd)
         ]
     }
 
     // MARK: Secrets
 
     /// Builds findings for the oldest `limit` entries, and only counts the rest.
-    private func list(
+    private func makeFindings(
         _ entries: ArraySlice<TableIndex<RotationGroup>.Entry>, of group: RotationGroup, limit: Int,
         in txn: borrowing ReadTransaction
     ) throws -> [Finding] {
@@ -139,9 +140,10 @@ final class RotationFindings: Sendable {
     private func isDetailFromBuiltInFunction(
         _ event: RotationEvent, of function: String, in txn: borrowing ReadTransaction
     ) throws -> Bool {
-        guard let key = FunctionARN(function, in: store.scope)?.key, let stored = try store.function(key, in: txn)
+        guard let key = FunctionARN(function, in: store.scope)?.key,
+            let storedFunction = try store.function(key, in: txn)
         else { return false }
-        let content = try LambdaFunction(stored, of: key.account, in: store.scope).content
+        let content = try LambdaFunction(storedFunction, of: key.account, in: store.scope).content
         return content.changedAt <= event.at.millisecondsSince1970
             && BuiltInFunction.allCases.contains { $0 != .url && $0.handler == content.handler }
     }
@@ -156,27 +158,28 @@ final class RotationFindings: Sendable {
     private func missingRunnerFindings(_ accounts: Set<AccountID>, at instant: ContinuousClock.Instant) throws
         -> [Finding]
     {
-        let previousHeads = heads.withLock { $0 }
-        var new: [AccountID: QueueHead] = [:]
+        let previousHeads = queueHeads.withLock { $0 }
+        var currentHeads: [AccountID: QueueHead] = [:]
         for account in accounts {
             guard
                 let step = try store.waitingInvocations(of: account, functions: nil, limit: Self.queueScanLimit).first(
                     where: { $0.deadline == nil })
             else { continue }
             var head =
-                previousHeads[account].flatMap { $0.step == step ? $0 : nil } ?? QueueHead(step: step, seenAt: instant)
-            if !head.isReported, instant - head.seenAt >= Self.idleTimeout {
+                previousHeads[account].flatMap { $0.invocation == step ? $0 : nil }
+                ?? QueueHead(invocation: step, firstSeenAt: instant)
+            if !head.isReported, instant - head.firstSeenAt >= Self.idleTimeout {
                 head.isReported =
-                    try instant - head.seenAt >= Self.busyTimeout || store.claimedInvocations(of: account).isEmpty
+                    try instant - head.firstSeenAt >= Self.busyTimeout || store.claimedInvocations(of: account).isEmpty
             }
-            new[account] = head
+            currentHeads[account] = head
         }
-        heads.withLock { [new] in $0 = new }
-        return new.filter(\.value.isReported).map { account, head in
+        queueHeads.withLock { [currentHeads] in $0 = currentHeads }
+        return currentHeads.filter(\.value.isReported).map { account, head in
             Finding(
                 "rotation-no-runner", .warning, subject: "account \(account)", owner: .account(account),
                 text:
-                    "Rotations wait, because no runner fetches the steps of the function '\(head.step.key.function)'. "
+                    "Rotations wait, because no runner fetches the steps of the function '\(head.invocation.key.function)'. "
                     + "Start a runner with a key of this account.",
                 advice: "conclave function runner --work-dir ~/conclave-runner")
         }

@@ -24,19 +24,19 @@ package struct RotationScheduler: LeaderTask {
                 isPaused = false
                 logger.notice("rotations are resumed")
             }
-            let count = await proposeDueCommands(with: state)
+            let proposedCount = await proposeDueCommands(with: state)
             // Waits until these changes are visible to queries. Otherwise the next round would find the same rotations
             // and invocations due.
-            if count > 0 { await state.waitUntilVisibleOrStalled() }
-            if count < Self.proposalsMax { await state.sleep(Self.pollInterval) }
+            if proposedCount > 0 { await state.waitUntilVisibleOrStalled() }
+            if proposedCount < Self.proposalsMax { await state.sleep(Self.pollInterval) }
         }
     }
 
     private func proposeDueCommands(with state: StateHandle) async -> Int {
         let now = state.now
         do {
-            let due = try state.store.dueCommands(by: now, limit: Self.proposalsMax)
-            return await state.propose(all: due.map { ($0.account, $0.command) }, at: now)
+            let dueCommands = try state.store.dueCommands(by: now, limit: Self.proposalsMax)
+            return await state.propose(all: dueCommands.map { ($0.account, $0.command) }, at: now)
         } catch {
             logger.warning("rotations that are due cannot be listed", metadata: ["error": "\(error)"])
             return 0

@@ -15,10 +15,10 @@ struct OperatorClose: ParsableCommand {
             Example:
               conclave operator close --data-dir /var/lib/conclave
             """)
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
 
     func run() throws {
-        let report = try node.ask(.close, for: ClosingReport.self)
+        let report = try node.sendAndDecode(.close, for: ClosingReport.self)
         FileHandles.print(node.format == .json ? JSONText.line(report) : Self.text(report))
         try node.wait(until: .closed)
         if !report.notClosed.isEmpty { throw ExitCode.failure }
@@ -27,10 +27,10 @@ struct OperatorClose: ParsableCommand {
     private static func text(_ report: ClosingReport) -> String {
         let explanation =
             report.recorded ? "It closes when it next hears from a leader" : "No majority has recorded the closing"
-        let missing = report.notClosed.map {
+        let unconfirmedLines = report.notClosed.map {
             "Node \($0) has not confirmed. \(explanation); if it runs, run this command on its machine.\n"
         }
-        return (report.closed.map { "Node \($0) is closed.\n" } + missing).joined()
+        return (report.closed.map { "Node \($0) is closed.\n" } + unconfirmedLines).joined()
     }
 }
 
@@ -45,18 +45,18 @@ struct OperatorOpen: ParsableCommand {
               conclave operator open --shares --data-dir /var/lib/conclave
             """)
     @OptionGroup var shares: ShareOptions
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
 
     func run() throws {
-        var state = try node.ask(.state, for: SealState.self)
-        if shares.isGiven, let recipient = state.recipient {
-            try shares.read { share in
-                state = try node.ask(
+        var state = try node.sendAndDecode(.state, for: SealState.self)
+        if shares.hasShareSource, let recipient = state.recipient {
+            try shares.readShares { share in
+                state = try node.sendAndDecode(
                     .open(share: recipient.encrypt(share, context: SealState.shareContext)), for: SealState.self)
                 return state.status == .opening || state.status == .open
             }
         } else {
-            state = try node.ask(.open(share: nil), for: SealState.self)
+            state = try node.sendAndDecode(.open(share: nil), for: SealState.self)
         }
         if state.status == .opening {
             try node.wait(until: .open)
@@ -69,12 +69,12 @@ struct OperatorOpen: ParsableCommand {
     }
 }
 
-extension RunningNode {
+extension LocalNodeOptions {
     /// Polls until the node has that status. Errors are ignored, since nothing listens on the admin socket while the
     /// node changes state.
     fileprivate func wait(until status: SealState.Status) throws(CommandFailure) {
         let deadline = ContinuousClock.now + .seconds(60)
-        while (try? ask(.state, for: SealState.self))?.status != status {
+        while (try? sendAndDecode(.state, for: SealState.self))?.status != status {
             guard .now < deadline else {
                 throw CommandFailure(description: "the node is not \(status.rawValue) after a minute; look at its log")
             }

@@ -16,15 +16,16 @@ struct KMSSeal {
         var key = key
         // Stores the key's ARN, since an alias may later point to a different key.
         key.keyID = answer.string("KeyId") ?? key.keyID
-        return .kms(key, ciphertext: try bytes("CiphertextBlob", in: answer).withUnsafeBytes { [UInt8]($0) })
+        return .kms(
+            key, ciphertext: try decodeBase64Member("CiphertextBlob", in: answer).withUnsafeBytes { [UInt8]($0) })
     }
 
     func decrypt(_ ciphertext: [UInt8]) async throws -> SealKey {
         let blob = SecretBytes(copying: ciphertext.span.bytes)
-        return SealKey(key: try bytes("Plaintext", in: try await call("Decrypt", "CiphertextBlob", blob)))
+        return SealKey(key: try decodeBase64Member("Plaintext", in: try await call("Decrypt", "CiphertextBlob", blob)))
     }
 
-    private func bytes(_ name: String, in answer: SecretObject) throws(CommandFailure) -> SecretBytes {
+    private func decodeBase64Member(_ name: String, in answer: SecretObject) throws(CommandFailure) -> SecretBytes {
         // 6,144 bytes is the maximum size of a CiphertextBlob in AWS's API model.
         guard let text = answer.secret(name), let bytes = Base64.decode(text), (1...6_144).contains(bytes.count) else {
             throw CommandFailure(
@@ -36,11 +37,11 @@ struct KMSSeal {
     private func call(_ operation: String, _ member: StaticString, _ bytes: SecretBytes) async throws -> SecretObject {
         let endpoint = try RawSetting(text: key.endpoint, origin: "--endpoint-url").parse(APIEndpoint.parse)
         let credentials = try credentials()
-        let tls = ClientTLS(authorities: key.authoritiesFile, advice: "is the seal's --ca-bundle that of this KMS?")
-        let connection = try await HTTPSConnection.open(endpoint, tls: tls, answerTimeout: .seconds(10))
+        let tls = ClientTLS(caPath: key.authoritiesFile, unknownCAAdvice: "is the seal's --ca-bundle that of this KMS?")
+        let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: .seconds(10))
         defer { Task { await connection.close() } }
         let answer = try await connection.post(
-            target: "TrentService.\(operation)", service: "kms", body: request(member, bytes), as: credentials,
+            target: "TrentService.\(operation)", service: "kms", body: requestBody(member, bytes), as: credentials,
             region: key.region)
         guard answer.status == 200 else {
             throw CommandFailure(
@@ -49,7 +50,7 @@ struct KMSSeal {
         return SecretObject(answer.body) ?? SecretObject()
     }
 
-    private func request(_ member: StaticString, _ bytes: SecretBytes) -> ByteBuffer {
+    private func requestBody(_ member: StaticString, _ bytes: SecretBytes) -> ByteBuffer {
         var json = JSONWriter()
         json.beginObject()
         json.member("KeyId", key.keyID)
@@ -62,8 +63,9 @@ struct KMSSeal {
 
     /// Reads the credentials on every call, since they may have been replaced.
     private func credentials() throws -> AccessCredentials {
-        let variables: ClientIdentity? = EnvironmentVariables.text("AWS_ACCESS_KEY_ID") == nil ? nil : .variables
-        let identity = key.credentialsFile.map { ClientIdentity.profile("default", file: $0) } ?? variables
+        let environmentIdentity: ClientIdentity? =
+            EnvironmentVariables.text("AWS_ACCESS_KEY_ID") == nil ? nil : .environmentVariables
+        let identity = key.credentialsFile.map { ClientIdentity.profile("default", file: $0) } ?? environmentIdentity
         guard let credentials = try identity?.userCredentials() else {
             throw CommandFailure(
                 description: "the seal has no --credentials-file, and the process that uses it has no AWS_ACCESS_KEY_ID"

@@ -15,10 +15,13 @@ struct ListSeals: AdminQuery {
     static let requiresQuorum = false
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
-        try viewer.requireCluster("Seals protect all accounts, so only callers of the cluster's account list them.")
+        try viewer.requireClusterAccess(
+            "Seals protect all accounts, so only callers of the cluster's account list them.")
         let record = try node.store.seals()
-        let own = record.ownInOrder.flatMap { owner in owner.seals.map { SealRow($0.label, of: "\(owner.node)") } }
-        return Answer(seals: record.shared.map { SealRow($0.label) } + own)
+        let ownSealRows = record.ownSealsSortedByNode.flatMap { owner in
+            owner.seals.map { SealRow($0.label, of: "\(owner.node)") }
+        }
+        return Answer(seals: record.sharedSeals.map { SealRow($0.label) } + ownSealRows)
     }
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }

@@ -10,7 +10,7 @@ internal import Operator
 struct AddSealOptions: ParsableArguments {
     @Option(help: "The seal's name. (default: its kind)")
     var name: String?
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
 
     /// - Returns: The name of the new seal.
     func add(_ kind: String, _ spec: SealRequest.SealSpec) throws -> String {
@@ -155,12 +155,12 @@ extension SealCommands {
             }
             let name = try seal.add("shares", .shares(set, key.recipient))
             let isJSON = seal.node.format == .json
-            let (before, between, after) =
+            let (prefix, separator, suffix) =
                 isJSON
                 ? (#"{"name":"\#(name)","threshold":\#(threshold),"shares":[""#, #"",""#, "\"]}\n") : ("", "\n", "\n")
             for share in shares {
                 let piece = SecretBytes(
-                    share.number == 1 ? before : between, share.text, share.number == count ? after : "")
+                    share.number == 1 ? prefix : separator, share.text, share.number == count ? suffix : "")
                 guard piece.withUnsafeBytes({ FileHandles.write($0) }) else {
                     throw CommandFailure(
                         description:

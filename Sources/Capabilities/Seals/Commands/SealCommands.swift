@@ -12,7 +12,7 @@ struct SealCommands: ParsableCommand {
 
     /// Validates a seal name without echoing it. A share passed here by mistake must not reach an error message or the
     /// audit trail.
-    private static func check(name: String?) throws(CommandFailure) {
+    private static func validateSealName(name: String?) throws(CommandFailure) {
         guard let name, (try? AddSealOptions.parseName(name)) == nil else { return }
         throw CommandFailure(
             description:
@@ -24,13 +24,13 @@ struct SealCommands: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the seals of this node and, while it is open, those of the others.",
             discussion: "Example:\n  conclave operator seal list --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() throws {
             let directory = try DataDirectory(flag: node.dataDir)
             let rows: [SealRow]
             do {
-                rows = try node.ask(.list, for: [SealRow].self)
+                rows = try node.sendAndDecode(.list, for: [SealRow].self)
             } catch is NodeNotRunning {
                 rows = try SealedKeyring(path: directory.keyringFile).labels.map { SealRow($0) }
             }
@@ -53,12 +53,12 @@ struct SealCommands: ParsableCommand {
         @Argument(help: "The seal's name. (default: all unattended seals, or that of the shares)")
         var name: String?
         @OptionGroup var shares: ShareOptions
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() throws {
-            try SealCommands.check(name: name)
-            if shares.isGiven { return try testShares() }
-            let results = try node.ask(.test(name: name), for: [SealTestResult].self)
+            try SealCommands.validateSealName(name: name)
+            if shares.hasShareSource { return try testShares() }
+            let results = try node.sendAndDecode(.test(name: name), for: [SealTestResult].self)
             guard !results.isEmpty else {
                 throw CommandFailure(description: "this node has no unattended seal; try its shares with --shares")
             }
@@ -70,12 +70,12 @@ struct SealCommands: ParsableCommand {
         }
 
         private func testShares() throws {
-            let sealed = try SealedKeyring(path: try DataDirectory(flag: node.dataDir).keyringFile)
-            let labels = sealed.labels.filter { name == nil || $0.name == name }
-            if let name, labels.isEmpty { throw CommandFailure(noSeal: name, among: sealed.labels) }
-            let collector = try shares.collect(for: labels)
+            let sealedKeyring = try SealedKeyring(path: try DataDirectory(flag: node.dataDir).keyringFile)
+            let labels = sealedKeyring.labels.filter { name == nil || $0.name == name }
+            if let name, labels.isEmpty { throw CommandFailure(noSeal: name, among: sealedKeyring.labels) }
+            let collector = try shares.collectShares(for: labels)
             guard let progress = collector.progress else { throw CommandFailure(description: "no share was entered") }
-            let keyring = try collector.key.map { try sealed.open(with: $0) }
+            let keyring = try collector.key.map { try sealedKeyring.open(with: $0) }
             let text =
                 keyring == nil
                 ? "Each share is right; \(progress.summary).\n" : "Seal '\(progress.seal)' opens this node.\n"
@@ -95,10 +95,10 @@ struct SealCommands: ParsableCommand {
         @Argument(help: "The seal's name.")
         var name: String
         @OptionGroup var shares: ShareOptions
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() throws {
-            try SealCommands.check(name: name)
+            try SealCommands.validateSealName(name: name)
             let labels = try SealedKeyring(path: try DataDirectory(flag: node.dataDir).keyringFile).labels
             _ = try node.sendRequest(SealRequest.remove(name: name, proof: try shares.key(for: labels)?.recipient))
             node.printSuccess(

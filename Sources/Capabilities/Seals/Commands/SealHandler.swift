@@ -17,32 +17,33 @@ struct SealHandler: Sendable {
     private var member: ClusterMember { task.member }
     private var keyring: Keyring { task.store.keyring }
 
-    func answer(_ request: SealRequest) async throws -> AdminHandler.Answer {
+    func answer(_ request: SealRequest) async throws -> AdminHandler.Response {
         switch request {
         case .list:
-            let others = try task.store.seals().ownInOrder.filter { $0.node != member.node.id }
-            let theirs = others.flatMap { other in other.seals.map { SealRow($0.label, of: "\(other.node)") } }
-            return .init(json: keyring.seals.map { SealRow($0.label) } + theirs)
+            let otherNodes = try task.store.seals().ownSealsSortedByNode.filter { $0.node != member.node.id }
+            let otherNodeRows = otherNodes.flatMap { other in other.seals.map { SealRow($0.label, of: "\(other.node)") }
+            }
+            return .init(json: keyring.seals.map { SealRow($0.label) } + otherNodeRows)
         case .test(let name): return .init(json: try await test(name))
-        case .add(let name, let making): return try await performChange { try await add(name, making) }
+        case .add(let name, let spec): return try await performChange { try await add(name, spec) }
         case .remove(let name, let proof):
             return try await performChange { try await remove(try seal(named: name), proof: proof) }
         case .lendRootKey: return .init(body: keyring.rootKeyForOperator)
         case .close:
-            try checkLevel()
-            var answer = AdminHandler.Answer(json: try await closer.closeAll(member))
+            try requireFeatureLevel()
+            var answer = AdminHandler.Response(json: try await closer.closeAll(member))
             answer.stream = { [closer] _ in closer.stopIfClosed() }
             return answer
         case .state, .open:
-            guard !closer.closing.state.isClosed else {
+            guard !closer.closeMarker.state.isClosed else {
                 throw CommandFailure(description: "the node is closing; try again")
             }
-            if case .open = request { try closer.closing.open() }
+            if case .open = request { try closer.closeMarker.markOpen() }
             return .init(json: SealState(status: .open))
         }
     }
 
-    private func checkLevel() throws(CommandFailure) {
+    private func requireFeatureLevel() throws(CommandFailure) {
         guard member.node.board.featureLevel >= .v0_6 else {
             throw CommandFailure(description: "\(ProposalFailure.needsUpgrade)")
         }
@@ -57,7 +58,7 @@ struct SealHandler: Sendable {
     }
 
     private func test(_ name: String?) async throws -> [SealTestResult] {
-        let results = if let name { [await task.test(try seal(named: name))] } else { await task.testUnattended() }
+        let results = if let name { [await task.test(try seal(named: name))] } else { await task.testUnattendedSeals() }
         if results.contains(where: { $0.problem != nil }) { AuditRecordBuilder.current?.add { $0 = $0.with(.failed) } }
         return results
     }
@@ -66,21 +67,21 @@ struct SealHandler: Sendable {
 
     /// Runs a seal change exclusively and against up-to-date cluster state, and syncs the keyring file before and after
     /// it.
-    private func performChange(_ change: () async throws -> Void) async throws -> AdminHandler.Answer {
+    private func performChange(_ change: () async throws -> Void) async throws -> AdminHandler.Response {
         try await task.withExclusiveAccess {
             try await member.catchUp()
-            try checkLevel()
+            try requireFeatureLevel()
             try await task.syncSharedSeals()
             try await change()
             try await task.syncSharedSeals()
         }
-        return AdminHandler.Answer()
+        return AdminHandler.Response()
     }
 
     private func add(_ name: String, _ spec: SealRequest.SealSpec) async throws {
         guard !keyring.seals.contains(where: { $0.label.name == name }) else { throw Self.refusal(.sealNameTaken) }
         let seal: Seal
-        do { seal = try await make(name, spec) } catch {
+        do { seal = try await makeSeal(name, spec) } catch {
             throw CommandFailure(description: "the seal is not added: \(error)")
         }
         if seal.label.isShared {
@@ -90,7 +91,7 @@ struct SealHandler: Sendable {
         }
     }
 
-    private func make(_ name: String, _ spec: SealRequest.SealSpec) async throws -> Seal {
+    private func makeSeal(_ name: String, _ spec: SealRequest.SealSpec) async throws -> Seal {
         let source: SealLabel.Source
         switch spec {
         case .shares(let set, let recipient):
@@ -106,19 +107,20 @@ struct SealHandler: Sendable {
                 description: "that key is in this cluster, and cannot open it when all nodes are down; use another KMS")
         }
         let label = SealLabel(name: name, source: source)
-        return Seal(label, recipient: try await task.keys.key(of: label).recipient)
+        return Seal(label, recipient: try await task.keyProvider.key(of: label).recipient)
     }
 
     /// Removes a seal, but only after another seal has just proved that it opens this node.
     private func remove(_ seal: Seal, proof: SealRecipient?) async throws {
         // If a node has no seals of its own, only shared seals count: this node's own seals cannot open it.
         let nodeWithoutOwnSeals =
-            seal.label.isShared ? try task.store.seals().ownInOrder.first(where: { $0.seals.isEmpty })?.node : nil
-        let remaining = keyring.seals.filter { $0 != seal && (nodeWithoutOwnSeals == nil || $0.label.isShared) }
-        guard !remaining.isEmpty else { throw Self.refusal(.lastSeal(nodeWithoutOwnSeals ?? member.node.id)) }
-        if !remaining.contains(where: { $0.recipient == proof }) {
+            seal.label.isShared
+            ? try task.store.seals().ownSealsSortedByNode.first(where: { $0.seals.isEmpty })?.node : nil
+        let remainingSeals = keyring.seals.filter { $0 != seal && (nodeWithoutOwnSeals == nil || $0.label.isShared) }
+        guard !remainingSeals.isEmpty else { throw Self.refusal(.lastSeal(nodeWithoutOwnSeals ?? member.node.id)) }
+        if !remainingSeals.contains(where: { $0.recipient == proof }) {
             try await requireWorkingSeal(
-                remaining, nodeWithoutOwnSeals.map { "node \($0), which has none of its own" } ?? "this node")
+                remainingSeals, nodeWithoutOwnSeals.map { "node \($0), which has none of its own" } ?? "this node")
         }
         if seal.label.isShared {
             try await propose(.removeShared(name: seal.label.name))
@@ -127,8 +129,8 @@ struct SealHandler: Sendable {
         }
     }
 
-    private func requireWorkingSeal(_ seals: [Seal], _ node: String) async throws(CommandFailure) {
-        var reasons = "the seal stays until another one has shown that it opens \(node)"
+    private func requireWorkingSeal(_ seals: [Seal], _ nodeDescription: String) async throws(CommandFailure) {
+        var reasons = "the seal stays until another one has shown that it opens \(nodeDescription)"
         for seal in seals {
             guard let problem = await task.test(seal).problem else { return }
             reasons += ". Seal '\(seal.label.name)': \(problem)"
@@ -138,13 +140,13 @@ struct SealHandler: Sendable {
 
     /// Replaces this node's own seals. The cluster is updated first, since it may refuse. If writing the keyring file
     /// then fails, ``SealTask`` reports the old seals to the cluster again.
-    private func setOwnSeals(_ own: [Seal]) async throws {
-        try await propose(.setOwn(member.node.id, own))
-        try keyring.changeSeals(at: task.path) { own + $0.filter(\.label.isShared) }
+    private func setOwnSeals(_ seals: [Seal]) async throws {
+        try await propose(.setOwnSeals(member.node.id, seals))
+        try keyring.changeSeals(at: task.keyringPath) { seals + $0.filter(\.label.isShared) }
     }
 
     private func propose(_ command: SealCommand) async throws {
-        guard case .failed(let failure) = try await member.change(.seals(command)) else { return }
+        guard case .failed(let failure) = try await member.proposeAndWait(.seals(command)) else { return }
         switch failure {
         case .refusal(let reason as SealFailure): throw Self.refusal(reason)
         case .cluster(let reason): throw CommandFailure(description: "\(reason)")

@@ -31,7 +31,7 @@ package struct SealKeyProvider: Sendable {
             }
             return try SealKey(keyFile: "\(directory)/\(name)")
         case .kms(let key, let ciphertext): return try await KMSSeal(key: key, clusterID: clusterID).decrypt(ciphertext)
-        case .tpm(let key, let peer): return try await TPMSeal.key(key, peer: peer)
+        case .tpm(let key, let peer): return try await TPMSeal.deriveKey(key, peer: peer)
         case .shares(let set):
             throw CommandFailure(
                 description: "it takes \(set.threshold) of its \(set.count) shares; enter them with --shares")
@@ -41,14 +41,16 @@ package struct SealKeyProvider: Sendable {
     /// Tries the given seals in turn, file-based ones first.
     ///
     /// - Throws: An error that lists why each seal failed.
-    func open(_ sealed: SealedKeyring, by labels: [SealLabel]) async throws(CommandFailure) -> (
+    func open(_ sealedKeyring: SealedKeyring, by labels: [SealLabel]) async throws(CommandFailure) -> (
         keyring: Keyring, seal: String
     ) {
         var reasons: [String] = []
         for label in labels.filter(\.isFileBased) + labels.filter({ !$0.isFileBased }) {
             do {
-                return (try sealed.open(with: try await key(of: label)), label.name)
-            } catch { reasons.append(sealed.labels == [.first] ? "\(error)" : "seal '\(label.name)': \(error)") }
+                return (try sealedKeyring.open(with: try await key(of: label)), label.name)
+            } catch {
+                reasons.append(sealedKeyring.labels == [.initial] ? "\(error)" : "seal '\(label.name)': \(error)")
+            }
         }
         throw CommandFailure(description: reasons.joined(separator: ". "))
     }
@@ -56,17 +58,19 @@ package struct SealKeyProvider: Sendable {
     /// Tries the file-based seals. This is the first thing a node does at startup.
     ///
     /// - Returns: Nil if no file opens the keyring and the node has other seals to wait for.
-    package func openByFiles(_ sealed: SealedKeyring) async throws(CommandFailure) -> Keyring? {
-        let files = sealed.labels.filter(\.isFileBased)
-        guard files == sealed.labels else { return try? await open(sealed, by: files).keyring }
-        return try await open(sealed, by: files).keyring
+    package func openWithFileSeals(_ sealedKeyring: SealedKeyring) async throws(CommandFailure) -> Keyring? {
+        let fileLabels = sealedKeyring.labels.filter(\.isFileBased)
+        guard fileLabels == sealedKeyring.labels else { return try? await open(sealedKeyring, by: fileLabels).keyring }
+        return try await open(sealedKeyring, by: fileLabels).keyring
     }
 
     /// Returns the key of one of a node's seals that opens a snapshot. Returns nil if none does, as on a node that
     /// joined after the snapshot.
-    package func key(among seals: [Seal], opening sealed: [SealedKeyring]) async -> SealKey? {
-        for label in [SealLabel.first] + seals.map(\.label) {
-            if let key = try? await key(of: label), sealed.contains(where: { $0.isSealedWith(key) }) { return key }
+    package func key(among seals: [Seal], opening sealedKeyrings: [SealedKeyring]) async -> SealKey? {
+        for label in [SealLabel.initial] + seals.map(\.label) {
+            if let key = try? await key(of: label), sealedKeyrings.contains(where: { $0.isSealedWith(key) }) {
+                return key
+            }
         }
         return nil
     }
@@ -74,7 +78,7 @@ package struct SealKeyProvider: Sendable {
 
 extension Backup {
     /// Opens a snapshot with `seal`, or with the cluster's current keys if `seal` is nil.
-    package init(path: String, seal: SealKey?, else keyring: Keyring) throws {
+    package init(path: String, seal: SealKey?, fallback keyring: Keyring) throws {
         guard try seal != nil || Backup.keyrings(path: path).contains(where: { $0.hasRootKey(of: keyring) }) else {
             throw CommandFailure(
                 description:
@@ -86,7 +90,7 @@ extension Backup {
 }
 
 extension SealedKeyring {
-    /// Whether the keyring is sealed with `key`. Also true if the keyring was tampered with; that error is reported
+    /// Whether the keyring is sealed with `deriveKey`. Also true if the keyring was tampered with; that error is reported
     /// when it is opened.
     fileprivate func isSealedWith(_ key: SealKey) -> Bool {
         do throws(KeyringError) { _ = try open(with: key) } catch { return error != .wrongSeal }

@@ -11,8 +11,8 @@ package struct SealOptions: ParsableArguments {
     )
     package var sealKeyFile: String?
 
-    /// Other seals are used only on request, because an endpoint stored in a snapshot is not authenticated until the
-    /// snapshot is opened.
+    /// A seal other than the key file is used only when the operator names it, because an endpoint stored in a snapshot
+    /// is not authenticated until the snapshot is opened.
     @Option(
         name: .customLong("seal"),
         help: "Name of a seal to use in place of that file, such as a KMS or this machine's TPM.")
@@ -23,31 +23,33 @@ package struct SealOptions: ParsableArguments {
     package init() {}
 
     /// Whether the key comes from a named seal or from shares, instead of the key file.
-    package var isKeyFileOverridden: Bool { name != nil || shares.isGiven }
+    package var isKeyFileOverridden: Bool { name != nil || shares.hasShareSource }
 
     /// - Parameter keyFile: Used unless ``isKeyFileOverridden`` is true.
-    package func key(for sealed: [SealedKeyring], keyFile: String) async throws -> SealKey {
-        let labels = sealed.flatMap(\.labels)
+    package func key(for sealedKeyrings: [SealedKeyring], keyFile: String) async throws -> SealKey {
+        let labels = sealedKeyrings.flatMap(\.labels)
         if let key = try shares.key(for: labels) { return key }
         guard let name else { return try SealKey(keyFile: keyFile) }
-        let keys = SealKeyProvider(keyFile: keyFile, clusterID: sealed.first?.clusterID ?? "")
+        let keyProvider = SealKeyProvider(keyFile: keyFile, clusterID: sealedKeyrings.first?.clusterID ?? "")
         var failure: any Error = CommandFailure(noSeal: name, among: labels)
         // Several nodes may each have a seal with this name.
         for label in Set(labels) where label.name == name {
-            do { return try await keys.key(of: label) } catch { failure = error }
+            do { return try await keyProvider.key(of: label) } catch { failure = error }
         }
         throw failure
     }
 
     /// Opens the keyring of a stopped node.
     package func keyring(of directory: DataDirectory) async throws -> Keyring {
-        let sealed = try SealedKeyring(path: directory.keyringFile)
+        let sealedKeyring = try SealedKeyring(path: directory.keyringFile)
         let keyFile = try directory.sealKeyFile(flag: sealKeyFile)
         if isKeyFileOverridden || sealKeyFile != nil {
-            return try sealed.open(with: try await key(for: [sealed], keyFile: keyFile))
+            return try sealedKeyring.open(with: try await key(for: [sealedKeyring], keyFile: keyFile))
         }
-        return try await SealKeyProvider(keyFile: keyFile, clusterID: sealed.clusterID).open(sealed, by: sealed.labels)
-            .keyring
+        return try await SealKeyProvider(keyFile: keyFile, clusterID: sealedKeyring.clusterID).open(
+            sealedKeyring, by: sealedKeyring.labels
+        )
+        .keyring
     }
 }
 
@@ -55,14 +57,14 @@ extension AdminClient {
     /// Opens the keyring of the running node. If the command cannot use the key file, it asks the node for the root
     /// key; the node audits that request.
     package func keyring(keyFile: String) throws -> Keyring {
-        let sealed = try SealedKeyring(path: directory.keyringFile)
+        let sealedKeyring = try SealedKeyring(path: directory.keyringFile)
         do {
-            return try sealed.open(with: try SealKey(keyFile: keyFile))
+            return try sealedKeyring.open(with: try SealKey(keyFile: keyFile))
         } catch {
             // If the key file is the node's only seal, it may also be the only way to open the snapshot, so its error
             // must surface.
-            guard sealed.labels != [.first] else { throw error }
-            return try sealed.open(root: try sendRequest(SealRequest.lendRootKey))
+            guard sealedKeyring.labels != [.initial] else { throw error }
+            return try sealedKeyring.open(root: try sendRequest(SealRequest.lendRootKey))
         }
     }
 }

@@ -22,14 +22,15 @@ enum SealRequest: AdminRequest {
     case add(name: String, SealSpec)
     /// Tests the named seal, or all unattended seals if `name` is nil. The response is a list of ``SealTestResult``.
     case test(name: String?)
-    /// `proof` is the recipient of the key that was reconstructed from the operator's shares.
+    /// Removes the named seal. If the operator entered shares, `proof` is the public key derived from them, which shows
+    /// that a share-based seal still opens the node.
     case remove(name: String, proof: SealRecipient?)
-    /// The response is the root key. This grants nothing new: anyone with access to the admin socket could also add a
-    /// seal or join a node of their own.
+    /// Exports the root key in the response. This grants nothing new: anyone with access to the admin socket could also
+    /// add a seal or join a node of their own.
     case lendRootKey
-    /// The response is a ``ClosingReport``.
+    /// Closes every node of the cluster. The response is a ``ClosingReport``.
     case close
-    /// The response is a ``SealState``.
+    /// Asks whether the node is sealed, closed or open. The response is a ``SealState``.
     case state
     /// Opens the node with its unattended seals, or submits a share encrypted to ``SealState/recipient``. The response
     /// is a ``SealState``.
@@ -93,6 +94,7 @@ struct SealTestResult: Codable, Sendable {
     var problem: String?
 }
 
+/// The result of `conclave operator close`: the IDs of the nodes that have and have not confirmed that they are closed.
 struct ClosingReport: Codable, Sendable {
     var closed: [UInt64]
     var notClosed: [UInt64]
@@ -118,8 +120,8 @@ struct SealState: Codable, Sendable {
     var recipient: SealRecipient?
 }
 
-extension RunningNode {
-    func ask<Body: Decodable>(_ request: SealRequest, for body: Body.Type) throws -> Body {
+extension LocalNodeOptions {
+    func sendAndDecode<Body: Decodable>(_ request: SealRequest, for body: Body.Type) throws -> Body {
         try JSONText.value(body, from: try sendRequest(request))
     }
 }

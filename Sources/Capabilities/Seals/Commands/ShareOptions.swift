@@ -18,10 +18,10 @@ package struct ShareOptions: ParsableArguments {
 
     package init() {}
 
-    package var isGiven: Bool { readsInput || !files.isEmpty }
+    package var hasShareSource: Bool { readsInput || !files.isEmpty }
 
     /// Passes the text of each share to `consume`, until it returns true to signal that it has enough.
-    func read(_ consume: (SecretBytes) throws -> Bool) throws {
+    func readShares(_ consume: (SecretBytes) throws -> Bool) throws {
         for file in files {
             if try Self.readLines(of: try PrivateFile.readText(file), from: "'\(file)'", consume) { return }
         }
@@ -30,12 +30,12 @@ package struct ShareOptions: ParsableArguments {
         _ = try Self.readLines(of: TextEncoding.ascii(Self.readStandardInput()), from: "standard input", consume)
     }
 
-    func collect(for labels: [SealLabel]) throws -> ShareCollector {
+    func collectShares(for labels: [SealLabel]) throws -> ShareCollector {
         guard labels.contains(where: { !$0.isUnattended }) else {
             throw CommandFailure(description: "these keys are under no seal of shares")
         }
         var collector = ShareCollector(for: labels)
-        try read {
+        try readShares {
             try collector.add(try Share(text: $0))
             return collector.key != nil
         }
@@ -44,8 +44,8 @@ package struct ShareOptions: ParsableArguments {
 
     /// - Returns: Nil if neither `--shares` nor `--share-file` was given.
     package func key(for labels: [SealLabel]) throws -> SealKey? {
-        guard isGiven else { return nil }
-        let collector = try collect(for: labels)
+        guard hasShareSource else { return nil }
+        let collector = try collectShares(for: labels)
         guard let key = collector.key else {
             throw CommandFailure(description: "too few shares: \(collector.progress?.summary ?? "none was entered")")
         }
@@ -86,13 +86,13 @@ package struct ShareOptions: ParsableArguments {
 
     /// Prompts for shares on the terminal. A typo rejects only that share, and keeps the shares entered before it.
     private static func prompt(_ consume: (SecretBytes) throws -> Bool) {
-        var original = termios()
-        tcgetattr(STDIN_FILENO, &original)
-        var silent = original
-        silent.c_lflag &= ~tcflag_t(ECHO)
-        tcsetattr(STDIN_FILENO, TCSANOW, &silent)
+        var originalSettings = termios()
+        tcgetattr(STDIN_FILENO, &originalSettings)
+        var noEchoSettings = originalSettings
+        noEchoSettings.c_lflag &= ~tcflag_t(ECHO)
+        tcsetattr(STDIN_FILENO, TCSANOW, &noEchoSettings)
         // Shares that were pasted and not needed must not reach the shell.
-        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &original) }
+        defer { tcsetattr(STDIN_FILENO, TCSAFLUSH, &originalSettings) }
         while true {
             FileHandles.printToStandardError("Enter a share (it is not shown), or an empty line to end:")
             var count = 0

@@ -7,38 +7,43 @@ internal import Processes
 /// A seal key that only this machine's TPM 2 can derive: the ECDH shared secret of a TPM key and a public key whose
 /// private half was discarded.
 ///
-/// The tpm2-openssl provider runs in a separate `openssl` process. A hung TPM can therefore be timed out, and the TPM
+/// The tpm2-openssl provider runs in a separate `runOpenSSL` process. A hung TPM can therefore be timed out, and the TPM
 /// libraries leave no copy of the seal key in the node's memory. The process's files exist only in memory.
 enum TPMSeal {
-    private static let program = "/usr/bin/openssl"
-    private static let provider = ["-provider", "tpm2", "-provider", "default", "-propquery", "?provider=tpm2"]
-    /// Environment variables passed to `openssl`, such as the TPM's location and its owner's password. They never come
-    /// from a keyring, because a TCTI can name a command to run.
-    private static let variables = ["TPM2OPENSSL_TCTI", "TPM2OPENSSL_PARENT_AUTH", "OPENSSL_MODULES"]
+    private static let opensslPath = "/usr/bin/openssl"
+    private static let providerArguments = [
+        "-provider", "tpm2", "-provider", "default", "-propquery", "?provider=tpm2",
+    ]
+    /// Environment variables passed to `runOpenSSL`, such as the TPM's location and its owner's password. They never come
+    /// from a keyring, because the TPM's location (its TCTI string) can name a command to run.
+    private static let forwardedVariables = ["TPM2OPENSSL_TCTI", "TPM2OPENSSL_PARENT_AUTH", "OPENSSL_MODULES"]
 
     static func make() async throws -> SealLabel.Source {
-        let key = try await openssl(["genpkey"] + provider + ["-algorithm", "EC", "-pkeyopt", "group:P-256"]).revealed
+        let key = try await runOpenSSL(
+            ["genpkey"] + providerArguments + ["-algorithm", "EC", "-pkeyopt", "group:P-256"]
+        ).unwipedString
         // The property query only prefers the TPM provider, so OpenSSL may have generated a software key.
         guard key.hasPrefix("-----BEGIN TSS2 ") else {
             throw CommandFailure(description: "this TPM makes no keys on the curve P-256; use another seal")
         }
-        let peer = try await openssl(["pkey", "-pubout", "-in", "/dev/fd/4"], try PrivateKey.generateP256().pem())
-        return .tpm(key: key, peer: peer.revealed)
+        let peerPublicKey = try await runOpenSSL(
+            ["pkey", "-pubout", "-in", "/dev/fd/4"], try PrivateKey.generateP256().pem())
+        return .tpm(key: key, peer: peerPublicKey.unwipedString)
     }
 
-    static func key(_ key: String, peer: String) async throws -> SealKey {
-        let arguments = ["pkeyutl"] + provider + ["-derive", "-inkey", "/dev/fd/4", "-peerkey", "/dev/fd/5"]
-        return SealKey(key: try await openssl(arguments, SecretBytes(utf8: key), SecretBytes(utf8: peer)))
+    static func deriveKey(_ key: String, peer: String) async throws -> SealKey {
+        let arguments = ["pkeyutl"] + providerArguments + ["-derive", "-inkey", "/dev/fd/4", "-peerkey", "/dev/fd/5"]
+        return SealKey(key: try await runOpenSSL(arguments, SecretBytes(utf8: key), SecretBytes(utf8: peer)))
     }
 
     /// - Parameter inputs: Passed to the process as in-memory files, starting at descriptor 4.
-    private static func openssl(_ arguments: [String], _ inputs: SecretBytes...) async throws -> SecretBytes {
+    private static func runOpenSSL(_ arguments: [String], _ inputs: SecretBytes...) async throws -> SecretBytes {
         let output = try OwnedDescriptor.inMemory()
-        var process = WatchedProcess(command: [program] + arguments + ["-out", "/dev/fd/3"])
+        var process = WatchedProcess(command: [opensslPath] + arguments + ["-out", "/dev/fd/3"])
         process.environment =
             ["TSS2_LOG=all+none"]
-            + variables.compactMap { name in EnvironmentVariables.text(name).map { "\(name)=\($0)" } }
-        process.files = try [output] + inputs.map { try OwnedDescriptor.inMemory([$0]) }
+            + forwardedVariables.compactMap { name in EnvironmentVariables.text(name).map { "\(name)=\($0)" } }
+        process.extraDescriptors = try [output] + inputs.map { try OwnedDescriptor.inMemory([$0]) }
         let run = try await process.run(ProcessTimer(.seconds(20)))
         var bytes = output.leadingBytes
         defer { bytes.withUnsafeMutableBytes { wipe($0) } }

@@ -22,7 +22,7 @@ extension SealCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .setOwn, .addShared, .removeShared, .close: .v0_6
+        case .setOwnSeals, .addShared, .removeShared, .close: .v0_6
         }
     }
 
@@ -37,7 +37,7 @@ extension SealCommand: StateCommand {
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
-        case .setOwn(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
+        case .setOwnSeals(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
         case .addShared, .removeShared, .close: break
         }
     }

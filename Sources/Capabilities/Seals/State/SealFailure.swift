@@ -4,7 +4,7 @@ internal import State
 
 /// Why a ``SealCommand`` is refused.
 package enum SealFailure: Error, Hashable, Sendable {
-    /// That node would be left without a seal.
+    /// The change would leave the given node without a seal.
     case lastSeal(NodeID)
     case sealNameTaken
     case tooManySeals

@@ -7,8 +7,8 @@ extension SealRecord {
 
     func encode() -> [UInt8] {
         var writer = [Self.format]
-        writer.write(seals: shared)
-        writer.write(list: ownInOrder) {
+        writer.write(seals: sharedSeals)
+        writer.write(list: ownSealsSortedByNode) {
             $0.write($1.node.raw)
             $0.write(seals: $1.seals)
         }
@@ -21,10 +21,10 @@ extension SealRecord {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             var record = SealRecord()
-            record.shared = try reader.seals()
+            record.sharedSeals = try reader.seals()
             for _ in 0..<(try reader.count()) {
                 let node = NodeID(try reader.number())
-                record.own[node] = try reader.seals()
+                record.ownSealsByNode[node] = try reader.seals()
             }
             record.closeNumber = try reader.number()
             record.closedNodes = try reader.list { reader throws(DecodingFailure) in NodeID(try reader.number()) }
@@ -35,7 +35,7 @@ extension SealRecord {
 
 /// The first byte of an encoded seal command. Numbers are never reused.
 private enum SealCommandTag: UInt8 {
-    case own = 1
+    case setOwnSeals = 1
     case addShared = 2
     case removeShared = 3
     case close = 4
@@ -44,8 +44,8 @@ private enum SealCommandTag: UInt8 {
 extension ByteWriter {
     mutating func write(_ command: SealCommand) {
         switch command {
-        case .setOwn(let node, let seals):
-            write(SealCommandTag.own.rawValue)
+        case .setOwnSeals(let node, let seals):
+            write(SealCommandTag.setOwnSeals.rawValue)
             write(node.raw)
             write(seals: seals)
         case .addShared(let seal):
@@ -67,7 +67,7 @@ extension ByteReader {
     mutating func sealCommand() throws(DecodingFailure) -> SealCommand {
         guard let tag = SealCommandTag(rawValue: try number()) else { throw .unknownValue }
         switch tag {
-        case .own: return .setOwn(NodeID(try number()), try seals())
+        case .setOwnSeals: return .setOwnSeals(NodeID(try number()), try seals())
         case .addShared: return .addShared(try seal())
         case .removeShared: return .removeShared(name: try text())
         case .close: return .close(number: try number())

@@ -15,6 +15,6 @@ extension StateKeys {
 
 /// An observer that maintains its own state about the seals of nodes.
 package protocol SealObserver: StateObserver {
-    /// Called during `apply`, once the ``SealRecord`` holds all of that node's own seals.
+    /// Called during `apply`, once the ``SealRecord`` holds all of the given node's own seals.
     func sealsWereReported(by node: NodeID, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 }

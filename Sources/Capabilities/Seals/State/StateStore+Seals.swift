@@ -13,7 +13,7 @@ extension StateStore {
         }
         var record = try decode(tables.cluster) { try SealRecord(decoding: plaintext.span.bytes) }
         let nodes = try activeNodes(in: txn)
-        record.own = record.own.filter { nodes.contains($0.key) }
+        record.ownSealsByNode = record.ownSealsByNode.filter { nodes.contains($0.key) }
         return record
     }
 }
@@ -26,7 +26,7 @@ extension Transition {
             throw StoreFailure.refusal(error)
         }
         try seal(tables.cluster, key: StateKeys.seals.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
-        guard case .setOwn(let node, _) = command else { return .done }
+        guard case .setOwnSeals(let node, _) = command else { return .done }
         for case let observer as any SealObserver in store.schema.observers {
             try observer.sealsWereReported(by: node, in: &self, &txn)
         }

@@ -30,10 +30,10 @@ package struct CloseMarker: Sendable {
         return (words[1] != "open", number)
     }
 
-    package func close(_ number: UInt64) throws(CommandFailure) { try write("closed", number) }
+    package func markClosed(_ number: UInt64) throws(CommandFailure) { try write("closed", number) }
 
     /// Marks the node as open as of now, so that an older close command is ignored if it reaches the node later.
-    func open() throws(CommandFailure) { try write("open", Self.currentCloseNumber) }
+    func markOpen() throws(CommandFailure) { try write("open", Self.currentCloseNumber) }
 
     /// Lowers the number stored for an open node. A number from a clock that ran ahead would otherwise override future
     /// closes.

@@ -16,14 +16,14 @@ package struct NodeCloser: Sendable {
     /// A close number that is more than this many milliseconds ahead is assumed to come from a wrong clock.
     private static let clockSkewMillisecondsMax: UInt64 = 600_000
 
-    let closing: CloseMarker
+    let closeMarker: CloseMarker
     private let store: StateStore
     private let trail: Trail?
     private let process: ProcessEvents
     private let logger: Logger
 
-    package init(closing: CloseMarker, store: StateStore, trail: Trail?, process: ProcessEvents, logger: Logger) {
-        self.closing = closing
+    package init(closeMarker: CloseMarker, store: StateStore, trail: Trail?, process: ProcessEvents, logger: Logger) {
+        self.closeMarker = closeMarker
         self.store = store
         self.trail = trail
         self.process = process
@@ -34,21 +34,21 @@ package struct NodeCloser: Sendable {
     /// operator has the response.
     func closeAll(_ member: ClusterMember) async throws -> ClosingReport {
         let number = max(CloseMarker.currentCloseNumber, try store.seals().closeNumber + 1)
-        let isClosedHere = markClosed(number)
-        let isRecorded = await commitClose(number, member)
+        let isLocalNodeClosed = markClosed(number)
+        let isCommitted = await commitClose(number, member)
         let nodes = ((try? store.nodes()) ?? []).filter { $0.state == .active }.map(\.id)
-        let answers = nodes.map { id in
-            Task { id == member.node.id ? isClosedHere : await member.close(id, closing: number) }
+        let closeTasks = nodes.map { id in
+            Task { id == member.node.id ? isLocalNodeClosed : await member.closePeer(id, closing: number) }
         }
-        var report = ClosingReport(closed: [], notClosed: [], recorded: isRecorded)
-        for (id, answer) in zip(nodes, answers) {
+        var report = ClosingReport(closed: [], notClosed: [], recorded: isCommitted)
+        for (id, answer) in zip(nodes, closeTasks) {
             if await answer.value { report.closed.append(id.raw) } else { report.notClosed.append(id.raw) }
         }
         return report
     }
 
     private func commitClose(_ number: UInt64, _ member: ClusterMember) async -> Bool {
-        Task { _ = try? await member.change(.seals(.close(number: number))) }
+        Task { _ = try? await member.proposeAndWait(.seals(.close(number: number))) }
         for _ in 0..<Self.commitTimeoutMilliseconds / 10 {
             if let record = try? store.seals(), record.closeNumber >= number { return true }
             try? await Task.sleep(for: .milliseconds(10))
@@ -63,10 +63,10 @@ package struct NodeCloser: Sendable {
         return true
     }
 
-    func stopIfClosed() { if closing.state.isClosed { process.stop(.closed) } }
+    func stopIfClosed() { if closeMarker.state.isClosed { process.stop(.closed) } }
 
     private func markClosed(_ number: UInt64) -> Bool {
-        do { try closing.close(number) } catch {
+        do { try closeMarker.markClosed(number) } catch {
             logger.error("the node cannot be closed; stop it", metadata: ["error": "\(error)"])
             return false
         }
@@ -75,22 +75,23 @@ package struct NodeCloser: Sendable {
     }
 
     /// Polls the replicated state for a close that this node has missed. Runs until cancelled.
-    func watch(as node: NodeID, by clock: ClusterClock) async {
-        var handledNumber = closing.state.number
+    func pollForMissedClose(as node: NodeID, by clock: ClusterClock) async {
+        var handledNumber = closeMarker.state.number
         repeat {
             guard let record = try? store.seals() else { continue }
             if let now = clock.trustedNow {
-                let latest = max(UInt64(now.millisecondsSince1970), record.closeNumber)
-                if handledNumber > latest + Self.clockSkewMillisecondsMax, (try? closing.lowerNumber(to: latest)) != nil
+                let latestPlausibleNumber = max(UInt64(now.millisecondsSince1970), record.closeNumber)
+                if handledNumber > latestPlausibleNumber + Self.clockSkewMillisecondsMax,
+                    (try? closeMarker.lowerNumber(to: latestPlausibleNumber)) != nil
                 {
-                    handledNumber = latest
+                    handledNumber = latestPlausibleNumber
                 }
             }
             guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else { continue }
             // A very recent close is left to the initiating node, which is about to send its request and needs a
             // response.
             if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { continue }
-            if record.closeNumber <= closing.state.number || close(record.closeNumber) {
+            if record.closeNumber <= closeMarker.state.number || close(record.closeNumber) {
                 handledNumber = record.closeNumber
             }
         } while (try? await Task.sleep(for: .milliseconds(100))) != nil

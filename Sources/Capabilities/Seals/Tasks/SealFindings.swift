@@ -9,13 +9,13 @@ extension SealTask {
         let node = "node \(member.node.id)"
         let seals = store.keyring.seals
         let results = lastTestResults
-        let failed = results.filter { $0.problem != nil }
-        let isLocked = failed.count == seals.count
-        var findings = failed.map { result in
+        let failedResults = results.filter { $0.problem != nil }
+        let areAllSealsFailing = failedResults.count == seals.count
+        var findings = failedResults.map { result in
             Finding(
-                "seal-failing", isLocked ? .critical : .warning, subject: "seal \(result.name) of \(node)",
+                "seal-failing", areAllSealsFailing ? .critical : .warning, subject: "seal \(result.name) of \(node)",
                 text: "The seal would not open the node now: \(result.problem ?? ""). "
-                    + (isLocked
+                    + (areAllSealsFailing
                         ? "No other seal would: do not restart the node." : "A restart depends on the other seals.")
                     + " Fix the cause, then test the seal.",
                 advice: "conclave operator seal test --data-dir ITS_DIRECTORY")
@@ -35,6 +35,6 @@ extension SealTask {
 
     private func isInDataDirectory(_ label: SealLabel) -> Bool {
         guard case .file(let path) = label.source else { return false }
-        return (path ?? keys.keyFile).split(separator: "/").starts(with: directory.path.split(separator: "/"))
+        return (path ?? keyProvider.keyFile).split(separator: "/").starts(with: directory.path.split(separator: "/"))
     }
 }

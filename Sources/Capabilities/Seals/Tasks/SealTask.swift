@@ -16,21 +16,21 @@ final class SealTask: Sendable {
 
     let member: ClusterMember
     let store: StateStore
-    let keys: SealKeyProvider
+    let keyProvider: SealKeyProvider
     let directory: DataDirectory
     private let logger: Logger
     private let isChanging = Atomic(false)
     private let testResults = Mutex<[Seal: (trial: SealTestResult, at: ContinuousClock.Instant)]>([:])
 
-    init(_ node: NodeContext, keys: SealKeyProvider) {
+    init(_ node: NodeContext, keyProvider: SealKeyProvider) {
         member = node.member
         store = node.store
         logger = node.logger
-        self.keys = keys
+        self.keyProvider = keyProvider
         directory = node.directory
     }
 
-    var path: String { directory.keyringFile }
+    var keyringPath: String { directory.keyringFile }
     var ownSeals: [Seal] { store.keyring.seals.filter { !$0.label.isShared } }
     private var sharedSeals: [Seal] { store.keyring.seals.filter(\.label.isShared) }
 
@@ -41,11 +41,11 @@ final class SealTask: Sendable {
         repeat {
             delay = .milliseconds(250)
             do {
-                let didAnnounce = try await withExclusiveAccess {
+                let didReport = try await withExclusiveAccess {
                     try await syncSharedSeals()
-                    return try await announce()
+                    return try await reportOwnSeals()
                 }
-                if didAnnounce { delay = .seconds(1) }
+                if didReport { delay = .seconds(1) }
             } catch {
                 // Only keyring failures are logged as errors. A cluster that accepts no writes is reported elsewhere.
                 logger.log(
@@ -57,8 +57,8 @@ final class SealTask: Sendable {
         await testLoop
     }
 
-    /// Runs `work` exclusively. The file and the record change one after the other, and a sync in between would report
-    /// a just-removed seal to the cluster again.
+    /// Runs `work` exclusively. The keyring file and the cluster's `SealRecord` change one after the other, and a sync
+    /// in between would report a just-removed seal to the cluster again.
     func withExclusiveAccess<Value>(_ work: () async throws -> Value) async throws -> Value {
         while isChanging.exchange(true, ordering: .acquiring) { try await Task.sleep(for: .milliseconds(10)) }
         defer { isChanging.store(false, ordering: .releasing) }
@@ -67,12 +67,12 @@ final class SealTask: Sendable {
 
     /// Updates the keyring file to use the cluster's shared seals.
     func syncSharedSeals() async throws {
-        guard try store.seals().shared != sharedSeals else { return }
+        guard try store.seals().sharedSeals != sharedSeals else { return }
         // Right after startup, the local state may be older than the file.
         try await member.catchUp()
-        let wanted = try store.seals().shared
-        guard wanted != sharedSeals else { return }
-        try store.keyring.changeSeals(at: path) { seals in seals.filter { !$0.label.isShared } + wanted }
+        let clusterSeals = try store.seals().sharedSeals
+        guard clusterSeals != sharedSeals else { return }
+        try store.keyring.changeSeals(at: keyringPath) { seals in seals.filter { !$0.label.isShared } + clusterSeals }
         logger.notice(
             "the seals of this node have changed",
             metadata: ["seals": .array(store.keyring.seals.map { .string($0.label.name) })])
@@ -81,61 +81,61 @@ final class SealTask: Sendable {
     /// Reports this node's own seals to the cluster, so that they can open any node's snapshots.
     ///
     /// - Returns: Whether a change was proposed.
-    private func announce() async throws -> Bool {
+    private func reportOwnSeals() async throws -> Bool {
         let id = member.node.id
-        let known = try store.seals().own[member.node.id]
-        guard member.node.board.featureLevel >= .v0_6, known != ownSeals else { return false }
-        _ = try await member.change(.seals(.setOwn(id, ownSeals)))
+        let recordedSeals = try store.seals().ownSealsByNode[member.node.id]
+        guard member.node.board.featureLevel >= .v0_6, recordedSeals != ownSeals else { return false }
+        _ = try await member.proposeAndWait(.seals(.setOwnSeals(id, ownSeals)))
         return true
     }
 
     // MARK: Testing seals
 
-    /// Opens the keyring file on disk with that seal, as startup would.
+    /// Opens the keyring file on disk with `seal`, as startup would.
     func test(_ seal: Seal) async -> SealTestResult {
         do {
-            let key = try await keys.key(of: seal.label)
+            let key = try await keyProvider.key(of: seal.label)
             guard key.recipient == seal.recipient else {
                 return SealTestResult(name: seal.label.name, problem: "its key was replaced; put the old one back")
             }
-            _ = try Keyring.open(path: path, seal: key)
+            _ = try Keyring.open(path: keyringPath, seal: key)
             return SealTestResult(name: seal.label.name)
         } catch { return SealTestResult(name: seal.label.name, problem: "\(error)") }
     }
 
-    func testUnattended() async -> [SealTestResult] {
-        for seal in unattended { await recordTest(of: seal) }
+    func testUnattendedSeals() async -> [SealTestResult] {
+        for seal in unattendedSeals { await testAndRecord(of: seal) }
         return lastTestResults
     }
 
     /// The latest test results of the node's current unattended seals.
     var lastTestResults: [SealTestResult] {
-        let seals = unattended
-        return testResults.withLock { trials in seals.compactMap { trials[$0]?.trial } }
+        let seals = unattendedSeals
+        return testResults.withLock { resultsBySeal in seals.compactMap { resultsBySeal[$0]?.trial } }
     }
 
-    private var unattended: [Seal] { store.keyring.seals.filter(\.label.isUnattended) }
+    private var unattendedSeals: [Seal] { store.keyring.seals.filter(\.label.isUnattended) }
 
-    private func recordTest(of seal: Seal) async {
+    private func testAndRecord(of seal: Seal) async {
         let result = await test(seal)
         // Discards the result if the seal was removed during the test, since that makes the test fail.
-        guard !Task.isCancelled, unattended.contains(seal) else { return }
-        let last = testResults.withLock { $0.updateValue((result, .now), forKey: seal) }
-        guard let problem = result.problem, last?.trial.problem == nil else { return }
+        guard !Task.isCancelled, unattendedSeals.contains(seal) else { return }
+        let previousTest = testResults.withLock { $0.updateValue((result, .now), forKey: seal) }
+        guard let problem = result.problem, previousTest?.trial.problem == nil else { return }
         logger.warning(
             "a seal would not open this node now", metadata: ["seal": "\(result.name)", "reason": "\(problem)"])
     }
 
     private func testPeriodically() async {
         repeat {
-            for seal in unattended where isDue(seal) { await recordTest(of: seal) }
+            for seal in unattendedSeals where isTestDue(seal) { await testAndRecord(of: seal) }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
-    private func isDue(_ seal: Seal) -> Bool {
-        guard let last = testResults.withLock({ $0[seal] }) else { return true }
-        return .now - last.at
-            >= (seal.label.isFileBased || last.trial.problem != nil ? Self.shortTestInterval : Self.testInterval)
+    private func isTestDue(_ seal: Seal) -> Bool {
+        guard let lastTest = testResults.withLock({ $0[seal] }) else { return true }
+        return .now - lastTest.at
+            >= (seal.label.isFileBased || lastTest.trial.problem != nil ? Self.shortTestInterval : Self.testInterval)
     }
 
     func addMetrics(to page: inout MetricsPage) {

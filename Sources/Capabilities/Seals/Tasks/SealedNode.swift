@@ -15,45 +15,49 @@ internal import Telemetry
 /// down, because its TLS key is sealed too.
 package final class SealedNode: Sendable {
     private static let backoffMax = Swift.Duration.seconds(10)
-    private static let recordCountMax = 1_000
+    private static let auditRecordCountMax = 1_000
 
     private struct State {
         var isClosed: Bool
-        var shares: ShareCollector
+        var shareCollector: ShareCollector
         var keyring: Keyring?
         /// Audit records are buffered here, because the trail cannot be written without the keys.
-        var records: [AuditRecord] = []
+        var auditRecords: [AuditRecord] = []
     }
 
-    private let sealed: SealedKeyring
-    private let keys: SealKeyProvider
-    private let closing: CloseMarker
+    private let sealedKeyring: SealedKeyring
+    private let keyProvider: SealKeyProvider
+    private let closeMarker: CloseMarker
     private let findings: FindingRegistry
-    private let finding = Finding.localNodeSealed(since: WallClock.now)
+    private let sealedFinding = Finding.localNodeSealed(since: WallClock.now)
     private let logger: Logger
     private let shareTransportKey = SealKey.random()
     private let state: Mutex<State>
 
     package init(
-        _ sealed: SealedKeyring, keys: SealKeyProvider, closing: CloseMarker, findings: FindingRegistry, logger: Logger
+        _ sealedKeyring: SealedKeyring, keyProvider: SealKeyProvider, closeMarker: CloseMarker,
+        findings: FindingRegistry, logger: Logger
     ) {
-        self.sealed = sealed
-        self.keys = keys
-        self.closing = closing
+        self.sealedKeyring = sealedKeyring
+        self.keyProvider = keyProvider
+        self.closeMarker = closeMarker
         self.findings = findings
         self.logger = logger
-        state = Mutex(State(isClosed: closing.state.isClosed, shares: ShareCollector(for: sealed.labels)))
+        state = Mutex(
+            State(isClosed: closeMarker.state.isClosed, shareCollector: ShareCollector(for: sealedKeyring.labels)))
     }
 
-    /// - Returns: Nil if the process is told to stop before the node opens.
-    package func wait(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {
+    /// Waits until a seal or an operator opens the node.
+    ///
+    /// - Returns: The keyring and the buffered audit records, or nil if the process is told to stop first.
+    package func waitUntilOpened(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {
         let unsealTask = Task { await retryUnseal() }
         defer { unsealTask.cancel() }
         while !process.isStopping {
             try await Task.sleep(for: .milliseconds(50))
             let keyring = state.withLock { $0.keyring }
-            findings.update(keyring == nil ? [finding] : [], by: "seal", at: WallClock.now)
-            if let keyring { return (keyring, state.withLock { $0.records }) }
+            findings.update(keyring == nil ? [sealedFinding] : [], by: "seal", at: WallClock.now)
+            if let keyring { return (keyring, state.withLock { $0.auditRecords }) }
         }
         return nil
     }
@@ -62,7 +66,7 @@ package final class SealedNode: Sendable {
         OpsResponder(
             health: {
                 OpsResponder.Health(
-                    canServe: false, line: #"{"status":"\#(self.report.status.rawValue)","sealed":true}"#)
+                    canServe: false, line: #"{"status":"\#(self.sealState.status.rawValue)","sealed":true}"#)
             },
             metrics: {
                 var page = MetricsPage()
@@ -72,10 +76,11 @@ package final class SealedNode: Sendable {
             })
     }
 
-    private var report: SealState {
+    private var sealState: SealState {
         state.withLock {
             SealState(
-                status: $0.keyring != nil ? .opening : $0.isClosed ? .closed : .sealed, shares: $0.shares.progress,
+                status: $0.keyring != nil ? .opening : $0.isClosed ? .closed : .sealed,
+                shares: $0.shareCollector.progress,
                 recipient: shareTransportKey.recipient)
         }
     }
@@ -84,9 +89,9 @@ package final class SealedNode: Sendable {
     private func retryUnseal() async {
         var backoff = Swift.Duration.milliseconds(250)
         var lastReason = ""
-        while report.status == .sealed, !Task.isCancelled {
+        while sealState.status == .sealed, !Task.isCancelled {
             do throws(CommandFailure) {
-                let (keyring, seal) = try await keys.open(sealed, by: sealed.labels)
+                let (keyring, seal) = try await keyProvider.open(sealedKeyring, by: sealedKeyring.labels)
                 state.withLock { if !$0.isClosed { finishOpening(keyring, from: seal, &$0) } }
             } catch {
                 if error.description != lastReason, !Task.isCancelled {
@@ -99,56 +104,58 @@ package final class SealedNode: Sendable {
                 try? await Task.sleep(for: backoff)
             }
         }
-        if report.status == .closed { logger.warning("the node is closed, and waits for 'conclave operator open'") }
+        if sealState.status == .closed { logger.warning("the node is closed, and waits for 'conclave operator open'") }
     }
 
     private func finishOpening(_ keyring: Keyring, from seal: String, _ state: inout State) {
         guard state.keyring == nil else { return }
-        let numbers = state.shares.progress.flatMap {
+        let shareNumbers = state.shareCollector.progress.flatMap {
             $0.seal == seal ? $0.entered.map { "\($0)" }.joined(separator: " ") : nil
         }
-        let fields = AuditFields(.act, "NodeOpened", ["seal": seal, "shares": numbers]).with(.ok)
-        state.records.append(AuditRecord(fields, at: WallClock.milliseconds))
+        let fields = AuditFields(.act, "NodeOpened", ["seal": seal, "shares": shareNumbers]).with(.ok)
+        state.auditRecords.append(AuditRecord(fields, at: WallClock.milliseconds))
         state.keyring = keyring
-        state.shares = ShareCollector(for: sealed.labels)
+        state.shareCollector = ShareCollector(for: sealedKeyring.labels)
         logger.notice("the node is opened", metadata: ["seal": "\(seal)"])
     }
 
     // MARK: Admin requests
 
-    package func answer(_ line: Data, on channel: any Channel) async -> AdminHandler.Answer {
+    package func answer(_ line: Data, on channel: any Channel) async -> AdminHandler.Response {
         if case .findings? = ClusterRequest(line: line) {
-            return AdminHandler.Answer(json: StatusReport(findings: [finding]))
+            return AdminHandler.Response(json: StatusReport(findings: [sealedFinding]))
         }
-        guard let request = SealRequest(line: line) else { return AdminHandler.Answer(error: refusal.description) }
+        guard let request = SealRequest(line: line) else {
+            return AdminHandler.Response(error: notOpenError.description)
+        }
         let caller = await LocalCaller.of(channel)
-        func record(_ problem: String?, _ state: inout State) {
+        func auditRequest(_ problem: String?, _ state: inout State) {
             guard var fields = request.auditFields?.with(problem == nil ? .ok : .failed),
-                state.records.count < Self.recordCountMax
+                state.auditRecords.count < Self.auditRecordCountMax
             else { return }
             fields.add(.callerType, "Operator")
             fields.add(.errorMessage, problem)
             caller?.add(to: &fields)
-            state.records.append(AuditRecord(fields, at: WallClock.milliseconds))
+            state.auditRecords.append(AuditRecord(fields, at: WallClock.milliseconds))
         }
         do {
             let opened = try await execute(request)
             try state.withLock { state in
-                if opened != nil { try closing.open() }
-                record(nil, &state)
+                if opened != nil { try closeMarker.markOpen() }
+                auditRequest(nil, &state)
                 if let opened { finishOpening(opened.keyring, from: opened.seal, &state) }
             }
-            if case .list = request { return AdminHandler.Answer(json: sealed.labels.map { SealRow($0) }) }
-            return AdminHandler.Answer(json: report)
+            if case .list = request { return AdminHandler.Response(json: sealedKeyring.labels.map { SealRow($0) }) }
+            return AdminHandler.Response(json: sealState)
         } catch {
             logger.warning("a request of the operator has failed", metadata: ["error": "\(error)"])
-            state.withLock { record("\(error)", &$0) }
-            return AdminHandler.Answer(error: "\(error)")
+            state.withLock { auditRequest("\(error)", &$0) }
+            return AdminHandler.Response(error: "\(error)")
         }
     }
 
-    private var refusal: CommandFailure {
-        let status = report.status
+    private var notOpenError: CommandFailure {
+        let status = sealState.status
         return CommandFailure(
             description: "the node is \(status.rawValue); "
                 + (status == .opening ? "try again" : "open it with: conclave operator open"))
@@ -158,14 +165,14 @@ package final class SealedNode: Sendable {
     private func execute(_ request: SealRequest) async throws -> (keyring: Keyring, seal: String)? {
         switch request {
         case .list, .state: return nil
-        case .open(nil): return try await keys.open(sealed, by: sealed.labels)
+        case .open(nil): return try await keyProvider.open(sealedKeyring, by: sealedKeyring.labels)
         case .open(let share?): return try addShare(share)
         case .close:
-            guard try close() else { throw refusal }
+            guard try close() else { throw notOpenError }
             throw CommandFailure(
                 description:
                     "this node is closed, but cannot tell other nodes without its keys; if one is open, run this there")
-        case .add, .test, .remove, .lendRootKey: throw refusal
+        case .add, .test, .remove, .lendRootKey: throw notOpenError
         }
     }
 
@@ -175,22 +182,22 @@ package final class SealedNode: Sendable {
                 description: "the node was restarted meanwhile; run the command again, and enter all shares")
         }
         let share = try Share(text: text)
-        let shares = try state.withLock { state in
-            try state.shares.add(share)
-            return state.shares
+        let collector = try state.withLock { state in
+            try state.shareCollector.add(share)
+            return state.shareCollector
         }
-        guard let progress = shares.progress else { return nil }
+        guard let progress = collector.progress else { return nil }
         logger.notice("a share was entered", metadata: ["progress": "\(progress.summary)"])
-        return try shares.key.map { (try sealed.open(with: $0), progress.seal) }
+        return try collector.key.map { (try sealedKeyring.open(with: $0), progress.seal) }
     }
 
     /// Closes the node and discards the entered shares. Returns false if the node has already got its keys.
     private func close() throws -> Bool {
         try state.withLock { state in
             guard state.keyring == nil else { return false }
-            try closing.close(CloseMarker.currentCloseNumber)
+            try closeMarker.markClosed(CloseMarker.currentCloseNumber)
             state.isClosed = true
-            state.shares = ShareCollector(for: sealed.labels)
+            state.shareCollector = ShareCollector(for: sealedKeyring.labels)
             return true
         }
     }

@@ -7,7 +7,8 @@ extension ReplicatedState {
     var accessRecorder: AccessRecorder { component(AccessRecorder.self) }
 }
 
-/// `LastAccessedDate`. Responses show only stored dates, so once one node has shown a date, every node shows it.
+/// Keeps `LastAccessedDate` consistent. Responses show only stored dates, so once one node has shown a date, every node
+/// shows it.
 extension AccountView {
     /// How long a response waits for this node's latest reads to be stored. After that it is sent without them.
     private static let accessDatesTimeout = TimeAmount.seconds(2)
@@ -17,17 +18,18 @@ extension AccountView {
     ///
     /// - Parameter secret: Nil for all secrets of the account.
     func withAccessDates(of secret: SecretKey?) -> Reply<AccountView> {
-        current().flatMap { view in flushAccessDates(of: secret).flatMap { _ in waitForAccessDates() }.map { _ in view }
+        afterReadBarrier().flatMap { view in
+            flushAccessDates(of: secret).flatMap { _ in waitForAccessDates() }.map { _ in view }
         }
     }
 
     private func flushAccessDates(of secret: SecretKey?) -> Reply<Void> {
-        guard cluster.accessRecorder.hasUnstoredReads(of: secret?.name, in: secret?.account ?? account) else {
+        guard replicatedState.accessRecorder.hasUnstoredReads(of: secret?.name, in: secret?.account ?? account) else {
             return .now(())
         }
         let promise = eventLoop.makePromise(of: Void.self)
         let timeout = eventLoop.scheduleTask(in: Self.accessDatesTimeout) { promise.succeed() }
-        cluster.accessRecorder.flush {
+        replicatedState.accessRecorder.flush {
             promise.succeed()
             timeout.cancel()
         }
@@ -36,9 +38,9 @@ extension AccountView {
 
     /// Stops waiting if a full disk blocks the commit, since an old date is better than no response.
     private func waitForAccessDates() -> Reply<Void> {
-        if cluster.applier.areAccessDatesVisible { return .now(()) }
+        if replicatedState.applier.areAccessDatesVisible { return .now(()) }
         let promise = eventLoop.makePromise(of: Void.self)
-        cluster.applier.whenVisibleOrStalled(nil) { _ in promise.succeed() }
+        replicatedState.applier.whenVisibleOrStalled(nil) { _ in promise.succeed() }
         return .later(promise.futureResult)
     }
 }

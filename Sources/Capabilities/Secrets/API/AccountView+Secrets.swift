@@ -5,7 +5,9 @@ package import State
 /// Linearizable reads of secrets.
 extension AccountView {
     /// The ARN of a secret of this account.
-    package func arn(of secret: SecretReference) -> SecretARN { cluster.store.scope.arn(account: account, secret) }
+    package func arn(of secret: SecretReference) -> SecretARN {
+        replicatedState.store.scope.arn(account: account, secret)
+    }
 
     /// Runs a query about one secret, once the local state includes every write that was acknowledged before this call.
     package func read<Value: Sendable>(
@@ -39,12 +41,12 @@ extension AccountView {
 
     /// Returns a page of the account's secrets. The search runs off the event loop, since a hundred records can hold
     /// megabytes of tags.
-    func list(_ query: ListQuery, where isWanted: @escaping @Sendable (SecretRecord) -> Bool) throws(StateFailure)
+    func list(_ query: ListQuery, where isIncluded: @escaping @Sendable (SecretRecord) -> Bool) throws(StateFailure)
         -> Reply<ListPage>
     {
-        let cluster = cluster
+        let cluster = replicatedState
         let eventLoop = eventLoop
-        let search: @Sendable (StateStore) throws -> ListPage = { store in try store.list(query, where: isWanted) }
+        let search: @Sendable (StateStore) throws -> ListPage = { store in try store.list(query, where: isIncluded) }
         return try read(nil) { _ in () }.flatMap { (_: Void) throws(StateFailure) -> Reply<ListPage> in
             .later(eventLoop.makeFutureWithTask { try cluster.query(search) })
         }
@@ -65,28 +67,30 @@ extension AccountView {
     /// - Parameter command: Builds the command for a secret's name and ARN suffix. Called again if the secret has
     ///   meanwhile been replaced by another of the same name, for which the first command's content (such as an
     ///   encrypted value) is invalid.
-    /// - Parameter known: The secret's reference, if the caller has just read it.
+    /// - Parameter knownReference: The secret's reference, if the caller has just read it.
     package func change(
-        _ address: SecretAddress, known: SecretReference? = nil,
+        _ address: SecretAddress, knownReference: SecretReference? = nil,
         _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {
-        if let known = try cluster.query({ store in try known ?? store.reference(at: address) }) {
-            return try change(known, at: address, attempts: Self.attemptsMax, command)
+        if let knownReference = try replicatedState.query({ store in try knownReference ?? store.reference(at: address)
+            })
+        {
+            return try change(knownReference, at: address, attemptsLeft: Self.attemptsMax, command)
         }
         return try require(address).flatMap { record throws(StateFailure) in
-            try change(record.reference, at: address, attempts: Self.attemptsMax, command)
+            try change(record.reference, at: address, attemptsLeft: Self.attemptsMax, command)
         }
     }
 
     private func change(
-        _ secret: SecretReference, at address: SecretAddress, attempts: Int,
+        _ secret: SecretReference, at address: SecretAddress, attemptsLeft: Int,
         _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {
         try propose(command(secret), in: address.key.account).flatMap { outcome throws(StateFailure) in
-            guard case .failed(.secretNotFound) = outcome, attempts > 1 else { return .now(outcome) }
+            guard case .failed(.secretNotFound) = outcome, attemptsLeft > 1 else { return .now(outcome) }
             return try require(address).flatMap { record throws(StateFailure) in
                 guard record.reference != secret else { return .now(outcome) }
-                return try change(record.reference, at: address, attempts: attempts - 1, command)
+                return try change(record.reference, at: address, attemptsLeft: attemptsLeft - 1, command)
             }
         }
     }

@@ -19,7 +19,7 @@ extension AuditFields {
 
 extension Call {
     /// Audits that one secret of a batch could not be returned.
-    package func record(_ error: APIError, for secretID: String) {
+    package func auditBatchFailure(_ error: APIError, for secretID: String) {
         state.audit?.add { fields in
             guard let address = try? target(secretID).address else { return }
             fields.add(requested: address, in: services.scope, isDenied: error.code == .accessDenied)

@@ -21,12 +21,12 @@ extension Call {
     {
         guard !text.isEmpty else { return nil }
         let name = try? keyName(text, in: secret.account)
-        let found: LoadedKey
+        let loadedKey: LoadedKey
         do throws(APIError) {
-            found = try key(named: text, in: secret.account)
+            loadedKey = try key(named: text, in: secret.account)
             // Parameter Store's default key cannot be used for secrets.
-            if found.id.isParameterDefault {
-                throw APIError(key: (name ?? .key(found.id)).notFound(in: services.scope))
+            if loadedKey.id.isParameterDefault {
+                throw APIError(key: (name ?? .key(loadedKey.id)).notFound(in: services.scope))
             }
         } catch {
             guard error.code == .kms(.notFound) else { throw error }
@@ -35,12 +35,12 @@ extension Call {
             guard name?.account ?? account == account else { throw .keyNotAllowed }
             throw wrapKMSError(error, as: .invalidParameter, "The operation failed because of an invalid KMS key:")
         }
-        if found.id.isDefault, found.id.account == secret.account { return nil }
+        if loadedKey.id.isDefault, loadedKey.id.account == secret.account { return nil }
         try requireKeyAccessViaSecret(
-            [.generateDataKey, .decrypt], found, secret: secret, version: Self.keyValidationVersionID,
+            [.generateDataKey, .decrypt], loadedKey, secret: secret, version: Self.keyValidationVersionID,
             alias: name?.aliasName)
-        switch found.failure {
-        case nil: return found
+        switch loadedKey.failure {
+        case nil: return loadedKey
         case .disabled?:
             throw APIError(.invalidParameter, "The operation failed because the specified KMS key is disabled.")
         case let failure?:
@@ -52,9 +52,9 @@ extension Call {
     /// The value of `secretsmanager:KmsKeyArn`: one canonical ARN for a key, however the request names it. The default
     /// key is represented by its alias's ARN.
     ///
-    /// An alias of an account that is not involved in the call is not resolved either, so that a refusal reveals
-    /// nothing about that account's aliases.
-    func keyARN(named text: String, for secret: SecretFacts?) throws(APIError) -> String {
+    /// An alias is left unresolved if it belongs to an account that is not involved in the call, so that a refusal
+    /// reveals nothing about that account's aliases.
+    func keyARN(named text: String, for secret: ParsedSecretAttributes?) throws(APIError) -> String {
         let scope = services.scope
         let owner = secret?.account ?? account
         guard let name = try? keyName(text, in: owner),
@@ -71,13 +71,13 @@ extension Call {
     ) {
         do throws(APIError) {
             let writer = KMSKeyCache.Writer(
-                rights: try services.authorizer.rights(of: self), keyID: text, owner: secret.account)
+                permissions: try services.authorizer.permissions(of: self), keyID: text, owner: secret.account)
             if let key = services.keys.key(allowedTo: writer) { return (key, try key.material()) }
             let name = try keyName(text, in: secret.account)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
-            let isGeneral = try requireKeyAccessViaSecret(
+            let isCacheable = try requireKeyAccessViaSecret(
                 [.generateDataKey, .decrypt], key, secret: secret, version: version, alias: name.aliasName)
-            if isGeneral { services.keys.remember(key, allowedTo: writer) }
+            if isCacheable { services.keys.cache(key, allowedTo: writer) }
             return (key, try key.material())
         } catch {
             throw wrapKMSError(error, as: .encryptionFailure, "Secrets Manager can't encrypt the secret value:")
@@ -86,15 +86,16 @@ extension Call {
 
     /// Checks that the caller may use a version's key, and returns the material that decrypts it; nil for the default
     /// key.
-    package func material(of stored: StoredVersion) throws(APIError) -> KeyMaterial? {
-        guard let generation = KeyGeneration(reference: stored.keyReference) else {
-            try checkDefaultKeyAccess(called: stored.hasOwnKey ? nil : stored.kmsKeyID, of: stored.arn.account)
+    package func material(of storedVersion: StoredVersion) throws(APIError) -> KeyMaterial? {
+        guard let generation = KeyGeneration(reference: storedVersion.keyReference) else {
+            try checkDefaultKeyAccess(
+                keyID: storedVersion.hasOwnKey ? nil : storedVersion.kmsKeyID, of: storedVersion.arn.account)
             return nil
         }
         do throws(APIError) {
             let name = KeyName.key(generation.key)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
-            try requireKeyAccessViaSecret([.decrypt], key, secret: stored.arn, version: stored.versionID)
+            try requireKeyAccessViaSecret([.decrypt], key, secret: storedVersion.arn, version: storedVersion.versionID)
             return try key.material(generation)
         } catch {
             throw decryptionError(error)
@@ -103,28 +104,29 @@ extension Call {
 
     /// Only an account's own callers may use its default key (behaviour 2.2). Releases without KMS allowed
     /// cross-account access to a secret with any other key ID, and such a legacy secret stays accessible.
-    package func checkDefaultKeyAccess(called name: String?, of owner: AccountID) throws(APIError) {
+    package func checkDefaultKeyAccess(keyID name: String?, of owner: AccountID) throws(APIError) {
         guard owner == account || !DefaultKey.isIdentified(by: name) else { throw .defaultKeyOfOtherAccount }
     }
 
     /// Requires that the caller may perform `actions` on the key through Secrets Manager. A denial gives the caller no
     /// reason; the call's audit record has it.
     ///
-    /// - Returns: See ``KeyCheck/Verdict/isCacheable``.
+    /// - Returns: Whether the permission may be cached, which requires ``KeyCheck/Verdict/isCacheable`` for every
+    ///   action.
     @discardableResult
     package func requireKeyAccessViaSecret(
         _ actions: [Action], _ key: LoadedKey, secret: SecretARN, version: VersionID, alias: String? = nil
     ) throws(APIError) -> Bool {
-        var isGeneral = true
+        var isCacheable = true
         let check = try keyCheck(key, KeyUse(secret: secret, version: version, alias: alias))
         for action in actions {
             let verdict = try check.decide(action)
-            isGeneral = isGeneral && verdict.isCacheable
+            isCacheable = isCacheable && verdict.isCacheable
             if verdict.isAllowed { continue }
             state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key.arn)") }
             throw .keyNotAllowed
         }
-        return isGeneral
+        return isCacheable
     }
 
     package func decryptionError(_ error: APIError) -> APIError {
@@ -133,9 +135,9 @@ extension Call {
 
     /// Wraps a KMS error in a Secrets Manager error. Other errors are returned unchanged.
     private func wrapKMSError(_ error: APIError, as code: APIError.Code, _ prefix: String) -> APIError {
-        guard let inner = error.code.name(in: "kms") else { return error }
+        guard let kmsErrorName = error.code.name(in: "kms") else { return error }
         return APIError(
-            code, "\(prefix) \(error.message ?? "null") \(KMS.messageSuffix(forError: inner, in: requestID))")
+            code, "\(prefix) \(error.message ?? "null") \(KMS.messageSuffix(forError: kmsErrorName, in: requestID))")
     }
 }
 
@@ -146,10 +148,11 @@ extension APIError {
 extension AccountView {
     /// Returns a view whose writes are refused if the key has changed by the time they are applied.
     package func relying(on key: LoadedKey?) -> AccountView {
-        guard let key, permit?.accounts.contains(key.basis) != true else { return self }
+        guard let key, permit?.accountRevisions.contains(key.basis) != true else { return self }
         var view = self
         view.permit = Permit(
-            accounts: (permit?.accounts ?? []) + [key.basis], resourceFingerprint: permit?.resourceFingerprint)
+            accountRevisions: (permit?.accountRevisions ?? []) + [key.basis],
+            resourceFingerprint: permit?.resourceFingerprint)
         return view
     }
 }

@@ -73,7 +73,8 @@ extension Call {
         return try withAPIErrors { () throws(StateFailure) in try state.policy(address) }
     }
 
-    /// Proposes a command on the secret: see ``AccountView/change(_:known:_:)``.
+    /// Resolves the secret and proposes a command on it. `command` is called again if the secret is replaced by another
+    /// of the same name in the meantime.
     package func change(
         _ target: SecretTarget, _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(APIError) -> Reply<Outcome> {

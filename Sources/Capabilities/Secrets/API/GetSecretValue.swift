@@ -28,10 +28,12 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
         input.selector.condition(key)
     }
 
-    package static func key(of input: Input, _ call: Call) -> ResourceKey? { call.secret.address?.key.resource }
+    package static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { call.secret.address?.key.resource }
 
-    package static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        try call.open(call.secret, id: input.secretID, input.selector, rights) { stored, value, material in
+    package static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError)
+        -> ByteBuffer
+    {
+        try call.readValue(call.secret, id: input.secretID, input.selector, permissions) { stored, value, material in
             let name = stored.arn.name.rawValue
             let context = stored.context
             var json = JSONWriter(

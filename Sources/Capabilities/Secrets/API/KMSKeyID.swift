@@ -3,9 +3,9 @@ internal import KMS
 
 /// The forms of `KmsKeyId` (behaviour 2.4, 3.1, 5): key id, key ARN, alias name, alias ARN. The text is kept and shown as it was given.
 package enum KMSKeyID {
-    private static let keyCharacters = CharacterSet128(CharacterSet128.alphanumerics + "-_")
+    private static let keyCharacters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-_")
     /// KMS API, `CreateAlias`: letters, digits, `/`, `_`, `-`.
-    private static let aliasCharacters = CharacterSet128(CharacterSet128.alphanumerics + "/_-")
+    private static let aliasCharacters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "/_-")
 
     /// Passes the empty text, too, which stands for the default key.
     ///

@@ -19,14 +19,15 @@ extension SecretFailure: APIRefusal {
                 .invalidParameter,
                 "You can only move staging label AWSCURRENT to a different secret version. It can't be completely removed."
             )
-        case .removeFromVersionRequired(let label, let holder):
+        case .removeFromVersionRequired(let label, let labelledVersion):
             APIError(
                 .invalidParameter,
-                "The parameter RemoveFromVersionId can't be empty. Staging label \(label) is currently attached to version \(holder), so you "
+                "The parameter RemoveFromVersionId can't be empty. Staging label \(label) is currently attached to version \(labelledVersion), so you "
                     + "must explicitly reference that version in RemoveFromVersionId.")
         case .removeFromVersionMismatch(let label): .wrongRemoveFromVersion(of: label, "\(label)")
         // AWS's message ends with the version ID where the label would belong (behaviour 3.9).
-        case .labelOnOtherVersion(let label, let holder): .wrongRemoveFromVersion(of: label, "\(holder)")
+        case .labelOnOtherVersion(let label, let labelledVersion):
+            .wrongRemoveFromVersion(of: label, "\(labelledVersion)")
         // Neither id given: AWS's text is not known (behaviour 3.9).
         case .labelMoveWithoutVersion:
             APIError(.invalidParameter, "You must provide at least one of MoveToVersionId and RemoveFromVersionId.")
@@ -41,10 +42,10 @@ extension SecretFailure: APIRefusal {
 }
 
 extension APIError {
-    fileprivate static func wrongRemoveFromVersion(of label: StagingLabel, _ end: String) -> APIError {
+    fileprivate static func wrongRemoveFromVersion(of label: StagingLabel, _ messageEnding: String) -> APIError {
         APIError(
             .invalidParameter,
             "When you move staging label \(label), if you specify RemoveFromVersionId, it must be set to the version that currently has the "
-                + "staging label \(end).")
+                + "staging label \(messageEnding).")
     }
 }

@@ -12,7 +12,7 @@ package struct SecretPage: Sendable {
 extension Call {
     package func list(
         _ query: ListQuery, token: String?, _ scope: PageTokens.Scope,
-        where isWanted: @escaping @Sendable (SecretRecord) -> Bool
+        where isIncluded: @escaping @Sendable (SecretRecord) -> Bool
     ) throws(APIError) -> Reply<SecretPage> {
         var query = query
         if let token {
@@ -22,7 +22,7 @@ extension Call {
             query.cursor = cursor
         }
         return try withAPIErrors { () throws(StateFailure) in
-            try state.list(query, where: isWanted)
+            try state.list(query, where: isIncluded)
         }.map { page in
             SecretPage(
                 records: page.records,

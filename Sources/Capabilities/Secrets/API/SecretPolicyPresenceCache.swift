@@ -16,13 +16,13 @@ final class SecretPolicyPresenceCache: Component {
         self.applier = applier
     }
 
-    var mayExist: Bool {
-        let index = applier.policyIndex
-        if let known = cached.withLocal({ $0 }), known.policyIndex == index { return known.exist }
+    var mayHavePolicies: Bool {
+        let index = applier.policyChangeIndex
+        if let cachedResult = cached.withLocal({ $0 }), cachedResult.policyIndex == index { return cachedResult.exist }
         // A policy that is applied but not yet committed is invisible here, so assume that one exists.
-        guard let found = try? store.hasResourcePolicies(), found.appliedIndex >= index else { return true }
-        cached.withLocal { $0 = (found.exist, index) }
-        return found.exist
+        guard let lookup = try? store.hasResourcePolicies(), lookup.appliedIndex >= index else { return true }
+        cached.withLocal { $0 = (lookup.exist, index) }
+        return lookup.exist
     }
 
     func everySecond() {}

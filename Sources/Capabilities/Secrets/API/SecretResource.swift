@@ -9,17 +9,19 @@ package import State
 extension Resource {
     /// A secret, with its name or ARN as the caller wrote it.
     ///
-    /// - Parameter facts: The secret's attributes, if it has been looked up and exists.
-    package static func secret(_ target: SecretTarget, id: String, facts: SecretFacts? = nil) -> Resource {
-        .other(SecretResource(target, id: id, facts: facts))
+    /// - Parameter attributes: The secret's attributes, if it has been looked up and exists.
+    package static func secret(_ target: SecretTarget, id: String, attributes: ParsedSecretAttributes? = nil)
+        -> Resource
+    {
+        .capability(SecretResource(target, id: id, attributes: attributes))
     }
 
     /// A secret that is about to be created.
-    package static func newSecret(_ name: String) -> Resource { .other(NewSecretResource(name)) }
+    package static func newSecret(_ name: String) -> Resource { .capability(NewSecretResource(name)) }
 }
 
 extension Service {
-    /// The ``Service/components`` of a service that touches secrets.
+    /// The ``Service/requiredComponents`` of a service that touches secrets.
     package static let secretComponents: [any Component.Type] = [
         AccessRecorder.self, KMSKeyCache.self, SecretPolicyPresenceCache.self,
     ]
@@ -39,16 +41,17 @@ extension Call {
     /// - Returns: The resource, as the lookup found it.
     @discardableResult
     func authorizeSecret(
-        about found: SecretProtection?, at address: SecretAddress, id: String,
-        by require: (Resource) throws(APIError) -> Void
+        about storedAttributes: SecretAccessAttributes?, at address: SecretAddress, id: String,
+        by requireAccess: (Resource) throws(APIError) -> Void
     ) throws(APIError) -> Resource {
         let target: SecretTarget =
-            found.map { .local(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
-        let resource = Resource.secret(target, id: id, facts: found.map { services.identities.facts(of: $0) })
-        do throws(APIError) { try require(resource) } catch {
+            storedAttributes.map { .local(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
+        let resource = Resource.secret(
+            target, id: id, attributes: storedAttributes.map { services.identities.attributes(of: $0) })
+        do throws(APIError) { try requireAccess(resource) } catch {
             // A caller who would also be denied if the secret did not exist gets that denial, which hides the secret's
             // existence.
-            try require(.secret(.missing(address), id: id))
+            try requireAccess(.secret(.missing(address), id: id))
             throw error
         }
         return resource
@@ -58,66 +61,75 @@ extension Call {
 /// A secret that a call names, whether or not it exists.
 final class SecretResource: CapabilityResource {
     let target: SecretTarget
-    let facts: SecretFacts?
+    let attributes: ParsedSecretAttributes?
     private let id: String
 
-    init(_ target: SecretTarget, id: String, facts: SecretFacts?) {
+    init(_ target: SecretTarget, id: String, attributes: ParsedSecretAttributes?) {
         self.target = target
         self.id = id
-        self.facts = facts
+        self.attributes = attributes
     }
 
     func canRestrictRoot(_ call: Call) -> Bool {
         guard case .local(let address) = target else { return false }
         let state = call.services.state
-        return address.key.account != call.account || state.component(SecretPolicyPresenceCache.self).mayExist
+        return address.key.account != call.account || state.component(SecretPolicyPresenceCache.self).mayHavePolicies
     }
 
-    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
+    func authorize(_ requirement: AccessRequirement, _ permissions: CallerPermissions, _ call: Call) throws(APIError)
+        -> Reply<Call>
+    {
         guard let address = target.address else {
-            try claim.require(of: rights, call)
+            try requirement.require(of: permissions, call)
             return .now(call)
         }
-        let directory = call.services.identities
+        let identities = call.services.identities
         var call = call
-        if !claim.isReadOnly, address.key.account != call.account {
+        if !requirement.isReadOnly, address.key.account != call.account {
             // A lagging node may not know the owning account yet, and the permit must include it.
-            if claim.isOptimistic { throw .accessChanged }
-            if let owner = try directory.current(address.key.account) {
-                call.state.permit?.accounts.append(owner.basis)
+            if requirement.isOptimistic { throw .accessChanged }
+            if let owner = try identities.currentAccount(address.key.account) {
+                call.state.permit?.accountRevisions.append(owner.basis)
             }
         }
-        return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretProtection?> in
-            if claim.isOptimistic {
-                return .now(try call.state.cluster.query { store in try store.protection(of: address) })
+        return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretAccessAttributes?> in
+            if requirement.isOptimistic {
+                return .now(try call.state.replicatedState.query { store in try store.accessAttributes(of: address) })
             }
-            return try call.state.read(address.key) { store in try store.protection(of: address) }
-        }.map { [call, id] found throws(APIError) in
+            return try call.state.read(address.key) { store in try store.accessAttributes(of: address) }
+        }.map { [call, id] storedAttributes throws(APIError) in
             var call = call
-            if !claim.isReadOnly { call.state.permit?.resourceFingerprint = found?.fingerprint }
+            if !requirement.isReadOnly { call.state.permit?.resourceFingerprint = storedAttributes?.fingerprint }
             // Only the secret's resource policy can restrict its account's root, so without one no permit is needed.
-            if call.principal.hasRootKey, !claim.isOptimistic, address.key.account == call.account, found?.policy == nil
+            if call.principal.isSignedWithRootKey, !requirement.isOptimistic, address.key.account == call.account,
+                storedAttributes?.policy == nil
             {
                 call.state.permit = nil
             }
-            let resource = try call.authorizeSecret(about: found, at: address, id: id) { resource throws(APIError) in
-                try claim.require(of: rights, on: resource, call)
+            let resource = try call.authorizeSecret(about: storedAttributes, at: address, id: id) {
+                resource throws(APIError) in
+                try requirement.require(of: permissions, on: resource, call)
             }
             call.resource = resource
             return call
         }
     }
 
-    /// A secret without facts is authorized as if it did not exist, so that a denial does not reveal whether it does.
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+    /// A secret without attributes is authorized as if it did not exist, so that a denial does not reveal whether it
+    /// does.
+    func describe(_ call: Call, _ permissions: CallerPermissions, inputConditions: @escaping ConditionValues)
+        throws(APIError)
         -> ResourceDescription
     {
-        let facts = facts ?? target.address.map { SecretFacts(missing: $0, in: call.services.scope) }
-        guard let name = facts?.name ?? ResourceName(missingSecret: id, in: call.principal.account, call.services.scope)
+        let effectiveAttributes =
+            attributes ?? target.address.map { ParsedSecretAttributes(missing: $0, in: call.services.scope) }
+        guard
+            let name = effectiveAttributes?.name
+                ?? ResourceName(missingSecret: id, in: call.principal.account, call.services.scope)
         else { throw .invalidName }
         return ResourceDescription(
-            name: name, displayName: id, policy: facts?.policy, facts: facts,
-            conditions: try call.addingKeyARN(to: input, of: facts))
+            name: name, displayName: id, policy: effectiveAttributes?.policy, attributes: effectiveAttributes,
+            conditions: try call.addingKeyARN(to: inputConditions, of: effectiveAttributes))
     }
 
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool {
@@ -125,14 +137,14 @@ final class SecretResource: CapabilityResource {
     }
 
     /// True if the authorized secret has since been deleted. Another secret may have its name now.
-    func isOutdated(by error: APIError) -> Bool { facts != nil && error == .secretNotFound }
+    func isOutdated(by error: APIError) -> Bool { attributes != nil && error == .secretNotFound }
 
     /// Adds the secret to the audit record, unless the operation already has. The store supplies the full ARN of a
     /// secret that was requested by name.
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
+    func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?) {
         guard !fields.has(.secret), let address = target.address else { return }
-        if let found = try? store?.reference(at: address) {
-            return fields.add(secret: scope.arn(account: address.key.account, found))
+        if let reference = try? store?.reference(at: address) {
+            return fields.add(secret: scope.arn(account: address.key.account, reference))
         }
         fields.add(requested: address, in: scope)
     }
@@ -146,32 +158,37 @@ private final class NewSecretResource: CapabilityResource {
 
     func canRestrictRoot(_ call: Call) -> Bool { false }
 
-    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
-        try claim.require(of: rights, call)
+    func authorize(_ requirement: AccessRequirement, _ permissions: CallerPermissions, _ call: Call) throws(APIError)
+        -> Reply<Call>
+    {
+        try requirement.require(of: permissions, call)
         return .now(call)
     }
 
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+    func describe(_ call: Call, _ permissions: CallerPermissions, inputConditions: @escaping ConditionValues)
+        throws(APIError)
         -> ResourceDescription
     {
         guard let arn = ResourceName(newSecret: name, in: call.principal.account, call.services.scope) else {
             throw .invalidName
         }
-        return ResourceDescription(name: arn, displayName: name, conditions: try call.addingKeyARN(to: input, of: nil))
+        return ResourceDescription(
+            name: arn, displayName: name, conditions: try call.addingKeyARN(to: inputConditions, of: nil))
     }
 
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool { false }
 
     func isOutdated(by error: APIError) -> Bool { false }
 
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
+    func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?) {
         if !fields.has(.secret) { fields.add(.secret, name) }
     }
 }
 
 extension Call {
     /// If the input names a KMS key, also exposes that key's ARN as a condition key.
-    fileprivate func addingKeyARN(to input: @escaping ConditionValues, of secret: SecretFacts?) throws(APIError)
+    fileprivate func addingKeyARN(to input: @escaping ConditionValues, of secret: ParsedSecretAttributes?)
+        throws(APIError)
         -> ConditionValues
     {
         guard case .text(let id)? = input(.known(.kmsKeyID)) else { return input }
@@ -194,8 +211,8 @@ extension Authorizer {
 }
 
 extension ResourceName {
-    /// Stands in for the six random characters of a nonexistent secret's ARN. Wildcards match it, and no real secret
-    /// has it.
+    /// A placeholder for the six random characters of a nonexistent secret's ARN. Wildcards match it, and no real
+    /// secret has it.
     static let unknownSuffix = "??????"
 
     /// Names a secret that cannot be in this cluster, from the name or ARN that the caller gave.

@@ -20,11 +20,12 @@ package struct SecretWriter: Sendable {
         if record.hasOwnKey, let name = record.kmsKeyID {
             encryption = try call.encryption(under: name, for: call.arn(of: record), version)
         } else {
-            try call.checkDefaultKeyAccess(called: record.kmsKeyID, of: record.account)
+            try call.checkDefaultKeyAccess(keyID: record.kmsKeyID, of: record.account)
         }
     }
 
-    /// Encrypts the value, and proposes a command that carries the new version: see ``AccountView/change(_:known:_:)``.
+    /// Encrypts the value, and proposes a command that carries the new version. `command` is called again, with the
+    /// value encrypted anew, if the secret is replaced by another of the same name in the meantime.
     package func write(
         _ value: (kind: ValueKind, bytes: SecretBytes), _ call: Call,
         _ command: @escaping @Sendable (SecretReference, NewVersion) -> Command
@@ -33,7 +34,7 @@ package struct SecretWriter: Sendable {
         let now = call.now
         let author = call.principal.arn
         return try call.withAPIErrors { () throws(StateFailure) in
-            try call.state.relying(on: encryption?.key).change(address, known: secret) { secret in
+            try call.state.relying(on: encryption?.key).change(address, knownReference: secret) { secret in
                 let arn = store.scope.arn(account: address.key.account, secret)
                 return command(
                     secret,
@@ -54,7 +55,7 @@ extension Call {
         {
             return .now(writer)
         }
-        return try current().flatMap { call throws(APIError) in
+        return try whenCurrent().flatMap { call throws(APIError) in
             try call.requireLive(target).map { record throws(APIError) in
                 try SecretWriter(of: record, at: address, version: version, call)
             }

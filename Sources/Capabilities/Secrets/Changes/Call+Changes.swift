@@ -11,13 +11,16 @@ extension Call {
     /// Nothing is decrypted, and nothing is audited.
     ///
     /// - Returns: Nil if the caller may read none.
-    package func readable(_ secret: ChangedSecret, by rights: CallerRights) throws(APIError) -> ChangedSecret? {
+    package func filterReadable(_ secret: ChangedSecret, by permissions: CallerPermissions) throws(APIError)
+        -> ChangedSecret?
+    {
         let arn = secret.arn
         let address = SecretAddress(key: SecretKey(account: arn.account, name: arn.name), suffix: arn.suffix)
         let resource = Resource.secret(
-            .local(address), id: arn.description, facts: services.identities.facts(of: secret.protection))
+            .local(address), id: arn.description,
+            attributes: services.identities.attributes(of: secret.accessAttributes))
         func mayRead(_ selector: VersionSelector) throws(APIError) -> Bool {
-            try AccessCheck(self, rights, on: resource) { selector.condition($0) }.isAllowed(.getSecretValue)
+            try AccessCheck(self, permissions, on: resource) { selector.condition($0) }.isAllowed(.getSecretValue)
         }
         guard !secret.versions.isEmpty else {
             guard mayUseDefaultKey(of: secret) else { return nil }
@@ -26,33 +29,35 @@ extension Call {
             }
             return nil
         }
-        var filtered = secret
-        filtered.versions = []
+        var filteredSecret = secret
+        filteredSecret.versions = []
         for version in secret.versions {
-            let current = version.labels.contains(.current) ? [VersionSelector()] : []
+            let defaultSelectors = version.labels.contains(.current) ? [VersionSelector()] : []
             let selectors =
-                current + version.labels.map { VersionSelector(label: $0) } + [VersionSelector(id: version.id)]
+                defaultSelectors + version.labels.map { VersionSelector(label: $0) } + [VersionSelector(id: version.id)]
             for selector in selectors where try mayRead(selector) {
-                if try mayDecrypt(version, of: secret, by: rights) { filtered.versions.append(version) }
+                if try mayDecrypt(version, of: secret, by: permissions) { filteredSecret.versions.append(version) }
                 break
             }
         }
-        return filtered.versions.isEmpty ? nil : filtered
+        return filteredSecret.versions.isEmpty ? nil : filteredSecret
     }
 
     /// Checks permissions only, not the key's state: a disabled key may be enabled again.
-    private func mayDecrypt(_ version: ChangedSecret.Version, of secret: ChangedSecret, by rights: CallerRights)
+    private func mayDecrypt(
+        _ version: ChangedSecret.Version, of secret: ChangedSecret, by permissions: CallerPermissions
+    )
         throws(APIError) -> Bool
     {
         guard let generation = KeyGeneration(reference: version.keyReference) else {
             return mayUseDefaultKey(of: secret)
         }
         guard let key = try services.keys.key(.key(generation.key)) else { return false }
-        return try KeyCheck(self, rights, key, KeyUse(secret: secret.arn, version: version.id)).decide(.decrypt)
+        return try KeyCheck(self, permissions, key, KeyUse(secret: secret.arn, version: version.id)).decide(.decrypt)
             .isAllowed
     }
 
     private func mayUseDefaultKey(of secret: ChangedSecret) -> Bool {
-        (try? checkDefaultKeyAccess(called: secret.defaultKeyName, of: secret.arn.account)) != nil
+        (try? checkDefaultKeyAccess(keyID: secret.defaultKeyName, of: secret.arn.account)) != nil
     }
 }

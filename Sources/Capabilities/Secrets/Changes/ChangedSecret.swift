@@ -12,19 +12,20 @@ package struct ChangedSecret: ChangedResource {
         var keyReference: String
     }
 
-    package static var removals: TableDescription { .removals }
+    package static var removalsTable: TableDescription { .removals }
 
     package var index: UInt64
     package var changedAt: Timestamp
     /// Scheduled for deletion, or removed.
     package var isDeleted: Bool
-    var protection: SecretProtection
-    /// The secret's `KmsKeyId` if it uses the default key; see ``Call/checkDefaultKeyAccess(called:of:)``.
+    var accessAttributes: SecretAccessAttributes
+    /// The secret's `KmsKeyId` if it uses the default key. It decides whether a caller of another account may read the
+    /// secret, which only a legacy key ID allows.
     var defaultKeyName: String?
     /// Only the labelled versions.
     package var versions: [Version]
 
-    package var arn: SecretARN { protection.arn }
+    package var arn: SecretARN { accessAttributes.arn }
     package var resource: ResourceKey { SecretKey(account: arn.account, name: arn.name).resource }
 }
 
@@ -40,7 +41,8 @@ extension StateStore {
         }
         return ChangedSecret(
             index: record.changeIndex, changedAt: record.changedAt, isDeleted: record.deletion != nil,
-            protection: try protection(of: record, in: txn), defaultKeyName: record.hasOwnKey ? nil : record.kmsKeyID,
+            accessAttributes: try accessAttributes(of: record, in: txn),
+            defaultKeyName: record.hasOwnKey ? nil : record.kmsKeyID,
             versions: versions)
     }
 }
@@ -55,10 +57,10 @@ extension ChangedSecret {
         writer.write(index)
         writer.write(changedAt)
         writer.write(arn)
-        writer.write(protection.primaryRegion)
-        writer.write(optional: protection.type) { $0.write($1) }
-        writer.write(list: protection.tags) { $0.write($1) }
-        for text in [protection.policy, protection.rotationFunction, defaultKeyName] {
+        writer.write(accessAttributes.primaryRegion)
+        writer.write(optional: accessAttributes.type) { $0.write($1) }
+        writer.write(list: accessAttributes.tags) { $0.write($1) }
+        for text in [accessAttributes.policy, accessAttributes.rotationFunction, defaultKeyName] {
             writer.write(optional: text) { $0.write($1) }
         }
         writer.write(list: versions) {
@@ -73,7 +75,7 @@ extension ChangedSecret {
             try reader.expect(Self.format)
             let index = try reader.number(UInt64.self)
             let time = try reader.timestamp()
-            let protection = SecretProtection(
+            let accessAttributes = SecretAccessAttributes(
                 arn: try reader.arn(), primaryRegion: try reader.text(max: StateLimits.regionBytesMax),
                 type: try reader.optionalText(max: StateLimits.typeBytesMax),
                 tags: try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in
@@ -81,7 +83,7 @@ extension ChangedSecret {
                 },
                 policy: try reader.optionalText(max: .max), rotationFunction: try reader.optionalText(max: .max))
             return ChangedSecret(
-                index: index, changedAt: time, isDeleted: true, protection: protection,
+                index: index, changedAt: time, isDeleted: true, accessAttributes: accessAttributes,
                 defaultKeyName: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax),
                 versions: try reader.list(max: StateLimits.totalLabelsPerSecretMax) { reader throws(DecodingFailure) in
                     Version(

@@ -15,10 +15,10 @@ package struct WatchedSecrets: WatchedResources {
     /// - Parameter prefixes: Name prefixes within `account`.
     package init(_ addresses: [SecretAddress], prefixes: [String], in account: AccountID) {
         let prefixes = prefixes.map { ResourceKey(account: account, name: $0) }
-        let anySuffix = ResourceFilter(
+        let anySuffixFilter = ResourceFilter(
             names: addresses.filter { $0.suffix == nil }.map(\.key.resource), prefixes: prefixes)
         var suffixes: [ResourceKey: Set<ARNSuffix>] = [:]
-        for address in addresses where !anySuffix.matches(address.key.resource) {
+        for address in addresses where !anySuffixFilter.matches(address.key.resource) {
             if let suffix = address.suffix { suffixes[address.key.resource, default: []].insert(suffix) }
         }
         filter = ResourceFilter(names: addresses.map(\.key.resource), prefixes: prefixes)
@@ -29,15 +29,17 @@ package struct WatchedSecrets: WatchedResources {
         SecretName(resource.name).map { StateKeys.secret(SecretKey(account: resource.account, name: $0)).array }
     }
 
-    package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore)
+    package static func keys(
+        startingWith prefixes: [ResourceKey], within allowedPrefixes: Set<[UInt8]>?, in store: StateStore
+    )
         throws -> [[UInt8]]
     {
-        guard let reach, let account = prefixes.first?.account else {
+        guard let allowedPrefixes, let account = prefixes.first?.account else {
             return prefixes.map(StateKeys.secrets(startingWith:))
         }
         let query = NameQuery(account: account, prefix: prefixes.count == 1 ? prefixes[0].name : "", text: "")
-        let readable = try store.nameRanges(for: query, reach: reach).prefixes
-        return prefixes.flatMap { NameRanges(readable, under: Array($0.name.utf8)).prefixes }.map {
+        let readablePrefixes = try store.nameRanges(for: query, allowedPrefixes: allowedPrefixes).prefixes
+        return prefixes.flatMap { NameRanges(readablePrefixes, under: Array($0.name.utf8)).prefixes }.map {
             StateKeys.secrets(startingWith: ResourceKey(account: account, name: String(decoding: $0, as: UTF8.self)))
         }
     }
@@ -79,20 +81,20 @@ extension Transition {
     func tracksChanges(in txn: borrowing WriteTransaction) throws -> Bool { try store.level(in: txn) >= .v0_9 }
 
     /// Keeps a tombstone for watchers. Call it before the secret's rows are removed.
-    mutating func rememberRemoval(of record: SecretRecord, in txn: inout WriteTransaction) throws {
+    mutating func writeTombstone(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         guard try tracksChanges(in: txn) else { return }
-        var removed = try store.changedSecret(record, in: txn)
-        removed.index = index
-        removed.changedAt = mutation.at
-        try recordRemoval(removed: removed, number: record.number, in: &txn)
+        var tombstone = try store.changedSecret(record, in: txn)
+        tombstone.index = index
+        tombstone.changedAt = mutation.at
+        try recordRemoval(removed: tombstone, resourceNumber: record.number, in: &txn)
     }
 
-    mutating func forgetExpiredRemovals(in txn: inout WriteTransaction) throws {
+    mutating func pruneExpiredTombstones(in txn: inout WriteTransaction) throws {
         try pruneExpiredRemovals(of: ChangedSecret.self, in: &txn)
     }
 }
 
-extension CallerRights {
+extension CallerPermissions {
     /// The resource prefixes under which the caller's own policies may allow reading secrets; nil if unrestricted.
     package var readableSecretPrefixes: Set<[UInt8]>? {
         caller.kind == .root ? nil : policies.allowedResourcePrefixes(of: .getSecretValue)

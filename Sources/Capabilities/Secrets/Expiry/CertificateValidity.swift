@@ -9,7 +9,7 @@ struct CertificateValidity {
     let notAfter: Int64
 
     init?(der: UnsafeRawBufferPointer) {
-        var outer = DERReader(rest: der[...])
+        var outer = DERReader(remainingBytes: der[...])
         guard var certificate = outer.read(.sequence), var fields = certificate.read(.sequence) else { return nil }
         _ = fields.read(.version)
         // Skips the serial number, the signature algorithm and the issuer.
@@ -32,31 +32,32 @@ private struct DERReader {
         case version = 0xA0
     }
 
-    var rest: Slice<UnsafeRawBufferPointer>
+    var remainingBytes: Slice<UnsafeRawBufferPointer>
 
     /// Consumes the next element, and returns a reader for its content. Returns nil, and consumes nothing, if the
     /// element has another type or is truncated.
     mutating func read(_ identifier: Identifier) -> DERReader? {
-        var bytes = rest
-        guard bytes.popFirst() == identifier.rawValue, let first = bytes.popFirst() else { return nil }
-        var length = Int(first)
-        if first >= 0x80 {
-            let width = Int(first - 0x80)
-            guard (1...3).contains(width), bytes.count >= width else { return nil }
-            length = bytes.prefix(width).reduce(0) { $0 << 8 | Int($1) }
-            bytes = bytes.dropFirst(width)
+        var bytes = remainingBytes
+        guard bytes.popFirst() == identifier.rawValue, let lengthByte = bytes.popFirst() else { return nil }
+        var length = Int(lengthByte)
+        if lengthByte >= 0x80 {
+            let lengthByteCount = Int(lengthByte - 0x80)
+            guard (1...3).contains(lengthByteCount), bytes.count >= lengthByteCount else { return nil }
+            length = bytes.prefix(lengthByteCount).reduce(0) { $0 << 8 | Int($1) }
+            bytes = bytes.dropFirst(lengthByteCount)
         }
         guard bytes.count >= length else { return nil }
-        rest = bytes.dropFirst(length)
-        return DERReader(rest: bytes.prefix(length))
+        remainingBytes = bytes.dropFirst(length)
+        return DERReader(remainingBytes: bytes.prefix(length))
     }
 
     /// `YYMMDDHHMMSSZ` for the years 1950 to 2049, or `YYYYMMDDHHMMSSZ`.
     mutating func readTime() -> Int64? {
-        if let text = read(.utcTime)?.rest, let fields = DateFields(text, form: "##|##|##|##|##|##Z") {
+        if let text = read(.utcTime)?.remainingBytes, let fields = DateFields(text, pattern: "##|##|##|##|##|##Z") {
             return fields.secondsSince1970(addingYears: fields.numbers[0] < 50 ? 2000 : 1900)
         }
-        return read(.generalizedTime).flatMap { DateFields($0.rest, form: "####|##|##|##|##|##Z") }?.secondsSince1970()
+        return read(.generalizedTime).flatMap { DateFields($0.remainingBytes, pattern: "####|##|##|##|##|##Z") }?
+            .secondsSince1970()
     }
 }
 
@@ -64,12 +65,12 @@ private struct DERReader {
 struct DateFields {
     private(set) var numbers: [Int] = []
 
-    /// - Parameter form: `#` matches a digit, `|` separates two adjacent numbers, and any other character matches
+    /// - Parameter pattern: `#` matches a digit, `|` separates two adjacent numbers, and any other character matches
     ///   itself.
-    init?(_ text: some Collection<UInt8>, form: String) {
+    init?(_ text: some Collection<UInt8>, pattern: String) {
         var rest = text[...]
         var isInNumber = false
-        for symbol in form.utf8 {
+        for symbol in pattern.utf8 {
             defer { isInNumber = symbol == UInt8(ascii: "#") }
             if symbol == UInt8(ascii: "|") { continue }
             guard let byte = rest.popFirst() else { return nil }
@@ -85,10 +86,11 @@ struct DateFields {
     /// Interprets the numbers as year, month, day and optionally hour, minute and second, in UTC. Returns nil for an
     /// invalid date or time.
     func secondsSince1970(addingYears years: Int = 0) -> Int64? {
-        let all = numbers + [0, 0, 0]
-        guard let date = CivilDate(year: all[0] + years, month: all[1], day: all[2]), all[3] < 24, all[4] < 60,
-            all[5] <= 60
+        let fields = numbers + [0, 0, 0]
+        guard let date = CivilDate(year: fields[0] + years, month: fields[1], day: fields[2]), fields[3] < 24,
+            fields[4] < 60,
+            fields[5] <= 60
         else { return nil }
-        return date.daysSince1970 * 86_400 + Int64(all[3] * 3_600 + all[4] * 60 + all[5])
+        return date.daysSince1970 * 86_400 + Int64(fields[3] * 3_600 + fields[4] * 60 + fields[5])
     }
 }

@@ -11,7 +11,7 @@ extension Expiry {
     private static let certificateBegin: StaticString = "-----BEGIN CERTIFICATE-----"
     private static let certificateEnd: StaticString = "-----END CERTIFICATE-----"
     /// How a JWT starts: `{"` and the first letter of a member name, in Base64.
-    private static let tokenBegin: StaticString = "eyJ"
+    private static let jwtPrefix: StaticString = "eyJ"
 
     /// Finds the earliest expiry in a value; nil if the value has none.
     ///
@@ -20,23 +20,23 @@ extension Expiry {
         // Fast path: nearly every write returns here, without allocating.
         guard
             value.withUnsafeBytes({
-                $0.find(Self.certificateBegin) != nil || $0.find(Self.tokenBegin, anchorOffset: 2) != nil
+                $0.find(Self.certificateBegin) != nil || $0.find(Self.jwtPrefix, probeOffset: 2) != nil
             })
         else { return nil }
         let json = (try? JSONReader.readSecret(value.bytes)) ?? .secret(value)
-        guard let earliest = Self.all(in: json, writtenAt: time).min(by: { $0.end < $1.end }) else { return nil }
+        guard let earliest = Self.expiries(in: json, writtenAt: time).min(by: { $0.end < $1.end }) else { return nil }
         self = earliest
     }
 
     /// The recursion is bounded, since the JSON reader limits the nesting depth.
-    private static func all(in json: JSONValue, writtenAt time: Timestamp) -> [Expiry] {
+    private static func expiries(in json: JSONValue, writtenAt time: Timestamp) -> [Expiry] {
         switch json {
         case .secret(let text):
             text.withUnsafeBytes { text in
                 tokenExpiry(text, writtenAt: time).map { [$0] } ?? certificateExpiries(in: text)
             }
-        case .array(let elements): elements.flatMap { all(in: $0, writtenAt: time) }
-        case .object(let members): members.flatMap { all(in: $0.value, writtenAt: time) }
+        case .array(let elements): elements.flatMap { expiries(in: $0, writtenAt: time) }
+        case .object(let members): members.flatMap { expiries(in: $0.value, writtenAt: time) }
         case .null, .bool, .number, .string: []
         }
     }
@@ -45,7 +45,7 @@ extension Expiry {
 
     /// Keys and other text may appear between the certificates (RFC 7468, section 2).
     private static func certificateExpiries(in text: UnsafeRawBufferPointer) -> [Expiry] {
-        var found: [Expiry] = []
+        var expiries: [Expiry] = []
         var rest = text
         while let begin = rest.find(certificateBegin) {
             rest = UnsafeRawBufferPointer(rebasing: rest[begin.upperBound...])
@@ -53,11 +53,11 @@ extension Expiry {
             let body = UnsafeRawBufferPointer(rebasing: rest[..<end.lowerBound])
             rest = UnsafeRawBufferPointer(rebasing: rest[end.lowerBound...])
             guard rest.starts(with: certificateEnd.bytes), let validity = validity(ofBase64: body) else { continue }
-            let start = Timestamp(seconds: Double(validity.notBefore))
-            let stop = Timestamp(seconds: Double(validity.notAfter))
-            found.append(Expiry(from: start, to: stop))
+            let notBefore = Timestamp(seconds: Double(validity.notBefore))
+            let notAfter = Timestamp(seconds: Double(validity.notAfter))
+            expiries.append(Expiry(from: notBefore, to: notAfter))
         }
-        return found
+        return expiries
     }
 
     private static func validity(ofBase64 lines: UnsafeRawBufferPointer) -> CertificateValidity? {
@@ -75,9 +75,11 @@ extension Expiry {
     private static func tokenExpiry(_ text: UnsafeRawBufferPointer, writtenAt time: Timestamp) -> Expiry? {
         var token = text.drop { $0.isBlank }
         while token.last?.isBlank == true { token = token.dropLast() }
-        guard token.starts(with: tokenBegin.bytes), !token.contains(where: \.isBlank) else { return nil }
+        guard token.starts(with: jwtPrefix.bytes), !token.contains(where: \.isBlank) else { return nil }
         let parts = token.split(separator: UInt8(ascii: "."), maxSplits: 3, omittingEmptySubsequences: false)
-        guard parts.count == 3, json(parts[0])?["alg"] != nil, let claims = json(parts[1]) else { return nil }
+        guard parts.count == 3, decodeJWTPart(parts[0])?["alg"] != nil, let claims = decodeJWTPart(parts[1]) else {
+            return nil
+        }
         func date(_ claim: String) -> Timestamp? {
             guard case .number(let number)? = claims[claim] else { return nil }
             return Double(number.text).map { Timestamp(seconds: $0) }
@@ -85,7 +87,7 @@ extension Expiry {
         return date("exp").map { Expiry(from: date("iat") ?? date("nbf") ?? time, to: $0) }
     }
 
-    private static func json(_ part: Slice<UnsafeRawBufferPointer>) -> JSONValue? {
+    private static func decodeJWTPart(_ part: Slice<UnsafeRawBufferPointer>) -> JSONValue? {
         var isValid = false
         let text = SecretBytes(count: part.count * 3 / 4) {
             isValid = Base64URL.decode(UnsafeRawBufferPointer(rebasing: part), into: $0)
@@ -112,20 +114,20 @@ extension StaticString {
 }
 
 extension UnsafeRawBufferPointer {
-    /// Returns the range of the first occurrence of `word`.
+    /// Returns the range of the first occurrence of `needle`.
     ///
-    /// - Parameter anchorOffset: The offset within `word` of the byte that `memchr` searches for. A rare byte is
+    /// - Parameter probeOffset: The offset within `needle` of the byte that `memchr` searches for. A rare byte is
     ///   fastest.
-    fileprivate func find(_ word: StaticString, anchorOffset: Int = 0) -> Range<Int>? {
+    fileprivate func find(_ needle: StaticString, probeOffset: Int = 0) -> Range<Int>? {
         guard let baseAddress else { return nil }
-        let length = word.utf8CodeUnitCount
-        let byte = Int32(word.utf8Start[anchorOffset])
+        let length = needle.utf8CodeUnitCount
+        let byte = Int32(needle.utf8Start[probeOffset])
         var start = 0
         while start + length <= count,
-            let hit = memchr(baseAddress + start + anchorOffset, byte, count - length - start + 1)
+            let hit = memchr(baseAddress + start + probeOffset, byte, count - length - start + 1)
         {
-            start = UnsafeRawPointer(hit) - baseAddress - anchorOffset
-            if memcmp(baseAddress + start, word.utf8Start, length) == 0 { return start..<start + length }
+            start = UnsafeRawPointer(hit) - baseAddress - probeOffset
+            if memcmp(baseAddress + start, needle.utf8Start, length) == 0 { return start..<start + length }
             start += 1
         }
         return nil

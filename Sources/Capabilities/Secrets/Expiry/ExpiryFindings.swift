@@ -21,22 +21,22 @@ struct ExpiryFindings {
     let now: Timestamp
     var scope = FindingScope.summary
 
-    func all() throws -> [Finding] {
+    func collectFindings() throws -> [Finding] {
         try store.withIndex(ExpiryGroup.self) { index, txn in
             let accounts = Set(index.entries.keys.map(\.account)).filter(scope.includes).sorted {
                 $0.rawValue < $1.rawValue
             }
             var findings: [Finding] = []
             for problem in [Problem.expired, .expiring, .invalidTag] {
-                var remaining = scope.listedTotalMax
+                var remainingCount = scope.listedTotalMax
                 for account in accounts {
                     let (keys, count) = secrets(
-                        with: problem, of: account, in: index, limit: min(remaining, scope.listedMax))
-                    remaining -= keys.count
+                        with: problem, of: account, in: index, limit: min(remainingCount, scope.listedMax))
+                    remainingCount -= keys.count
                     for key in keys {
                         guard let record = try store.record(row: key, in: txn) else { continue }
                         findings.append(
-                            finding(problem, of: record, primary: try store.primaryRegion(of: record, in: txn)))
+                            finding(problem, of: record, primaryRegion: try store.primaryRegion(of: record, in: txn)))
                     }
                     guard count > keys.count else { continue }
                     findings.append(
@@ -48,55 +48,57 @@ struct ExpiryFindings {
         }
     }
 
-    /// Returns the keys of the most urgent secrets with that problem, and the total number of such secrets.
+    /// Returns the keys of the most urgent secrets with `problem`, and the total number of such secrets.
     private func secrets(with problem: Problem, of account: AccountID, in index: Index, limit: Int) -> (
         keys: [[UInt8]], count: Int
     ) {
-        let byNotice = ExpiryGroup(account: account, kind: .byNotice)
+        let byWarningStart = ExpiryGroup(account: account, kind: .byWarningStart)
         let byEnd = ExpiryGroup(account: account, kind: .byEnd)
-        let expired = index.entries(of: byEnd, before: now)
+        let expiredEntries = index.entries(of: byEnd, before: now)
         switch problem {
-        case .expired: return (expired.prefix(limit).map(\.key), expired.count)
+        case .expired: return (expiredEntries.prefix(limit).map(\.key), expiredEntries.count)
         case .invalidTag:
-            let all = index.entries[ExpiryGroup(account: account, kind: .invalidTag)] ?? []
-            return (all.prefix(limit).map(\.key), all.count)
+            let invalidEntries = index.entries[ExpiryGroup(account: account, kind: .invalidTag)] ?? []
+            return (invalidEntries.prefix(limit).map(\.key), invalidEntries.count)
         case .expiring:
-            let count = index.entries(of: byNotice, before: now).count - expired.count
+            let count = index.entries(of: byWarningStart, before: now).count - expiredEntries.count
             var keys: [[UInt8]] = []
             // A short-lived value may expire before another one and yet start its warning period later, so each entry
             // is checked.
-            for entry in index.entries[byEnd]?.dropFirst(expired.count) ?? [] {
+            for entry in index.entries[byEnd]?.dropFirst(expiredEntries.count) ?? [] {
                 guard keys.count < min(count, limit) else { break }
-                if let notice = index.time(of: entry.key, in: byNotice), notice < now { keys.append(entry.key) }
+                if let warningStart = index.time(of: entry.key, in: byWarningStart), warningStart < now {
+                    keys.append(entry.key)
+                }
             }
             return (keys, count)
         }
     }
 
-    /// - Parameter primary: The secret's primary region, if the secret is a replica.
-    private func finding(_ problem: Problem, of record: SecretRecord, primary: String?) -> Finding {
+    /// - Parameter primaryRegion: The secret's primary region, if the secret is a replica.
+    private func finding(_ problem: Problem, of record: SecretRecord, primaryRegion: String?) -> Finding {
         let arn = store.arn(of: record).description
         let owner = Finding.Owner.secret(record.account, arn: arn)
         let tag = ExpiryTag.key.rawValue
-        let setTag = AWSCommand.text(
+        let setTagCommand = AWSCommand.text(
             "secretsmanager", "tag-resource", "--secret-id", arn, "--tags", "Key=\(tag),Value=YYYY-MM-DD")
-        let replicaAdvice = primary.map { "Change the primary of this replica, in the region \($0)." }
+        let replicaAdvice = primaryRegion.map { "Change the primary of this replica, in the region \($0)." }
         guard problem != .invalidTag, let expiry = record.expiry else {
             let text =
                 "The tag \(tag) has no effect: its value is not a day (2030-12-31), a time (2030-12-31T12:00:00Z) or 'never'."
-            return finding(problem, owner: owner, subject: arn, text: text, advice: replicaAdvice ?? setTag)
+            return finding(problem, owner: owner, subject: arn, text: text, advice: replicaAdvice ?? setTagCommand)
         }
-        let isByTag = if case .date = record.expiryTag { true } else { false }
+        let isExpiryFromTag = if case .date = record.expiryTag { true } else { false }
         let end = UTCTime(millisecondsSince1970: expiry.end.millisecondsSince1970).text.prefix(19) + "Z"
-        let cause = isByTag ? "By its tag \(tag), the secret" : "A certificate or token in the current value"
-        let putValue = "conclave secret set \(arn.asShellWord) --file FILE"
-        var found = finding(
+        let cause = isExpiryFromTag ? "By its tag \(tag), the secret" : "A certificate or token in the current value"
+        let putValueCommand = "conclave secret set \(arn.asShellWord) --file FILE"
+        var expiryFinding = finding(
             problem, owner: owner, subject: arn,
             text: "\(cause) \(problem == .expired ? "expired" : "expires") at \(end).",
-            advice: replicaAdvice ?? (isByTag ? "Renew the value, then: \(setTag)" : putValue),
-            since: problem == .expired ? expiry.end : expiry.noticeFrom)
-        found.expires = expiry.end
-        return found
+            advice: replicaAdvice ?? (isExpiryFromTag ? "Renew the value, then: \(setTagCommand)" : putValueCommand),
+            since: problem == .expired ? expiry.end : expiry.warningStart)
+        expiryFinding.expires = expiry.end
+        return expiryFinding
     }
 
     private func finding(

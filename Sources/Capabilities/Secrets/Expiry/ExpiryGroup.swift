@@ -6,7 +6,7 @@ internal import State
 /// date in plaintext.
 struct ExpiryGroup: RowGroup {
     enum Kind {
-        case byNotice
+        case byWarningStart
         case byEnd
         case invalidTag
     }
@@ -24,7 +24,7 @@ struct ExpiryGroup: RowGroup {
         }
         let expiry = record.expiry
         var groups: [Self: Timestamp] = [:]
-        groups[Self(account: record.account, kind: .byNotice)] = expiry?.noticeFrom
+        groups[Self(account: record.account, kind: .byWarningStart)] = expiry?.warningStart
         groups[Self(account: record.account, kind: .byEnd)] = expiry?.end
         if record.expiryTag == .invalid { groups[Self(account: record.account, kind: .invalidTag)] = record.createdAt }
         return groups
@@ -32,7 +32,7 @@ struct ExpiryGroup: RowGroup {
 }
 
 extension Transition {
-    /// Keeps the `dated` table in sync with a record that was just stored under `key`.
+    /// Keeps the table of secrets that may expire (`dated`) in sync with a record that was just stored under `key`.
     mutating func updateExpiryIndex(of record: SecretRecord, at key: RawSpan, in txn: inout WriteTransaction) throws {
         guard record.mayExpire else { return try delete(tables.dated, key: key, in: &txn) }
         if try tables.dated.raw.contains(key, in: txn) {

@@ -15,25 +15,26 @@ enum ExpiryTag: Equatable {
             return
         }
         let seconds =
-            DateFields(text.utf8, form: "####-##-##")?.secondsSince1970()
+            DateFields(text.utf8, pattern: "####-##-##")?.secondsSince1970()
             ?? Self.seconds(ofTime: text.uppercased().utf8)
         self = seconds.map { .date(Timestamp(millisecondsSince1970: $0 * 1_000)) } ?? .invalid
     }
 
     private static func seconds(ofTime text: String.UTF8View) -> Int64? {
-        let form = "####-##-##T##:##:##"
-        guard let local = DateFields(text.prefix(form.utf8.count), form: form)?.secondsSince1970() else { return nil }
-        var zone = text.dropFirst(form.utf8.count)
+        let pattern = "####-##-##T##:##:##"
+        guard let localSeconds = DateFields(text.prefix(pattern.utf8.count), pattern: pattern)?.secondsSince1970()
+        else { return nil }
+        var zone = text.dropFirst(pattern.utf8.count)
         if zone.first == UInt8(ascii: ".") {
             zone = zone.dropFirst().drop { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
         }
-        if zone.elementsEqual("Z".utf8) { return local }
-        guard let offset = (DateFields(zone, form: "+##:##") ?? DateFields(zone, form: "-##:##"))?.numbers,
+        if zone.elementsEqual("Z".utf8) { return localSeconds }
+        guard let offset = (DateFields(zone, pattern: "+##:##") ?? DateFields(zone, pattern: "-##:##"))?.numbers,
             offset[0] < 24, offset[1] < 60
         else {
             return nil
         }
-        return local + Int64(offset[0] * 3_600 + offset[1] * 60) * (zone.first == UInt8(ascii: "+") ? -1 : 1)
+        return localSeconds + Int64(offset[0] * 3_600 + offset[1] * 60) * (zone.first == UInt8(ascii: "+") ? -1 : 1)
     }
 }
 

@@ -8,7 +8,7 @@ extension Call {
     ///
     /// The work runs off the event loop, in steps, so that other calls can run in between.
     ///
-    /// - Parameter cursor: The previous page's ``NameScan/next``; empty for the first page.
+    /// - Parameter cursor: The previous page's ``NameScan/nextCursor``; empty for the first page.
     package func search(_ query: NameQuery, from cursor: [UInt8]) throws(APIError) -> Reply<NameScan> {
         try waitUntilVisible().flatMap { _ throws(APIError) in
             try runToCompletion(Search(query: query, scan: NameScan(query, from: cursor)))
@@ -16,7 +16,8 @@ extension Call {
     }
 
     private func runToCompletion(_ search: Search) throws(APIError) -> Reply<NameScan> {
-        try offload(holding: search.byteCount) { try search.advanced(for: self) }.flatMap { search throws(APIError) in
+        try offload(extraByteCount: search.byteCount) { try search.advanced(for: self) }.flatMap {
+            search throws(APIError) in
             search.scan.isDone ? .now(search.scan) : try runToCompletion(search)
         }
     }
@@ -28,33 +29,36 @@ private struct Search: Sendable {
 
     let query: NameQuery
     var scan: NameScan
-    /// The cached ranges, with the policy reach that they were computed for.
-    var ranges: (reach: Set<[UInt8]>, ranges: NameRanges)?
+    /// The cached ranges, with the allowed resource prefixes (`reach`) that they were computed for.
+    var cachedRanges: (reach: Set<[UInt8]>, ranges: NameRanges)?
 
-    var byteCount: Int { scan.byteCount + (ranges?.ranges.prefixes.reduce(0) { $0 + $1.count + 48 } ?? 0) }
+    var byteCount: Int { scan.byteCount + (cachedRanges?.ranges.prefixes.reduce(0) { $0 + $1.count + 48 } ?? 0) }
 
     /// Runs one step. The step is repeated if the caller's permissions change meanwhile, since it may have seen data
     /// that is newer than those permissions.
     func advanced(for call: Call) throws(APIError) -> Search {
-        try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
+        try call.services.authorizer.withStablePermissions(of: call) { permissions throws(APIError) in
             var search = self
-            try call.store.runQuery { try search.step(in: $0, call, rights) }
+            try call.store.runQuery { try search.step(in: $0, call, permissions) }
             return search
         }
     }
 
-    private mutating func step(in store: StateStore, _ call: Call, _ rights: CallerRights) throws {
-        let reach = rights.caller.kind == .root ? [[]] : rights.policies.allowedResourcePrefixes(of: Self.action)
-        let current =
-            if let ranges, ranges.reach == reach { ranges.ranges } else {
-                try store.nameRanges(for: query, reach: reach)
+    private mutating func step(in store: StateStore, _ call: Call, _ permissions: CallerPermissions) throws {
+        let allowedPrefixes =
+            permissions.caller.kind == .root ? [[]] : permissions.policies.allowedResourcePrefixes(of: Self.action)
+        let currentRanges =
+            if let cachedRanges, cachedRanges.reach == allowedPrefixes { cachedRanges.ranges } else {
+                try store.nameRanges(for: query, allowedPrefixes: allowedPrefixes)
             }
-        ranges = (reach, current)
-        try scan.step(through: current, of: store) { secret in
-            let facts = call.services.identities.facts(of: secret)
+        cachedRanges = (allowedPrefixes, currentRanges)
+        try scan.step(through: currentRanges, of: store) { secret in
+            let attributes = call.services.identities.attributes(of: secret)
             let address = SecretAddress(
                 key: SecretKey(account: secret.arn.account, name: secret.arn.name), suffix: secret.arn.suffix)
-            let check = try AccessCheck(call, rights, on: .secret(.local(address), id: facts.arn, facts: facts)) { _ in
+            let check = try AccessCheck(
+                call, permissions, on: .secret(.local(address), id: attributes.arn, attributes: attributes)
+            ) { _ in
                 nil
             }
             return try check.isAllowed(Self.action)

@@ -3,7 +3,7 @@ package import State
 /// The parameters of a search by name.
 package struct NameQuery: Sendable {
     /// How names that have a slash after the prefix are listed.
-    package enum Folding: Sendable {
+    package enum FolderGrouping: Sendable {
         /// Each name is listed individually.
         case none
         /// The folder is listed instead of the names in it.
@@ -17,8 +17,9 @@ package struct NameQuery: Sendable {
     private let substring: NameSubstring
     /// If set, no other names match.
     let names: Set<[UInt8]>?
+    /// Whether secrets that are scheduled for deletion match.
     package var includesScheduled = false
-    package var folding = Folding.none
+    package var folderGrouping = FolderGrouping.none
     /// The maximum number of secrets and folders, combined, on a page.
     package var limit = StateLimits.secretsPerPageMax
     /// Limits on counting, which decrypts each record. A folder is counted up to `first` secrets, or only up to `later`
@@ -52,8 +53,8 @@ package struct NameQuery: Sendable {
     /// A folder counts only if it fits in the unhashed part of every key, because only then are the keys of its secrets
     /// contiguous.
     func folder(ofKey key: UnsafeRawBufferPointer) -> [UInt8]? {
-        guard folding != .none else { return nil }
-        let rest = key.prefix(StateKeys.hashedNamePrefixByteCount).dropFirst(prefix.count)
-        return rest.firstIndex(of: UInt8(ascii: "/")).map { Array(key[...$0]) }
+        guard folderGrouping != .none else { return nil }
+        let remainder = key.prefix(StateKeys.hashedNamePrefixByteCount).dropFirst(prefix.count)
+        return remainder.firstIndex(of: UInt8(ascii: "/")).map { Array(key[...$0]) }
     }
 }

@@ -14,8 +14,10 @@ struct NameRanges: Equatable, Sendable {
 
     /// Covers the names that start both with `prefix` and with one of `prefixes`.
     init(_ prefixes: [[UInt8]], under prefix: [UInt8]) {
-        let common = prefixes.compactMap { $0.starts(with: prefix) ? $0 : prefix.starts(with: $0) ? prefix : nil }
-        for rangePrefix in common.map({ Array($0.prefix(StateKeys.hashedNamePrefixByteCount)) }).sorted(by: {
+        let intersections = prefixes.compactMap {
+            $0.starts(with: prefix) ? $0 : prefix.starts(with: $0) ? prefix : nil
+        }
+        for rangePrefix in intersections.map({ Array($0.prefix(StateKeys.hashedNamePrefixByteCount)) }).sorted(by: {
             $0.lexicographicallyPrecedes($1)
         }) {
             if let last = self.prefixes.last, rangePrefix.starts(with: last) { continue }
@@ -29,19 +31,24 @@ struct NameRanges: Equatable, Sendable {
         guard literal.starts(with: arnResourcePrefix) else { return arnResourcePrefix.starts(with: literal) ? [] : nil }
         let rest = literal.dropFirst(arnResourcePrefix.count)
         // A hyphen near the end may be the start of the ARN's suffix.
-        let end = rest.suffix(suffixByteCount).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-            .last
-        return Array(rest[..<(end?.firstIndex(of: UInt8(ascii: "-")) ?? rest.endIndex)])
+        let lastSegment = rest.suffix(suffixByteCount).split(
+            separator: UInt8(ascii: "/"), omittingEmptySubsequences: false
+        )
+        .last
+        return Array(rest[..<(lastSegment?.firstIndex(of: UInt8(ascii: "-")) ?? rest.endIndex)])
     }
 }
 
 extension StateStore {
-    /// - Parameter reach: See ``CallerPolicies/allowedResourcePrefixes(of:)``.
-    func nameRanges(for query: NameQuery, reach: Set<[UInt8]>) throws -> NameRanges {
-        let granted = reach.compactMap(NameRanges.namePrefix(ofNamesIn:))
+    /// Returns the ranges of names that match `query` and on which the caller may have a permission.
+    ///
+    /// - Parameter allowedPrefixes: The prefixes of the resources that the caller's own policies may allow, from
+    ///   ``CallerPolicies/allowedResourcePrefixes(of:)``. Secrets with a resource policy are added to them.
+    func nameRanges(for query: NameQuery, allowedPrefixes: Set<[UInt8]>) throws -> NameRanges {
+        let grantedPrefixes = allowedPrefixes.compactMap(NameRanges.namePrefix(ofNamesIn:))
         let prefixes =
-            granted.contains(where: query.prefix.starts(with:))
-            ? [[]] : granted + (try namesWithPolicies(matching: query))
+            grantedPrefixes.contains(where: query.prefix.starts(with:))
+            ? [[]] : grantedPrefixes + (try namesWithPolicies(matching: query))
         return NameRanges(
             query.names?.filter { prefixes.contains(where: $0.starts(with:)) }.map(\.self) ?? prefixes,
             under: query.prefix)
@@ -50,20 +57,20 @@ extension StateStore {
     /// Returns the matching names of secrets that have a resource policy. Decrypts no record: policies are keyed by
     /// secret number, and the creation-order index has both the number and the name.
     private func namesWithPolicies(matching query: NameQuery) throws -> [[UInt8]] {
-        func number(endingKey key: RawSpan) -> UInt64 {
+        func secretNumber(endingKey key: RawSpan) -> UInt64 {
             key.unsafeLoadUnaligned(fromByteOffset: key.byteCount - MemoryLayout<UInt64>.size, as: UInt64.self)
         }
         return try environment.read { txn in
-            var numbers: Set<UInt64> = []
+            var secretNumbers: Set<UInt64> = []
             var names: [[UInt8]] = []
             try tables.policies.raw.forEach(in: txn) { key, _ in
-                numbers.insert(number(endingKey: key))
+                secretNumbers.insert(secretNumber(endingKey: key))
                 return .continue
             }
-            guard !numbers.isEmpty else { return [] }
+            guard !secretNumbers.isEmpty else { return [] }
             let prefix = ListKey.prefix(account: query.account, order: .created)
             try tables.listing.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, value in
-                guard numbers.contains(number(endingKey: key)) else { return .continue }
+                guard secretNumbers.contains(secretNumber(endingKey: key)) else { return .continue }
                 ListKey.name(inValue: value).withUnsafeBytes { name in
                     if query.mayMatch(key: name) {
                         names.append(Array(name.prefix(StateKeys.hashedNamePrefixByteCount)))

@@ -25,10 +25,10 @@ package struct NameScan: Sendable {
     package private(set) var records: [SecretRecord] = []
     package private(set) var folders: [SecretFolder] = []
     /// The cursor of the next page; nil on the last page.
-    package private(set) var next: [UInt8]?
+    package private(set) var nextCursor: [UInt8]?
     private(set) var isDone = false
     /// How many records the scan has decrypted.
-    private(set) var openedCount = 0
+    private(set) var decryptedCount = 0
     private var remainingBudget = 0
     /// The total secret count of all folders on the page except the last.
     private var previousFoldersSecretCount = 0
@@ -37,7 +37,7 @@ package struct NameScan: Sendable {
     /// The first possible key after the last entry of the page.
     private var pageEnd: [UInt8]
 
-    /// - Parameter cursor: The previous page's ``next``; empty for the first page.
+    /// - Parameter cursor: The previous page's ``nextCursor``; empty for the first page.
     init(_ query: NameQuery, from cursor: [UInt8]) {
         self.query = query
         position = cursor
@@ -46,7 +46,7 @@ package struct NameScan: Sendable {
 
     /// Continues the scan in its own read transaction, until the page is complete or the step's budget is spent.
     mutating func step(
-        through ranges: NameRanges, of store: StateStore, where isVisible: (SecretProtection) throws -> Bool
+        through ranges: NameRanges, of store: StateStore, where isVisible: (SecretAccessAttributes) throws -> Bool
     ) throws {
         remainingBudget = Self.stepCostMax
         try store.environment.read { txn in
@@ -66,22 +66,22 @@ package struct NameScan: Sendable {
     /// - Returns: The key at which to resume, or nil at the end of the range.
     private mutating func scan(
         _ range: [UInt8], _ store: StateStore, _ txn: borrowing ReadTransaction,
-        _ isVisible: (SecretProtection) throws -> Bool
+        _ isVisible: (SecretAccessAttributes) throws -> Bool
     ) throws -> [UInt8]? {
-        let index = ListKey.prefix(account: query.account, order: .name).array
-        let prefix = index + range
+        let indexPrefix = ListKey.prefix(account: query.account, order: .name).array
+        let prefix = indexPrefix + range
         var resumeKey: [UInt8]?
-        try store.tables.listing.raw.forEach(prefix: prefix.span.bytes, from: .at(index + position), in: txn) {
+        try store.tables.listing.raw.forEach(prefix: prefix.span.bytes, from: .at(indexPrefix + position), in: txn) {
             key, value in
-            let name = key.extracting(index.count...)
+            let name = key.extracting(indexPrefix.count...)
             remainingBudget -= 1
-            if name.withUnsafeBytes(query.mayMatch), let record = try open(value, store, txn),
-                try isVisible(store.protection(of: record, in: txn))
+            if name.withUnsafeBytes(query.mayMatch), let record = try loadMatchingRecord(value, store, txn),
+                try isVisible(store.accessAttributes(of: record, in: txn))
             {
                 let (key, folder) = name.withUnsafeBytes { (Array($0), query.folder(ofKey: $0)) }
                 try add(record, key: key, in: folder, store, txn)
                 // One secret is enough to show that a folder exists.
-                if isDone || folder != nil && (query.folding == .folders || folders.last?.hasMore == true) {
+                if isDone || folder != nil && (query.folderGrouping == .folders || folders.last?.hasMore == true) {
                     resumeKey = pageEnd
                 }
             }
@@ -92,7 +92,8 @@ package struct NameScan: Sendable {
     }
 
     /// Loads the record of an index entry. Returns nil if the secret turns out not to match the query.
-    private mutating func open(_ value: RawSpan, _ store: StateStore, _ txn: borrowing ReadTransaction) throws
+    private mutating func loadMatchingRecord(_ value: RawSpan, _ store: StateStore, _ txn: borrowing ReadTransaction)
+        throws
         -> SecretRecord?
     {
         guard let entry = ListKey.decode(value: value) else {
@@ -102,33 +103,34 @@ package struct NameScan: Sendable {
         guard let record = try store.record(row: entry.secret, in: txn) else {
             throw StoreError.corrupted(table: store.tables.listing.name)
         }
-        openedCount += 1
+        decryptedCount += 1
         remainingBudget -= Self.recordCost
         return record.name.rawValue.utf8.span.withUnsafeBytes(query.matches) ? record : nil
     }
 
     private mutating func add(
-        _ found: SecretRecord, key: [UInt8], in folder: [UInt8]?, _ store: StateStore, _ txn: borrowing ReadTransaction
+        _ matchingRecord: SecretRecord, key: [UInt8], in folder: [UInt8]?, _ store: StateStore,
+        _ txn: borrowing ReadTransaction
     ) throws {
         if let folder, folders.last?.name.utf8.elementsEqual(folder) == true {
-            let last = folders.count - 1
+            let lastIndex = folders.count - 1
             let countMax =
                 previousFoldersSecretCount < query.folderCountLimits.laterFrom
                 ? query.folderCountLimits.first : query.folderCountLimits.later
-            if folders[last].secretCount < countMax {
-                folders[last].secretCount += 1
+            if folders[lastIndex].secretCount < countMax {
+                folders[lastIndex].secretCount += 1
             } else {
-                folders[last].hasMore = true
+                folders[lastIndex].hasMore = true
             }
         } else if records.count + folders.count == query.limit {
-            next = pageEnd
+            nextCursor = pageEnd
             isDone = true
         } else if let folder {
             previousFoldersSecretCount += folders.last?.secretCount ?? 0
             folders.append(SecretFolder(name: String(decoding: folder, as: UTF8.self)))
             pageEnd = folder.dropLast() + [UInt8(ascii: "/") + 1]
         } else {
-            var record = found
+            var record = matchingRecord
             for observer in store.secretObservers {
                 try observer.attachVisibleState(&record, isListed: true, in: store, txn)
             }

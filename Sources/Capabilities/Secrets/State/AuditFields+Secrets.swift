@@ -26,14 +26,14 @@ extension AuditFields {
 
     /// Records the effect of a command on a secret.
     ///
-    /// - Parameter new: The version that the command carried, if its key should be audited.
-    package mutating func add(_ answer: SecretAnswer, writing new: NewVersion?) {
+    /// - Parameter newVersion: The version that the command carried, if its key should be audited.
+    package mutating func add(_ answer: SecretAnswer, writing newVersion: NewVersion?) {
         switch answer {
         case .secret(let arn), .deletion(let arn, _): add(secret: arn)
         case .version(let arn, let version, let labels):
             add(secret: arn)
             add(version, labels)
-            add(key: new?.value.keyReference, of: arn)
+            add(key: newVersion?.value.keyReference, of: arn)
         }
     }
 
@@ -45,7 +45,7 @@ extension AuditFields {
 
 extension Transition {
     /// Audits a system event: something that Secrets Manager did on its own.
-    package mutating func note(
+    package mutating func auditSecretEvent(
         _ action: String, on secret: SecretARN, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil
     ) {
         recordSystemEvent(action, of: "secretsmanager", details, error: error) { $0.add(secret: secret) }

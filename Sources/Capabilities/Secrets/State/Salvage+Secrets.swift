@@ -11,8 +11,8 @@ extension Salvage {
         let tables = store.tables
         try reportLostSecrets()
         try clear(tables.listing, tables.deletions, tables.dated)
-        if !lost(tables.removals).isEmpty { try clear(tables.removals) }
-        try update(tables.secrets) { key, txn in
+        if !missingRows(tables.removals).isEmpty { try clear(tables.removals) }
+        try forEachKey(tables.secrets) { key, txn in
             guard var record = try store.record(row: key, in: txn) else { return }
             if try keepReadableVersions(of: &record, in: txn) {
                 var row: [UInt8] = []
@@ -31,7 +31,7 @@ extension Salvage {
 
     /// Visits the surviving secrets. Used by the salvage steps of capabilities that keep rows about secrets.
     package func updateSecrets(_ body: (SecretRecord, inout WriteTransaction) throws -> Void) throws {
-        try update(store.tables.secrets) { key, txn in
+        try forEachKey(store.tables.secrets) { key, txn in
             if let record = try store.record(row: key, in: txn) { try body(record, &txn) }
         }
     }
@@ -39,22 +39,24 @@ extension Salvage {
     /// Reports lost secrets. The listing index still has most of their names.
     private func reportLostSecrets() throws {
         let tables = store.tables
-        let lost = lost(store.tables.secrets)
-        guard !lost.isEmpty else { return }
-        var keys = lost.keys
+        let lostRows = missingRows(store.tables.secrets)
+        guard !lostRows.isEmpty else { return }
+        var lostKeys = lostRows.keys
         try store.environment.read { txn in
             try tables.listing.raw.forEach(in: txn) { _, value in
                 guard let key = ListKey.decode(value: value)?.secret, (9...RawTable.keyByteCountMax).contains(key.count)
                 else { return .continue }
-                if lost.mayInclude(key), try !tables.secrets.raw.contains(key.span.bytes, in: txn) { keys.insert(key) }
+                if lostRows.mayInclude(key), try !tables.secrets.raw.contains(key.span.bytes, in: txn) {
+                    lostKeys.insert(key)
+                }
                 return .continue
             }
         }
-        for key in keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            report("secret \(StateKeys.describe(key))", "is lost")
+        for key in lostKeys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            reportLoss("secret \(StateKeys.describe(key))", "is lost")
         }
-        if lost.keys.isEmpty, keys.isEmpty || !self.lost(tables.listing).isEmpty {
-            report("secrets", "some of unknown names may be lost")
+        if lostRows.keys.isEmpty, lostKeys.isEmpty || !self.missingRows(tables.listing).isEmpty {
+            reportLoss("secrets", "some of unknown names may be lost")
         }
     }
 
@@ -64,47 +66,59 @@ extension Salvage {
     /// - Returns: Whether the record has changed.
     package func keepReadableVersions(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> Bool
     {
-        let original = record
+        let originalRecord = record
         resourceNumbers.insert(record.number)
         record.versions = []
-        for version in original.versions where keep(version, of: original, in: txn) { record.versions.append(version) }
-        switch original.others {
-        case .inRecord(let versions):
-            var kept: [DeprecatedVersion] = []
-            for version in versions where keep(other: .inRecord([version]), of: original, in: txn) {
-                kept.append(version)
-            }
-            record.others = .inRecord(kept)
-        case .separateRows(let index):
-            var kept: [VersionIndex.Entry] = []
-            for entry in index.entries where keep(other: .separateRows(VersionIndex([entry])), of: original, in: txn) {
-                kept.append(entry)
-            }
-            record.others = .separateRows(VersionIndex(kept))
+        for version in originalRecord.versions where keepIfReadable(version, of: originalRecord, in: txn) {
+            record.versions.append(version)
         }
-        return record != original
+        switch originalRecord.others {
+        case .inRecord(let versions):
+            var readableEntries: [DeprecatedVersion] = []
+            for version in versions where keepIfReadable(unlabelled: .inRecord([version]), of: originalRecord, in: txn)
+            {
+                readableEntries.append(version)
+            }
+            record.others = .inRecord(readableEntries)
+        case .separateRows(let index):
+            var readableEntries: [VersionIndex.Entry] = []
+            for entry in index.entries
+            where keepIfReadable(unlabelled: .separateRows(VersionIndex([entry])), of: originalRecord, in: txn) {
+                readableEntries.append(entry)
+            }
+            record.others = .separateRows(VersionIndex(readableEntries))
+        }
+        return record != originalRecord
     }
 
-    /// - Parameter other: Holds exactly one unlabelled version.
-    private func keep(other: UnlabelledVersions, of record: SecretRecord, in txn: borrowing WriteTransaction) -> Bool {
+    /// Loads an unlabelled version and keeps it if it is readable; otherwise reports it as lost.
+    ///
+    /// - Parameter unlabelled: Holds exactly one version.
+    private func keepIfReadable(
+        unlabelled: UnlabelledVersions, of record: SecretRecord, in txn: borrowing WriteTransaction
+    ) -> Bool {
         var probe = record
         probe.versions = []
-        probe.others = other
+        probe.others = unlabelled
         guard (try? store.loadVersions(into: &probe, in: txn)) != nil, let version = probe.versions.first else {
-            report(store.arn(of: record).description, "a version without a label is lost")
+            reportLoss(store.arn(of: record).description, "a version without a label is lost")
             return false
         }
-        return keep(version, of: record, in: txn)
+        return keepIfReadable(version, of: record, in: txn)
     }
 
-    private func keep(_ version: SecretVersion, of record: SecretRecord, in txn: borrowing WriteTransaction) -> Bool {
+    /// Returns whether the version's value is readable. If so, marks its rows to be kept; otherwise reports it as lost.
+    private func keepIfReadable(_ version: SecretVersion, of record: SecretRecord, in txn: borrowing WriteTransaction)
+        -> Bool
+    {
         guard let hasKey = try? store.checkValue(of: version, in: record, txn) else {
             let labels = version.labels.isEmpty ? "" : " (\(version.labels.map(\.rawValue).joined(separator: ", ")))"
-            report(store.arn(of: record).description, "the value of version \(version.id.rawValue)\(labels) is lost")
+            reportLoss(
+                store.arn(of: record).description, "the value of version \(version.id.rawValue)\(labels) is lost")
             return false
         }
         if !hasKey, mayHaveLostKeys {
-            report(store.arn(of: record).description, "a version is under a KMS key that is lost or deleted")
+            reportLoss(store.arn(of: record).description, "a version is under a KMS key that is lost or deleted")
         }
         valueNumbers.formUnion([version.valueNumber, version.rowNumber].compactMap { $0 })
         return true
@@ -130,16 +144,17 @@ extension Salvage {
     private func lockIfPolicyIsLost(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
         let table = store.tables.policies
         let key = StateKeys.number(record.number).array
-        guard lost(table).mayInclude(key), try !table.raw.contains(key.span.bytes, in: txn) else { return }
+        guard missingRows(table).mayInclude(key), try !table.raw.contains(key.span.bytes, in: txn) else { return }
         let root = "arn:\(store.scope.partition):iam::\(record.account):root"
         let policy = """
             {"Version":"2012-10-17","Statement":[{"Sid":"PolicyLostInSalvage","Effect":"Deny","Principal":"*","Action":"secretsmanager:*",\
             "Resource":"*","Condition":{"ArnNotEquals":{"aws:PrincipalArn":"\(root)"}}}]}
             """
         try seal(Array(policy.utf8), in: table, key: key, &txn)
-        let loss = lost(table).keys.contains(key) ? "its policy is lost" : "it may have had a policy that is lost"
-        report(
+        let lossDescription =
+            missingRows(table).keys.contains(key) ? "its policy is lost" : "it may have had a policy that is lost"
+        reportLoss(
             store.arn(of: record).description,
-            "\(loss), so only the account's root can use it until the root replaces or deletes the policy")
+            "\(lossDescription), so only the account's root can use it until the root replaces or deletes the policy")
     }
 }

@@ -30,7 +30,7 @@ package protocol SecretObserver: Sendable {
     /// Called after the record was stored with a later `changedAt`.
     func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 
-    /// Called when the secret was read for the first time on that day.
+    /// Called when the secret was read for the first time on `day`.
     func wasRead(_ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
 
@@ -45,7 +45,7 @@ package protocol SecretObserver: Sendable {
 
     /// Attaches the observer's client-visible state to the record.
     ///
-    /// - Parameter isListed: True if the record is part of a list, and needs only what a list shows.
+    /// - Parameter isAllowedByToken: True if the record is part of a list, and needs only what a list shows.
     func attachVisibleState(
         _ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws
 
@@ -55,7 +55,7 @@ package protocol SecretObserver: Sendable {
 
     /// Adds the attributes from the observer's rows that policies can test.
     func addPolicyAttributes(
-        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore,
+        _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,
         _ txn: borrowing some Transaction & ~Copyable
     ) throws
 
@@ -67,11 +67,11 @@ package protocol SecretObserver: Sendable {
 
 /// The list of observers, stored as the schema context of ``SecretsState``.
 final class SecretObserverList: Sendable {
-    let all: [any SecretObserver]
+    let observers: [any SecretObserver]
 
-    init(_ all: [any SecretObserver]) { self.all = all }
+    init(_ observers: [any SecretObserver]) { self.observers = observers }
 }
 
 extension StateStore {
-    var secretObservers: [any SecretObserver] { schema.context(SecretObserverList.self).all }
+    var secretObservers: [any SecretObserver] { schema.context(SecretObserverList.self).observers }
 }

@@ -9,7 +9,9 @@ package enum SecretsState {
             tables: [.secrets, .values, .policies, .listing, .deletions, .versions, .dated, .removals],
             migrations: [versionRowsMigration],
             context: SecretObserverList(observers), salvage: { try $0.salvageSecrets() },
-            overdue: { try $0.dueDeletions(by: $1, limit: $2).map { OverdueDeletion(.secret, arn: "\($0)") } })
+            listOverdueDeletions: {
+                try $0.dueDeletions(by: $1, limit: $2).map { OverdueDeletion(.secret, arn: "\($0)") }
+            })
     }
 
     /// Moves unlabelled versions into their own rows.
@@ -37,19 +39,19 @@ extension TableDescription {
     /// Value number -> wrapped data key and ciphertext. Rows are appended, and the ciphertext never changes. Verified
     /// together with its secret.
     static let values = TableDescription(
-        "values", snapshotOrder: 1, sweep: .verifyValuesRewrapped, verify: nil, isSealed: false, isMirrored: false)
+        "values", snapshotOrder: 1, sweep: .verifyValuesRewrapped, verify: nil, isSealed: false, hasRowChecksums: false)
     /// Secret number -> sealed text of the resource policy. Separate from the record, so that reading a value does not
     /// decrypt it.
     package static let policies = TableDescription("policies", snapshotOrder: 2, sweep: .sealed(.policies), verify: nil)
     /// Account, sort order, sort key -> secret: the index that `ListSecrets` scans. See ``ListKey``.
     static let listing = TableDescription(
-        "listing", snapshotOrder: 3, sweep: nil, verify: { try $0.checkListing() }, isMirrored: false)
+        "listing", snapshotOrder: 3, sweep: nil, verify: { try $0.checkListing() }, hasRowChecksums: false)
     /// Deletion date, secret number -> secret: the index of scheduled deletions.
     static let deletions = TableDescription("deletions", snapshotOrder: 4, sweep: nil, verify: nil)
     /// Row number -> sealed ``SecretVersion``, for unlabelled versions. See ``VersionRow``.
     static let versions = TableDescription(
         "versions", snapshotOrder: 12, sweep: .sealed(.versions, allowsConcurrentReads: true), verify: nil,
-        isMirrored: false)
+        hasRowChecksums: false)
     /// Account and name -> 1, for secrets that have an ``Expiry`` or the expiry tag. The dates themselves are in the
     /// sealed records. See ``ExpiryGroup``.
     static let dated = TableDescription("dated", snapshotOrder: 25, sweep: nil, verify: nil)

@@ -15,7 +15,7 @@ package struct DeletionSweeper: LeaderTask {
     package func run(with state: StateHandle) async {
         while !Task.isCancelled {
             guard await sweep(with: state) == Self.secretsPerSweepMax else {
-                await forgetRemovals(with: state)
+                await pruneTombstones(with: state)
                 await state.sleep(Self.sweepInterval)
                 continue
             }
@@ -28,9 +28,9 @@ package struct DeletionSweeper: LeaderTask {
     func sweep(with state: StateHandle) async -> Int {
         let now = state.now
         do {
-            let held = try state.store.deletionHold(at: now)?.through
-            let due = try state.store.dueDeletions(after: held, by: now, limit: Self.secretsPerSweepMax)
-            return await state.propose(all: due.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
+            let heldThrough = try state.store.deletionHold(at: now)?.dueUpTo
+            let dueSecrets = try state.store.dueDeletions(after: heldThrough, by: now, limit: Self.secretsPerSweepMax)
+            return await state.propose(all: dueSecrets.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
         } catch {
             logger.warning("secrets that are due for deletion cannot be listed", metadata: ["error": "\(error)"])
             return 0
@@ -39,11 +39,12 @@ package struct DeletionSweeper: LeaderTask {
 
     /// Drops expired tombstones. Purging a secret that is already gone makes `apply` drop the expired
     /// ``RemovalsHeader`` of its account.
-    func forgetRemovals(with state: StateHandle) async {
+    func pruneTombstones(with state: StateHandle) async {
         let now = state.now
         do {
-            let expired = try state.store.expiredRemovals(by: now, limit: Self.secretsPerSweepMax)
-            _ = await state.propose(all: expired.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
+            let expiredTombstones = try state.store.expiredRemovals(by: now, limit: Self.secretsPerSweepMax)
+            _ = await state.propose(
+                all: expiredTombstones.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
         } catch {
             logger.warning("removed secrets cannot be listed", metadata: ["error": "\(error)"])
         }

@@ -11,6 +11,7 @@ extension AccountView {
         under material: KeyMaterial? = nil,
         by author: String? = nil
     ) -> NewVersion {
-        cluster.store.valueCipher.newVersion(id, value, of: arn(of: secret), at: now, under: material, by: author)
+        replicatedState.store.valueCipher.newVersion(
+            id, value, of: arn(of: secret), at: now, under: material, by: author)
     }
 }

@@ -17,14 +17,15 @@ package struct DecryptedValue: Sendable {
 /// The only path by which a value reaches a client. All of it runs in the body of
 /// ``Authorizer/read(_:_:discarding:_:)``.
 extension Call {
-    /// The resource whose pending changes a read of that secret must wait for.
+    /// The resource whose pending changes a read of the secret `id` must wait for.
     package func key(ofSecret id: String) -> ResourceKey? { (try? target(id))?.address?.key.resource }
 
     /// Decrypts a value, if GetSecretValue would return it to the caller.
-    package func value(ofSecret id: String, _ selector: VersionSelector, _ rights: CallerRights) throws(APIError)
+    package func value(ofSecret id: String, _ selector: VersionSelector, _ permissions: CallerPermissions)
+        throws(APIError)
         -> DecryptedValue
     {
-        try open(try target(id), id: id, selector, rights) { stored, value, material in
+        try readValue(try target(id), id: id, selector, permissions) { stored, value, material in
             DecryptedValue(
                 stored: stored, bytes: try store.valueCipher.plaintext(of: value, for: stored.context, under: material))
         }
@@ -34,24 +35,24 @@ extension Call {
     /// access to its KMS key, and records the read.
     ///
     /// - Parameter decrypt: Receives the value in place in that snapshot, without a copy.
-    func open<Output>(
-        _ target: SecretTarget, id: String, _ selector: VersionSelector, _ rights: CallerRights,
+    func readValue<Output>(
+        _ target: SecretTarget, id: String, _ selector: VersionSelector, _ permissions: CallerPermissions,
         with decrypt: (StoredVersion, LentValue, KeyMaterial?) throws -> Output
     ) throws(APIError) -> Output {
         func require(_ resource: Resource) throws(APIError) {
-            try AccessCheck(self, rights, on: resource) { selector.condition($0) }.require(.getSecretValue)
+            try AccessCheck(self, permissions, on: resource) { selector.condition($0) }.require(.getSecretValue)
         }
-        let isRoot = principal.hasRootKey
+        let isRoot = principal.isSignedWithRootKey
         guard let address = target.address else {
             if !isRoot { try require(.secret(target, id: id)) }
             throw .secretNotFound
         }
         // Only the secret's resource policy can restrict its account's root.
         let isOwner = isRoot && address.key.account == account
-        func denial(for protection: SecretProtection?) -> APIError? {
-            if isOwner, protection == nil { return nil }
+        func denial(for attributes: SecretAccessAttributes?) -> APIError? {
+            if isOwner, attributes == nil { return nil }
             do throws(APIError) {
-                try authorizeSecret(about: protection, at: address, id: id, by: require)
+                try authorizeSecret(about: attributes, at: address, id: id, by: require)
                 return nil
             } catch {
                 return error
@@ -60,7 +61,7 @@ extension Call {
         let lookup = try withAPIErrors { () throws(StateFailure) in
             try services.state.query { store in
                 try store.withValue(at: address, selector, isForOwner: isOwner, authorize: denial) { stored, value in
-                    Result { () throws(APIError) in try read(stored) { try decrypt(stored, value, $0) } }
+                    Result { () throws(APIError) in try decryptAndRecord(stored) { try decrypt(stored, value, $0) } }
                 }
             }
         }
@@ -73,7 +74,8 @@ extension Call {
 
     /// Decrypts the value if the caller may use the version's KMS key. Records the read as an access date and in the
     /// call's audit record.
-    private func read<Output>(_ stored: StoredVersion, with decrypt: (KeyMaterial?) throws -> Output) throws(APIError)
+    private func decryptAndRecord<Output>(_ stored: StoredVersion, with decrypt: (KeyMaterial?) throws -> Output)
+        throws(APIError)
         -> Output
     {
         let material = try material(of: stored)
@@ -96,8 +98,8 @@ extension Authorizer {
     package func value(ofSecret id: String, _ selector: VersionSelector, _ call: Call) throws(APIError) -> Reply<
         DecryptedValue
     > {
-        try read(try call.target(id).address?.key.resource, call) { call, rights throws(APIError) in
-            try call.value(ofSecret: id, selector, rights)
+        try read(try call.target(id).address?.key.resource, call) { call, permissions throws(APIError) in
+            try call.value(ofSecret: id, selector, permissions)
         }
     }
 }

@@ -36,12 +36,13 @@ extension Transition {
         let arn = arn(record).description
         var cost = record.versions.count * SweepCost.visitRow
         for version in record.versions {
-            guard let old = try store.encryptedValue(of: version, in: txn),
-                isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes)
+            guard let oldValue = try store.encryptedValue(of: version, in: txn),
+                isWrappedUnderOldTerm(oldValue.wrappedDataKey.span.bytes)
             else { continue }
             try replaceValue(
-                of: version, by: try store.valueCipher.rewrapped(old, of: version, arn: arn, term: keyTerm), in: &txn)
-            cost += SweepCost.rewrapKey - SweepCost.visitRow + old.ciphertext.count / SweepCost.bytesPerUnit
+                of: version, by: try store.valueCipher.rewrapped(oldValue, of: version, arn: arn, term: keyTerm),
+                in: &txn)
+            cost += SweepCost.rewrapKey - SweepCost.visitRow + oldValue.ciphertext.count / SweepCost.bytesPerUnit
         }
         return cost
     }

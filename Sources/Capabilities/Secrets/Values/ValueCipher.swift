@@ -7,7 +7,7 @@ package import State
 ///
 /// Plaintext leaves in two ways:
 ///
-/// - To clients, through `Call.open(_:id:_:_:with:)`, which records the read.
+/// - To clients, through `Call.readValue(_:id:_:_:with:)`, which records the read.
 /// - Through `plaintext(of:)` directly, which does not count as a read. ``WholeSecret`` uses it to restore one secret
 ///   and in a backup drill; Replicas for a copy to another region or account; Rotation to mask values in a function's
 ///   output.
@@ -34,7 +34,7 @@ package struct ValueCipher: Sendable {
     ///
     /// - Parameter time: The version's creation time: that of the mutation that will carry it or, for a replica, that
     ///   of the original version.
-    /// - Parameter author: See ``SecretVersion/author``.
+    /// - Parameter author: The ARN of the caller who writes the value.
     package func newVersion(
         _ id: VersionID, _ value: (kind: ValueKind, bytes: SecretBytes), of secret: SecretARN, at time: Timestamp,
         under material: KeyMaterial? = nil, by author: String? = nil
@@ -98,10 +98,11 @@ package struct ValueCipher: Sendable {
     // MARK: Rewrapping
 
     /// Rewraps the value's data key under another KMS key, or under the default key. The value itself is not decrypted.
-    package func rewrapped(_ stored: StoredValue, from old: KeyMaterial?, to new: KeyMaterial?) throws(KeyringError)
+    package func rewrapped(_ stored: StoredValue, from oldMaterial: KeyMaterial?, to newMaterial: KeyMaterial?)
+        throws(KeyringError)
         -> EncryptedValue
     {
-        try keyring.rewrap(stored.value, for: stored.version.context, from: old, to: new)
+        try keyring.rewrap(stored.value, for: stored.version.context, from: oldMaterial, to: newMaterial)
     }
 
     /// Rewraps the data key of a default-key value under the cluster keys of `term`. Produces the same bytes on every

@@ -14,15 +14,15 @@ package struct WholeSecret: Sendable {
     fileprivate var values: [(version: SecretVersion, value: EncryptedValue, material: KeyMaterial?)] = []
 
     /// How many versions are under KMS keys that were deleted.
-    package var lostCount: Int { record.versions.count - values.count }
+    package var undecryptableCount: Int { record.versions.count - values.count }
 
     /// Returns the material of the KMS key that a version is encrypted under; nil for the default key.
     package func material(of id: VersionID) -> KeyMaterial? { values.first { $0.version.id == id }?.material }
 
-    /// Decrypts the value of each version that is not lost, even if its key is disabled.
+    /// Decrypts the value of each version whose key still exists, even if that key is disabled.
     ///
     /// - Throws: `KeyringError`, or any error from `body`.
-    package func open(with keyring: Keyring, _ body: (SecretVersion, SecretBytes) throws -> Void) throws {
+    package func forEachPlaintext(with keyring: Keyring, _ body: (SecretVersion, SecretBytes) throws -> Void) throws {
         let cipher = ValueCipher(keyring) { .newest }
         for (version, value, material) in values {
             let bytes = try cipher.plaintext(
@@ -48,26 +48,26 @@ extension StateStore {
 
     /// Verifies that every value of every secret decrypts. Keeps no plaintext.
     func verifyAllValues() throws -> TableCheck {
-        var secrets = 0
-        var values = 0
-        var lostValues = 0
+        var secretCount = 0
+        var valueCount = 0
+        var lostValueCount = 0
         try environment.read { txn in
             try tables.secrets.raw.forEach(in: txn) { key, _ in
                 guard let record = try record(row: key.array, in: txn) else {
                     throw StoreError.corrupted(table: tables.secrets.name)
                 }
-                secrets += 1
+                secretCount += 1
                 do {
                     let secret = try loadWholeSecret(record, in: txn)
-                    try secret.open(with: keyring) { _, _ in values += 1 }
-                    lostValues += secret.lostCount
+                    try secret.forEachPlaintext(with: keyring) { _, _ in valueCount += 1 }
+                    lostValueCount += secret.undecryptableCount
                 } catch  where StateDamage(error) != nil {
                     throw StateDamage(cause: "a version of \(arn(of: record)) is missing or does not decrypt")
                 }
                 return .continue
             }
         }
-        return TableCheck(rowCount: secrets, valueCount: values, lostValueCount: lostValues)
+        return TableCheck(rowCount: secretCount, valueCount: valueCount, destroyedValueCount: lostValueCount)
     }
 
     /// Verifies that one value decrypts.
@@ -87,24 +87,24 @@ extension StateStore {
         return true
     }
 
-    func loadWholeSecret(_ found: SecretRecord, in txn: borrowing ReadTransaction) throws -> WholeSecret {
-        var record = found
+    func loadWholeSecret(_ storedRecord: SecretRecord, in txn: borrowing ReadTransaction) throws -> WholeSecret {
+        var record = storedRecord
         try loadVersions(into: &record, in: txn)
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
-        var whole = WholeSecret(
+        var wholeSecret = WholeSecret(
             record: record, arn: arn(of: record), policy: policy.map { String(decoding: $0, as: UTF8.self) })
         for version in record.versions {
             guard let value = try encryptedValue(of: version, in: txn) else {
                 throw StoreError.corrupted(table: tables.values.name)
             }
             guard let generation = KeyGeneration(reference: value.keyReference) else {
-                whole.values.append((version, value, nil))
+                wholeSecret.values.append((version, value, nil))
                 continue
             }
             if try key(generation.key, in: txn) != nil {
-                whole.values.append((version, value, try material(generation, in: txn)))
+                wholeSecret.values.append((version, value, try material(generation, in: txn)))
             }
         }
-        return whole
+        return wholeSecret
     }
 }

@@ -75,9 +75,9 @@ enum BatchGetSecretValue: Operation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        try batch(input, call).flatMap { batch throws(APIError) in
+        try readBatch(input, call).flatMap { batch throws(APIError) in
             guard batch.capacityHint > inlineEncodingByteCountMax else { return .now(batch.encoded) }
-            return try call.offload(holding: batch.capacityHint) { batch.encoded }
+            return try call.offload(extraByteCount: batch.capacityHint) { batch.encoded }
         }
     }
 
@@ -91,25 +91,25 @@ enum BatchGetSecretValue: Operation {
 
     static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
 
-    private static func batch(_ input: Input, _ call: Call) throws(APIError) -> Reply<Batch> {
+    private static func readBatch(_ input: Input, _ call: Call) throws(APIError) -> Reply<Batch> {
         let ids = input.secretIDs ?? []
         guard let filters = input.filters else {
-            try check(ids, input)
-            return try values(of: ids, nextToken: nil, call)
+            try validateIDRequest(ids, input)
+            return try readValues(of: ids, nextToken: nil, call)
         }
         guard ids.isEmpty else {
             throw APIError(.invalidParameter, "You can't specify a secret ID list and filters in the same request.")
         }
-        return try page(filters, input, call).flatMap { page throws(APIError) in
+        return try listMatchingARNs(filters, input, call).flatMap { page throws(APIError) in
             // The listing has already passed the read barrier, which covers the values too.
             var call = call
             call.state.isCurrent = true
-            return try values(of: page.ids, nextToken: page.nextToken, call)
+            return try readValues(of: page.ids, nextToken: page.nextToken, call)
         }
     }
 
     /// Validates a request that lists IDs. AWS's order of these checks is not known.
-    private static func check(_ ids: [String], _ input: Input) throws(APIError) {
+    private static func validateIDRequest(_ ids: [String], _ input: Input) throws(APIError) {
         guard !ids.isEmpty else {
             throw APIError(.invalidParameter, "You must specify a list of Secret IDs or a filter value.")
         }
@@ -131,7 +131,7 @@ enum BatchGetSecretValue: Operation {
     }
 
     /// Returns the secrets that match the filters, by ARN, since names can be reused but ARNs cannot.
-    private static func page(
+    private static func listMatchingARNs(
         _ filters: [Filter], _ input: Input, _ call: Call
     ) throws(APIError) -> Reply<(ids: [String], nextToken: String?)> {
         let limit = input.maxResults.map { Int($0) } ?? secretsMax
@@ -146,14 +146,15 @@ enum BatchGetSecretValue: Operation {
 
     /// Reads the values in sequence after a single read barrier. This completes synchronously unless a write to one of
     /// the secrets is in flight.
-    private static func values(of ids: [String], nextToken: String?, _ call: Call) throws(APIError) -> Reply<Batch> {
-        try call.state.current().flatMap { secrets throws(APIError) in
+    private static func readValues(of ids: [String], nextToken: String?, _ call: Call) throws(APIError) -> Reply<Batch>
+    {
+        try call.state.afterReadBarrier().flatMap { currentState throws(APIError) in
             var call = call
-            call.state = secrets
+            call.state = currentState
             var reply = Reply<[Item]>.now([])
             for id in ids {
                 reply = try reply.flatMap { [call] items throws(APIError) in
-                    item(id, call).map { item in items + [item] }
+                    readItem(id, call).map { item in items + [item] }
                 }
             }
             return reply.map { items in
@@ -170,12 +171,12 @@ enum BatchGetSecretValue: Operation {
         var failure: Failure? { if case .failure(let failure) = self { failure } else { nil } }
     }
 
-    private static func item(_ id: String, _ call: Call) -> Reply<Item> {
+    private static func readItem(_ id: String, _ call: Call) -> Reply<Item> {
         Reply.result { () throws(APIError) in
             // A denial names the GetSecretValue action, whichever operation requests the value (behaviour section 6).
             try call.services.authorizer.value(ofSecret: id, VersionSelector(), call)
         }.map { result in
-            if case .failure(let error) = result { call.record(error, for: id) }
+            if case .failure(let error) = result { call.auditBatchFailure(error, for: id) }
             return switch result {
             case .success(let value): .value(SecretValueOutput(value))
             case .failure(let error): .failure(Failure(secretID: id, error: error))

@@ -32,7 +32,7 @@ enum CreateSecretOperation: Operation {
             kmsKeyID = members.optional("KmsKeyId", Shapes.kmsKeyID)
             value = SecretValueInput(reading: &members)
             tags = members.optional("Tags", TagInput.list)
-            replicaRegions = members.optional("AddReplicaRegions", ReplicaRegion.list)
+            replicaRegions = members.optional("AddReplicaRegions", ReplicaRegion.listShape)
             forcesOverwrite = members.optional("ForceOverwriteReplicaSecret", BooleanShape())
             type = members.optional("Type", Shapes.type)
             crossAccountPrimaryARN = members.optional("CrossAccountPrimaryARN", Shapes.secretARN)
@@ -64,7 +64,7 @@ enum CreateSecretOperation: Operation {
         case .known(.secretDescription): input.description.map { .text($0) }
         case .known(.kmsKeyID): input.kmsKeyID.map { .text($0) }
         case .known(.secretType): input.type.map { .text($0) }
-        case .known(.addReplicaRegions): input.replicaRegions?.condition
+        case .known(.addReplicaRegions): input.replicaRegions?.conditionValue
         case .known(.forceOverwriteReplicaSecret): input.forcesOverwrite.map { .flag($0) }
         // The requested tags count as the resource tags of the secret being created.
         case .resourceTag(let name): input.tags?.condition(.requestTag(name))
@@ -73,11 +73,15 @@ enum CreateSecretOperation: Operation {
     }
 
     static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
-        var rights: [RequiredPermission] = []
-        if input.tags?.isEmpty == false { rights.append(RequiredPermission("secretsmanager:TagResource")) }
-        if input.replicaRegions != nil { rights.append(RequiredPermission("secretsmanager:ReplicateSecretToRegions")) }
-        if input.crossAccountPrimaryARN != nil { rights.append(RequiredPermission("secretsmanager:PutResourcePolicy")) }
-        return rights
+        var permissions: [RequiredPermission] = []
+        if input.tags?.isEmpty == false { permissions.append(RequiredPermission("secretsmanager:TagResource")) }
+        if input.replicaRegions != nil {
+            permissions.append(RequiredPermission("secretsmanager:ReplicateSecretToRegions"))
+        }
+        if input.crossAccountPrimaryARN != nil {
+            permissions.append(RequiredPermission("secretsmanager:PutResourcePolicy"))
+        }
+        return permissions
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
@@ -88,18 +92,19 @@ enum CreateSecretOperation: Operation {
         guard !input.name.utf8.contains(UInt8(ascii: "!")) else { throw .nameNotForCallers }
         let value = try input.value.value()
         let replicas = try input.replicaRegions.map { regions throws(APIError) in
-            try regions.request(
+            try regions.replicaRequest(
                 for: SecretKey(account: call.account, name: name), isForced: input.forcesOverwrite, call)
         }
-        let primary = try input.primary(hasValue: value != nil, call)
+        let primaryARN = try input.validatedPrimaryARN(hasValue: value != nil, call)
         let tags = try Tags.parse(input.tags ?? [])
         if let kmsKeyID = input.kmsKeyID { try KMSKeyID.check(kmsKeyID) }
         let secret = SecretReference(name: name, suffix: .random())
-        return try key(named: input.kmsKeyID, for: secret, call).flatMap { key throws(APIError) -> Reply<Outcome> in
-            if let primary {
+        return try resolveKey(named: input.kmsKeyID, for: secret, call).flatMap {
+            key throws(APIError) -> Reply<Outcome> in
+            if let primaryARN {
                 return call.state.relying(on: key).propose(
                     .accountReplica(
-                        .create(.init(secret: secret, kmsKeyID: input.kmsKeyID, tags: tags), primary: primary)))
+                        .create(.init(secret: secret, kmsKeyID: input.kmsKeyID, tags: tags), primary: primaryARN)))
             }
             let material = try key?.material()
             let version = value.map {
@@ -133,22 +138,24 @@ enum CreateSecretOperation: Operation {
         if case .version(let arn, _, _)? = outcome.secretAnswer, arn.suffix == secret.suffix { return .now(outcome) }
         if case .failed(.accessChanged) = outcome { return .now(outcome) }
         let address = SecretAddress(key: SecretKey(account: call.account, name: secret.name))
-        return try call.read { try $0.protection(of: address) }.map { found throws(APIError) -> Outcome in
-            guard let found else { return outcome }
-            let existing = Resource.secret(
-                .local(address), id: input.name, facts: call.services.identities.facts(of: found))
-            let check = try call.services.authorizer.check(existing, call) { condition($0, of: input) }
+        return try call.read { try $0.accessAttributes(of: address) }.map { attributes throws(APIError) -> Outcome in
+            guard let attributes else { return outcome }
+            let existingSecret = Resource.secret(
+                .local(address), id: input.name, attributes: call.services.identities.attributes(of: attributes))
+            let check = try call.services.authorizer.check(existingSecret, call) { condition($0, of: input) }
             return try check.isDenied(Action(call.endpoint.action))
                 ? .failed(.secretAlreadyExists(secret.name)) : outcome
         }
     }
 
     /// Resolves the requested KMS key; nil for the default key.
-    private static func key(named text: String?, for secret: SecretReference, _ call: Call) throws(APIError) -> Reply<
-        LoadedKey?
-    > {
+    private static func resolveKey(named text: String?, for secret: SecretReference, _ call: Call) throws(APIError)
+        -> Reply<
+            LoadedKey?
+        >
+    {
         guard let text else { return .now(nil) }
-        return try call.current().map { call throws(APIError) in
+        return try call.whenCurrent().map { call throws(APIError) in
             try call.validatedKey(named: text, for: call.state.arn(of: secret))
         }
     }
@@ -169,7 +176,7 @@ extension CreateSecretOperation.Output {
 extension CreateSecretOperation.Input {
     /// Returns the ARN of the cross-account primary, if one is given. Its existence is not checked, and so not
     /// revealed.
-    fileprivate func primary(hasValue: Bool, _ call: Call) throws(APIError) -> SecretARN? {
+    fileprivate func validatedPrimaryARN(hasValue: Bool, _ call: Call) throws(APIError) -> SecretARN? {
         guard let crossAccountPrimaryARN else { return nil }
         guard !hasValue, description == nil, replicaRegions == nil, type == nil else {
             throw APIError(
@@ -180,7 +187,7 @@ extension CreateSecretOperation.Input {
         guard !DefaultKey.isIdentified(by: kmsKeyID) else {
             throw APIError(.invalidParameter, "A cross-account replica needs a customer managed KMS key in KmsKeyId.")
         }
-        return try call.secretOfOtherAccount(
-            crossAccountPrimaryARN, member: "CrossAccountPrimaryARN", than: call.account)
+        return try call.parseCrossAccountARN(
+            crossAccountPrimaryARN, member: "CrossAccountPrimaryARN", excluding: call.account)
     }
 }

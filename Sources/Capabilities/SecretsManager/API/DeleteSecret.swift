@@ -43,7 +43,7 @@ enum DeleteSecret: SecretOperation {
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
-        let mode = try mode(input)
+        let mode = try deletionMode(input)
         guard !input.isForced else { return try forceDelete(secret, call) }
         return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in
             try output(outcome)
@@ -66,7 +66,7 @@ enum DeleteSecret: SecretOperation {
         return Output(secret: SecretOutput(arn), deletionDate: date)
     }
 
-    private static func mode(_ input: Input) throws(APIError) -> DeletionMode {
+    private static func deletionMode(_ input: Input) throws(APIError) -> DeletionMode {
         if input.isForced {
             guard input.windowDays == nil else {
                 throw APIError(

@@ -47,7 +47,7 @@ enum ListSecretVersionIds: SecretOperation {
                 json.beginArray()
                 json.string(version.kmsKeyID.flatMap { DefaultKey.isIdentified(by: $0) ? nil : $0 } ?? defaultKeyName)
                 json.endArray()
-                json.member("ConclaveCreatedBy", ifAny: version.author)
+                json.member("ConclaveCreatedBy", ifPresent: version.author)
                 json.endObject()
             }
             json.endArray()

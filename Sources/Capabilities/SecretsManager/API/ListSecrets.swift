@@ -98,7 +98,7 @@ enum ListSecrets: Operation {
                 nextToken: page.nextToken)
             let tagByteCount = page.records.lazy.flatMap { $0.tags ?? [] }.reduce(0) { $0 + $1.key.rawValue.utf8.count + $1.value.utf8.count }
             guard tagByteCount > tagBytesOnLoopMax else { return .now(listing.encoded) }
-            return try call.offload(holding: tagByteCount + page.records.count * 4_096) { listing.encoded }
+            return try call.offload(extraByteCount: tagByteCount + page.records.count * 4_096) { listing.encoded }
         }
     }
 

@@ -74,16 +74,16 @@ enum DeleteResourcePolicy: SecretOperation {
     static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput>
     {
         try PolicyName.checkWritable(input.policyName)
-        return try call.current().flatMap { call throws(APIError) in
+        return try call.whenCurrent().flatMap { call throws(APIError) in
             // Rechecks the caller, since a root's key may have been disabled while this node was lagging. For a write,
             // `apply` would detect that.
-            _ = try call.services.authorizer.rights(of: call)
+            _ = try call.services.authorizer.permissions(of: call)
             return try call.require(secret).flatMap { record throws(APIError) in
                 // A replica of another region's secret must refuse, whether or not it has a policy.
                 guard record.readOnlyRefusal == nil else { return try delete(from: secret, call) }
-                return try call.policy(secret).flatMap { found throws(APIError) in
-                    guard found.policy == nil else { return try delete(from: secret, call) }
-                    return .now(PolicyOutput(secret: SecretOutput(found.arn)))
+                return try call.policy(secret).flatMap { storedPolicy throws(APIError) in
+                    guard storedPolicy.policy == nil else { return try delete(from: secret, call) }
+                    return .now(PolicyOutput(secret: SecretOutput(storedPolicy.arn)))
                 }
             }
         }
@@ -113,11 +113,11 @@ enum GetResourcePolicy: SecretOperation {
     static let isReadOnly = true
 
     struct Output: OutputStructure {
-        let names: PolicyOutput
+        let identifiers: PolicyOutput
         let policy: String?
 
         func write(to json: inout JSONWriter) {
-            names.write(to: &json)
+            identifiers.write(to: &json)
             if let policy { json.member("ResourcePolicy", policy) }
         }
 
@@ -125,18 +125,21 @@ enum GetResourcePolicy: SecretOperation {
     }
 
     static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
-        return try call.policy(secret).flatMap { found throws(APIError) in
-            if input.policyName == AccountReplication.policyName, let policy = try call.managedPolicy(of: found.arn) {
+        return try call.policy(secret).flatMap { storedPolicy throws(APIError) in
+            if input.policyName == AccountReplication.policyName,
+                let policy = try call.managedPolicy(of: storedPolicy.arn)
+            {
                 return .now(
                     Output(
-                        names: PolicyOutput(secret: SecretOutput(found.arn), name: AccountReplication.policyName),
+                        identifiers: PolicyOutput(
+                            secret: SecretOutput(storedPolicy.arn), name: AccountReplication.policyName),
                         policy: policy))
             }
             guard input.policyName == nil || input.policyName == PolicyName.default else {
                 throw APIError(.resourceNotFound, "Secrets Manager can't find the specified resource policy.")
             }
-            return try call.displayText(policy: found.policy).map {
-                Output(names: PolicyOutput(secret: SecretOutput(found.arn)), policy: $0)
+            return try call.displayText(policy: storedPolicy.policy).map {
+                Output(identifiers: PolicyOutput(secret: SecretOutput(storedPolicy.arn)), policy: $0)
             }
         }
     }
@@ -175,9 +178,9 @@ enum ListResourcePolicies: SecretOperation {
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         guard input.nextToken == nil else { throw .invalidNextToken }
-        return try call.policy(secret).map { found throws(APIError) in
-            var names = found.policy == nil ? [] : [PolicyName.default]
-            if try call.managedPolicy(of: found.arn) != nil { names.append(AccountReplication.policyName) }
+        return try call.policy(secret).map { storedPolicy throws(APIError) in
+            var names = storedPolicy.policy == nil ? [] : [PolicyName.default]
+            if try call.managedPolicy(of: storedPolicy.arn) != nil { names.append(AccountReplication.policyName) }
             return Output(policyNames: names)
         }
     }

@@ -12,10 +12,10 @@ extension Service {
     /// values.
     static let conclaveSearch = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchSecrets.self],
-        writes: .afterBarrier,
-        recorded: RecordedParameters("Counts Folders IncludePlannedDeletion MaxResults Names Prefix"),
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters("Counts Folders IncludePlannedDeletion MaxResults Names Prefix"),
         secretMembers: Shapes.secretMembers,
-        components: secretComponents)
+        requiredComponents: secretComponents)
 }
 
 /// Finds secrets by any part of their names. It needs no permission of its own, and returns only the secrets that the
@@ -24,7 +24,7 @@ package enum SearchSecrets: Operation {
     package static let name = "SearchSecrets"
     package static let cost = CostClass.query
     package static let isReadOnly = true
-    package static let isRecordedAsRead = true
+    package static let isAuditedAsRead = true
     package static let isSelfAuthorizing = true
 
     /// The prefix of the audit detail that a search writes if it has results.
@@ -63,7 +63,7 @@ package enum SearchSecrets: Operation {
         }
         var query = NameQuery(account: call.account, prefix: input.prefix, text: input.text, names: input.names)
         query.includesScheduled = input.includesPlannedDeletion
-        query.folding = input.includesCounts ? .countedFolders : input.includesFolders ? .folders : .none
+        query.folderGrouping = input.includesCounts ? .countedFolders : input.includesFolders ? .folders : .none
         query.limit = Int(input.maxResults)
         let parameters = [
             input.prefix, input.text, input.includesFolders ? "folders" : "flat",
@@ -74,7 +74,7 @@ package enum SearchSecrets: Operation {
         let cursor = try input.nextToken.map { token throws(APIError) in
             try tokens.cursor(in: token, scope, now: call.now)
         }
-        return try call.current().flatMap { call throws(APIError) in
+        return try call.whenCurrent().flatMap { call throws(APIError) in
             try requireNoDeny(call)
             return call.withAccessDates()
         }.flatMap { [query] call throws(APIError) in
@@ -82,13 +82,15 @@ package enum SearchSecrets: Operation {
         }.flatMap { page throws(APIError) in
             let count = page.records.count + page.folders.count
             if count > 0 { call.state.audit?.add { $0.add(.detail, foundDetailPrefix + "\(count)") } }
-            let nextToken = page.next.map { tokens.token(cursor: $0, scope, now: call.now) }
-            return try call.offload(holding: page.byteCount) { try answer(page, nextToken: nextToken, input, call) }
+            let nextToken = page.nextCursor.map { tokens.token(cursor: $0, scope, now: call.now) }
+            return try call.offload(extraByteCount: page.byteCount) {
+                try encodePage(page, nextToken: nextToken, input, call)
+            }
         }
     }
 
     package static func isUnprivileged(_ record: AuditFields) -> Bool {
-        !record.all(.detail).contains { $0.hasPrefix(foundDetailPrefix) }
+        !record.values(.detail).contains { $0.hasPrefix(foundDetailPrefix) }
     }
 
     package static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
@@ -102,7 +104,7 @@ package enum SearchSecrets: Operation {
         }
     }
 
-    private static func answer(_ page: NameScan, nextToken: String?, _ input: Input, _ call: Call) throws(APIError)
+    private static func encodePage(_ page: NameScan, nextToken: String?, _ input: Input, _ call: Call) throws(APIError)
         -> ByteBuffer
     {
         let secrets = try page.records.map { record throws(APIError) in
@@ -111,24 +113,24 @@ package enum SearchSecrets: Operation {
             let report = try call.store.runQuery {
                 record.rotation?.settings == nil ? nil : try $0.rotationReport(of: record)
             }
-            return PlainOutput { [description] json in
+            return ClosureOutput { [description] json in
                 description.write(to: &json)
-                json.member("RotationState", ifAny: report?.state)
+                json.member("RotationState", ifPresent: report?.state)
                 if report?.isClusterPaused == true { json.member("ClusterPaused", true) }
                 if let since = report?.rotation.failingSince { json.member("RotationFailingSince", since) }
             }
         }
         let folders = page.folders.map { folder in
-            PlainOutput { json in
+            ClosureOutput { json in
                 json.member("Name", folder.name)
                 if input.includesCounts { json.member("SecretCount", Int64(folder.secretCount)) }
                 if folder.hasMore { json.member("HasMoreSecrets", true) }
             }
         }
-        return PlainOutput { json in
+        return ClosureOutput { json in
             json.member("SecretList", objects: secrets)
             if input.includesFolders { json.member("Folders", objects: folders) }
-            json.member("NextToken", ifAny: nextToken)
+            json.member("NextToken", ifPresent: nextToken)
         }.encoded
     }
 }

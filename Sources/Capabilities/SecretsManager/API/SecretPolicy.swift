@@ -19,21 +19,21 @@ extension Call {
     func parse(policy document: String) throws(APIError) -> Reply<SecretPolicy> {
         let parsed: Policy
         do throws(PolicyError) { parsed = try Policy(document, for: .resource) } catch { throw APIError(error) }
-        return try upToDateDirectory().map { directory throws(APIError) in
-            let stored = try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in
-                try directory.id(ofPrincipal: name)
+        return try upToDateIdentities().map { identities throws(APIError) in
+            let storedText = try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in
+                try identities.id(ofPrincipal: name)
             }
-            return SecretPolicy(parsed: parsed, storedText: stored)
+            return SecretPolicy(parsed: parsed, storedText: storedText)
         }
     }
 
     /// Returns a stored document as its author wrote it, byte for byte, except that users and roles appear under their
     /// current ARNs. A deleted principal appears as its unique ID.
-    func displayText(policy stored: String?) throws(APIError) -> Reply<String?> {
-        guard let stored else { return .now(nil) }
-        return try upToDateDirectory().map { directory throws(APIError) in
-            try PolicyText.replacingPrincipals(in: stored) { name throws(APIError) in
-                try directory.arn(ofPrincipal: name)
+    func displayText(policy storedText: String?) throws(APIError) -> Reply<String?> {
+        guard let storedText else { return .now(nil) }
+        return try upToDateIdentities().map { identities throws(APIError) in
+            try PolicyText.replacingPrincipals(in: storedText) { name throws(APIError) in
+                try identities.arn(ofPrincipal: name)
             }
         }
     }

@@ -28,8 +28,8 @@ extension Service {
             ValidateResourcePolicy.self,
             GetRandomPassword.self,
         ] + rotationOperations + replicaOperations,
-        writes: .optimistic,
-        recorded: RecordedParameters(
+        writeMode: .optimistic,
+        recordedParameters: RecordedParameters(
             """
             AddReplicaRegions AutomaticallyAfterDays BlockPublicPolicy ClientRequestToken CrossAccountPrimaryARN CrossAccountReplicaARN Description
             Duration Filters ForceDeleteWithoutRecovery ForceOverwriteReplicaSecret IncludeDeprecated IncludePlannedDeletion Key KmsKeyId MaxResults
@@ -38,5 +38,5 @@ extension Service {
             SortOrder TagKeys Tags Type Value VersionId VersionStage VersionStages
             """,
             policies: ["ResourcePolicy"]),
-        secretMembers: Shapes.secretMembers, components: secretComponents)
+        secretMembers: Shapes.secretMembers, requiredComponents: secretComponents)
 }

@@ -5,7 +5,7 @@ internal import Secrets
 /// `2017-10-17`, and 1.44.5 for the newest). All numbers here are AWS's.
 extension Shapes {
     static let type = StringShape(0...256)
-    /// Its length is checked by BatchGetSecretValue itself.
+    /// The list's length is checked by BatchGetSecretValue itself.
     static let secretIDList = StringListShape(element: secretID)
 
     // Listing
@@ -35,12 +35,12 @@ extension Shapes {
 extension ShapePattern {
     /// `FilterValueStringType`.
     static let filterValue = ShapePattern(
-        #"^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$"#, of: CharacterSet128(CharacterSet128.alphanumerics + " :_@/+=.-!"),
+        #"^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$"#, of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + " :_@/+=.-!"),
         allowsEmpty: true)
     /// `RotationTokenType`.
     static let rotationToken = ShapePattern(
-        #"^[a-zA-Z0-9\-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-"))
+        #"^[a-zA-Z0-9\-]+$"#, of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-"))
     /// `PolicyNameType` (model 1.44.5).
     static let policyName = ShapePattern(
-        #"[0-9A-Za-z\-\_]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
+        #"[0-9A-Za-z\-\_]+"#, of: ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-_"))
 }

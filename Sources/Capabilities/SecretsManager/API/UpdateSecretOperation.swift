@@ -50,7 +50,7 @@ enum UpdateSecretOperation: SecretOperation {
         let outcome: Reply<Outcome>
         if let name = input.kmsKeyID {
             try KMSKeyID.check(name)
-            outcome = try call.current().flatMap { call throws(APIError) in
+            outcome = try call.whenCurrent().flatMap { call throws(APIError) in
                 try call.requireLive(secret).flatMap { record throws(APIError) in
                     try changeKey(of: record, to: name, input, token, call)
                 }
@@ -66,29 +66,31 @@ enum UpdateSecretOperation: SecretOperation {
     }
 
     private static func changeKey(
-        of record: SecretRecord, to name: String, _ input: Input, _ token: VersionID, _ call: Call
+        of record: SecretRecord, to kmsKeyID: String, _ input: Input, _ token: VersionID, _ call: Call
     ) throws(APIError) -> Reply<Outcome> {
         let arn = call.arn(of: record)
         // Changing the key changes who can read the values, so it gets the same checks as writing a value.
-        try call.checkDefaultKeyAccess(called: record.kmsKeyID, of: record.account)
-        try call.checkDefaultKeyAccess(called: name, of: record.account)
-        let key = try call.validatedKey(named: name, for: arn, legacyKeyID: record.hasOwnKey ? nil : record.kmsKeyID)
+        try call.checkDefaultKeyAccess(keyID: record.kmsKeyID, of: record.account)
+        try call.checkDefaultKeyAccess(keyID: kmsKeyID, of: record.account)
+        let key = try call.validatedKey(
+            named: kmsKeyID, for: arn, legacyKeyID: record.hasOwnKey ? nil : record.kmsKeyID)
         let material = try key?.material()
         let version = try input.value.value().map {
             call.store.valueCipher.newVersion(token, $0, of: arn, at: call.now, under: material, by: call.principal.arn)
         }
-        let alias = try? call.keyName(name).aliasName
+        let alias = try? call.keyName(kmsKeyID).aliasName
         var rewrappedKeys: [ChangeSecretKey.RewrappedKey] = []
-        for old in record.versions where old.labels.contains(where: { StagingLabel.builtIn.contains($0) }) {
-            if let rewrappedKey = try rewrap(old.id, of: record, to: key, alias: alias, call) {
+        for existingVersion in record.versions
+        where existingVersion.labels.contains(where: { StagingLabel.builtIn.contains($0) }) {
+            if let rewrappedKey = try rewrap(existingVersion.id, of: record, to: key, alias: alias, call) {
                 rewrappedKeys.append(rewrappedKey)
             }
         }
         let change = ChangeSecretKey(
             .init(
-                secret: record.reference, description: input.description, kmsKeyID: name, type: input.type,
+                secret: record.reference, description: input.description, kmsKeyID: kmsKeyID, type: input.type,
                 version: version), rewrappedKeys: rewrappedKeys,
-            changedAt: record.changedAt)
+            expectedChangedAt: record.changedAt)
         let staysUnderDefault = key == nil && !record.hasOwnKey && rewrappedKeys.isEmpty
         return call.state.relying(on: key).propose(
             staysUnderDefault ? .updateSecret(change.update) : .changeSecretKey(change), in: record.account)
@@ -101,18 +103,23 @@ enum UpdateSecretOperation: SecretOperation {
     ) throws(APIError) -> ChangeSecretKey.RewrappedKey? {
         let address = SecretAddress(key: record.key, suffix: record.suffix)
         guard
-            case .success(let stored) = try call.store.runQuery({ try $0.value(at: address, VersionSelector(id: id)) })
+            case .success(let storedValue) = try call.store.runQuery({
+                try $0.value(at: address, VersionSelector(id: id))
+            })
         else { throw .accessChanged }
         do throws(APIError) {
             if let key {
                 try call.requireKeyAccessViaSecret(
-                    [.encrypt], key, secret: stored.version.arn, version: id, alias: alias)
+                    [.encrypt], key, secret: storedValue.version.arn, version: id, alias: alias)
             }
-            let old = try call.material(of: stored.version)
-            let new = try key?.material()
-            guard old != nil || new != nil else { return nil }
+            let oldMaterial = try call.material(of: storedValue.version)
+            let newMaterial = try key?.material()
+            guard oldMaterial != nil || newMaterial != nil else { return nil }
             return ChangeSecretKey.RewrappedKey(
-                id, to: try call.store.runQuery { try $0.valueCipher.rewrapped(stored, from: old, to: new) })
+                id,
+                to: try call.store.runQuery {
+                    try $0.valueCipher.rewrapped(storedValue, from: oldMaterial, to: newMaterial)
+                })
         } catch {
             guard error.code.wire.status < 500 else { throw error }
             return nil

@@ -20,7 +20,7 @@ package enum ValidateResourcePolicy: Operation {
     }
 
     /// A problem with a document, as AWS's clients show it.
-    enum Finding: Sendable {
+    enum PolicyProblem: Sendable {
         case isPublic
         case locksCallerOut
 
@@ -43,16 +43,16 @@ package enum ValidateResourcePolicy: Operation {
     }
 
     struct Output: OutputStructure {
-        let findings: [Finding]
+        let problems: [PolicyProblem]
 
         func write(to json: inout JSONWriter) {
-            json.member("PolicyValidationPassed", findings.isEmpty)
+            json.member("PolicyValidationPassed", problems.isEmpty)
             json.name("ValidationErrors")
             json.beginArray()
-            for finding in findings {
+            for problem in problems {
                 json.beginObject()
-                json.member("CheckName", finding.checkName)
-                json.member("ErrorMessage", finding.message)
+                json.member("CheckName", problem.checkName)
+                json.member("ErrorMessage", problem.message)
                 json.endObject()
             }
             json.endArray()
@@ -73,12 +73,12 @@ package enum ValidateResourcePolicy: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         try call.parse(policy: input.policy).map { policy throws(APIError) in
-            var findings: [Finding] = []
-            if policy.parsed.isPublic { findings.append(.isPublic) }
+            var problems: [PolicyProblem] = []
+            if policy.parsed.isPublic { problems.append(.isPublic) }
             if try !call.services.authorizer.wouldAllow(putPolicyAction, call, under: policy.parsed) {
-                findings.append(.locksCallerOut)
+                problems.append(.locksCallerOut)
             }
-            return Output(findings: findings)
+            return Output(problems: problems)
         }
     }
 }

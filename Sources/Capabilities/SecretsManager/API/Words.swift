@@ -43,7 +43,7 @@ enum Words {
         (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte
     }
 
-    /// Goes through the words until `isWanted` says so, and returns whether it did. Linear in the length of the text.
+    /// Goes through the words until `matchesFilter` says so, and returns whether it did. Linear in the length of the text.
     private static func firstWord(in text: String, where isWanted: (Slice<UnsafeBufferPointer<UInt8>>) -> Bool) -> Bool {
         var text = text
         return text.withUTF8 { bytes in

@@ -24,40 +24,40 @@ struct CheckSignIn: AdminRequest {
         let checks: [Check]
     }
 
-    private static let algorithms = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512"]
+    private static let signingAlgorithms = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512"]
 
     static var envelope: String? { "signInCheck" }
     var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { nil }
 
-    func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
+    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         let services = try node.services()
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         guard let settings = try node.store.signInSettings() else {
             throw OperatorError("sign-in is not enabled; run 'conclave sign-in enable'")
         }
         let grants = try GrantSummary(issuer: settings.issuer, services)
         let checks =
             await Self.checks(of: RelyingParty(settings: settings, services: services)) + Self.roleChecks(grants)
-        return AdminHandler.Answer(json: Report(redirectUrl: settings.redirectURL, checks: checks))
+        return AdminHandler.Response(json: Report(redirectUrl: settings.redirectURL, checks: checks))
     }
 
-    private static func checks(of party: RelyingParty) async -> [Check] {
+    private static func checks(of relyingParty: RelyingParty) async -> [Check] {
         let (issuer, keys, discovery): (String, JSONWebKeySet, DiscoveryDocument)
         do {
-            issuer = party.settings.issuer
-            keys = try await party.providers.refresh(issuer).keys
-            discovery = try await party.providers.discovery(of: issuer)
+            issuer = relyingParty.settings.issuer
+            keys = try await relyingParty.providers.refresh(issuer).keys
+            discovery = try await relyingParty.providers.discovery(of: issuer)
         } catch { return [Check(name: "discovery", result: .failed, detail: discoveryFailureMessage(on: error))] }
-        let problems = discoveryProblems(of: discovery, party)
-        let count = keys.keyIDs.count
+        let problems = discoveryProblems(of: discovery, relyingParty)
+        let keyCount = keys.keyIDs.count
         var checks = problems.map { Check(name: "discovery", result: .failed, detail: $0) }
         if problems.isEmpty {
             checks.append(Check(name: "discovery", result: .ok, detail: "\(issuer) offers the code flow"))
         }
-        checks.append(Check(name: "keys", result: .ok, detail: count == 1 ? "1 key" : "\(count) keys"))
-        checks += settingsChecks(party.settings, discovery)
-        return problems.isEmpty ? checks + [await checkClient(party, discovery)] : checks
+        checks.append(Check(name: "keys", result: .ok, detail: keyCount == 1 ? "1 key" : "\(keyCount) keys"))
+        checks += settingsChecks(relyingParty.settings, discovery)
+        return problems.isEmpty ? checks + [await checkClient(relyingParty, discovery)] : checks
     }
 
     /// The message for a failed discovery. The hint is added here, since only sign-in knows which option supplied the
@@ -70,32 +70,33 @@ struct CheckSignIn: AdminRequest {
     /// Reports a configured issuer that differs from the provider's own spelling. Tokens carry the provider's spelling,
     /// and no other is accepted.
     static func issuerMismatch(of issuer: String, by discovery: DiscoveryDocument) -> String? {
-        guard let spelled = discovery.members["issuer"]?.text, spelled != issuer else { return nil }
-        return "the provider spells its URL '\(spelled)'; give exactly that as --issuer"
+        guard let providerIssuer = discovery.members["issuer"]?.text, providerIssuer != issuer else { return nil }
+        return "the provider spells its URL '\(providerIssuer)'; give exactly that as --issuer"
     }
 
-    private static func discoveryProblems(of discovery: DiscoveryDocument, _ party: RelyingParty) -> [String] {
-        var problems = issuerMismatch(of: party.settings.issuer, by: discovery).map { [$0] } ?? []
+    private static func discoveryProblems(of discovery: DiscoveryDocument, _ relyingParty: RelyingParty) -> [String] {
+        var problems = issuerMismatch(of: relyingParty.settings.issuer, by: discovery).map { [$0] } ?? []
         if discovery.authorizationEndpoint == nil {
             problems.append("the provider names no https URL as authorization_endpoint")
         }
         let endpoints = [
             ("token_endpoint", discovery.tokenEndpoint), ("userinfo_endpoint", discovery.userinfoEndpoint),
         ]
-        for (name, url) in endpoints.prefix(party.settings.asksUserinfo ? 2 : 1) {
+        for (name, url) in endpoints.prefix(relyingParty.settings.asksUserinfo ? 2 : 1) {
             guard let url else {
                 problems.append("the provider names no https URL as \(name)")
                 continue
             }
-            do { try party.providers.check(url, of: party.settings.issuer) } catch {
+            do { try relyingParty.providers.checkEndpoint(url, of: relyingParty.settings.issuer) } catch {
                 problems.append(error.description)
             }
         }
         let requirements = [
             ("response_types_supported", ["code"]), ("code_challenge_methods_supported", ["S256"]),
-            ("id_token_signing_alg_values_supported", algorithms),
+            ("id_token_signing_alg_values_supported", signingAlgorithms),
         ]
-        for (name, values) in requirements where discovery.list(name)?.contains(where: values.contains) == false {
+        for (name, values) in requirements where discovery.stringArray(name)?.contains(where: values.contains) == false
+        {
             problems.append(
                 "the provider's \(name) lacks \(values.joined(separator: " or ")); enable that at the provider")
         }
@@ -104,11 +105,11 @@ struct CheckSignIn: AdminRequest {
 
     /// Produces only warnings, since a provider need not list everything that it supports.
     private static func settingsChecks(_ settings: SignInSettings, _ discovery: DiscoveryDocument) -> [Check] {
-        let wanted = [
+        let configuredValues = [
             ("scopes_supported", "--scope", settings.scopes), ("acr_values_supported", "--mfa-acr", settings.mfaAcr),
         ]
-        let warnings = wanted.flatMap { name, flag, values in
-            values.filter { discovery.list(name)?.contains($0) == false }.map {
+        let warnings = configuredValues.flatMap { name, flag, values in
+            values.filter { discovery.stringArray(name)?.contains($0) == false }.map {
                 "the provider's \(name) lacks '\($0)'; check \(flag)"
             }
         }
@@ -119,10 +120,10 @@ struct CheckSignIn: AdminRequest {
 
     /// Tests the client's credentials by redeeming a made-up code. A provider that accepts the client rejects only the
     /// code.
-    static func checkClient(_ party: RelyingParty, _ discovery: DiscoveryDocument) async -> Check {
+    static func checkClient(_ relyingParty: RelyingParty, _ discovery: DiscoveryDocument) async -> Check {
         let fakeCode = Base64URL.encode(SecureRandom.bytes(32))
-        let answer: ProviderAnswer
-        do { answer = try await party.redeem(fakeCode, verifier: fakeCode, at: discovery) } catch {
+        let answer: ProviderResponse
+        do { answer = try await relyingParty.redeem(fakeCode, verifier: fakeCode, at: discovery) } catch {
             let refusal = FlowRefusal(error)
             return Check(name: "client", result: .failed, detail: refusal.cause ?? refusal.message)
         }
@@ -130,27 +131,27 @@ struct CheckSignIn: AdminRequest {
         else {
             return Check(
                 name: "client", result: .ok,
-                detail: "the provider does not refuse the client \(party.settings.clientId)")
+                detail: "the provider does not refuse the client \(relyingParty.settings.clientId)")
         }
         if RelyingParty.refusesClient(answer) {
             return Check(
                 name: "client", result: .failed, detail: "\(cause); check --client-id and --client-secret-file")
         }
-        let isOAuth = answer.status == 400 && answer.json?["error"] != nil
+        let isOAuthError = answer.status == 400 && answer.json?["error"] != nil
         return Check(
-            name: "client", result: isOAuth ? .warning : .failed,
+            name: "client", result: isOAuthError ? .warning : .failed,
             detail: "\(cause), where invalid_grant is expected; try to sign in")
     }
 
     private static func roleChecks(_ grants: GrantSummary) -> [Check] {
-        let count = grants.currentCount
-        let stale = grants.warning.map { [Check(name: "roles", result: .warning, detail: $0)] }
-        guard count > 0 else {
-            return stale ?? [
+        let roleCount = grants.currentRoleCount
+        let staleGrantWarnings = grants.warning.map { [Check(name: "roles", result: .warning, detail: $0)] }
+        guard roleCount > 0 else {
+            return staleGrantWarnings ?? [
                 Check(name: "roles", result: .warning, detail: "no role admits anybody; run 'conclave sign-in grant'")
             ]
         }
-        let detail = "\(count == 1 ? "1 role has" : "\(count) roles have") a trust policy for sign-in"
-        return [Check(name: "roles", result: .ok, detail: detail)] + (stale ?? [])
+        let detail = "\(roleCount == 1 ? "1 role has" : "\(roleCount) roles have") a trust policy for sign-in"
+        return [Check(name: "roles", result: .ok, detail: detail)] + (staleGrantWarnings ?? [])
     }
 }

@@ -16,7 +16,7 @@ extension SignInCommands {
                   conclave sign-in check
                 """)
 
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             let json = try node.sendRequest(CheckSignIn())

@@ -23,12 +23,14 @@ struct SignInCommands: AsyncParsableCommand {
                 "Trust policies stay as they are, and access keys keep working.\n\nExample:\n  conclave sign-in disable"
         )
 
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
-            let ended = try JSONText.value(SignInRequest.Ended.self, from: try node.sendRequest(SignInRequest.disable))
-            show(
-                ended, as: node.format, "Sign-in is disabled. Ended \(describeCount(sessions: ended.endedSessions)).\n")
+            let result = try JSONText.value(
+                SignInRequest.EndSessionsResponse.self, from: try node.sendRequest(SignInRequest.disable))
+            printResult(
+                result, as: node.format,
+                "Sign-in is disabled. Ended \(describeCount(sessions: result.endedSessions)).\n")
         }
     }
 
@@ -49,28 +51,30 @@ struct SignInCommands: AsyncParsableCommand {
         var person: String
 
         func run() async throws {
-            let (ended, place): (SignInRequest.Ended, String)
+            let (result, scopeDescription): (SignInRequest.EndSessionsResponse, String)
             let transport = try options.connect()
             switch transport {
-            case .node(let node):
-                ended = try JSONText.value(
-                    SignInRequest.Ended.self, from: try node.sendRequest(SignInRequest.end(person: person)))
-                place = "in this region"
+            case .adminSocket(let node):
+                result = try JSONText.value(
+                    SignInRequest.EndSessionsResponse.self,
+                    from: try node.sendRequest(SignInRequest.end(person: person)))
+                scopeDescription = "in this region"
             case .api(let client):
-                ended = try await endRemotely(client)
-                place = "in your account in this region"
+                result = try await endRemotely(client)
+                scopeDescription = "in your account in this region"
             }
             let name = person.asOneLine
-            let people = ended.people ?? []
-            let who =
+            let people = result.people ?? []
+            let personDescription =
                 people.isEmpty || people == [person] ? name : "\(name) (\(people.joined(separator: ", ").asOneLine))"
-            let hint = ended.similarNames.map { "Did you mean \($0.joined(separator: " or ").asOneLine)?" }
-            show(
-                ended, as: options.format,
-                ended.endedSessions == 0
-                    ? "Nobody called '\(name)' has a session \(place). \(hint ?? "'conclave sign-in sessions' lists those who have.")\n"
-                    : "Ended \(describeCount(sessions: ended.endedSessions)) of \(who), and all derived sessions.\n")
-            if ended.endedSessions == 0 {
+            let hint = result.similarNames.map { "Did you mean \($0.joined(separator: " or ").asOneLine)?" }
+            printResult(
+                result, as: options.format,
+                result.endedSessions == 0
+                    ? "Nobody called '\(name)' has a session \(scopeDescription). \(hint ?? "'conclave sign-in sessions' lists those who have.")\n"
+                    : "Ended \(describeCount(sessions: result.endedSessions)) of \(personDescription), and all derived sessions.\n"
+            )
+            if result.endedSessions == 0 {
                 FileHandles.printToStandardError(
                     "Warning: no session was ended. If the person is signed in under another name, they still have access."
                 )
@@ -80,7 +84,7 @@ struct SignInCommands: AsyncParsableCommand {
             }
         }
 
-        private func endRemotely(_ client: ReconnectingClient) async throws -> SignInRequest.Ended {
+        private func endRemotely(_ client: ReconnectingClient) async throws -> SignInRequest.EndSessionsResponse {
             let request = JSONWriter.text { $0.member("Person", person) }
             let json = try await client.call(EndSignInSessions.name, Array(request.utf8), allowsStaleRead: false)
             let answer = try JSONReader.read(json.bytes)
@@ -91,7 +95,7 @@ struct SignInCommands: AsyncParsableCommand {
                 throw CommandFailure(
                     description: "the answer cannot be read; run the same release of conclave as the cluster")
             }
-            return SignInRequest.Ended(
+            return SignInRequest.EndSessionsResponse(
                 endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"),
                 people: list("People"))
         }
@@ -109,15 +113,15 @@ struct SignInCommands: AsyncParsableCommand {
 
         func run() async throws {
             let transport = try options.connect()
-            var all = try await transport.send(ListSignInSessions(person: person))
-            while let token = all.nextToken {
+            var listing = try await transport.send(ListSignInSessions(person: person))
+            while let token = listing.nextToken {
                 let page = try await transport.send(ListSignInSessions(person: person, nextToken: token))
-                all.sessions += page.sessions
-                all.nextToken = page.nextToken
+                listing.sessions += page.sessions
+                listing.nextToken = page.nextToken
             }
-            all.sessions.sort { ($0.person, $0.startedAt) < ($1.person, $1.startedAt) }
-            if options.format == .json { return FileHandles.print(JSONText.line(all)) }
-            let rows = all.sessions.map {
+            listing.sessions.sort { ($0.person, $0.startedAt) < ($1.person, $1.startedAt) }
+            if options.format == .json { return FileHandles.print(JSONText.line(listing)) }
+            let rows = listing.sessions.map {
                 [
                     $0.person, $0.role, $0.client, $0.address ?? "", $0.secondFactor ? "yes" : "no", $0.startedAt,
                     $0.endsAt,
@@ -127,18 +131,20 @@ struct SignInCommands: AsyncParsableCommand {
                 rows.isEmpty
                     ? "No sessions.\n"
                     : TextTable.text(["PERSON", "ROLE", "CLIENT", "FROM", "MFA", "STARTED", "ENDS"], rows))
-            if let notice = all.notice { FileHandles.printToStandardError(notice) }
+            if let notice = listing.notice { FileHandles.printToStandardError(notice) }
         }
     }
 
     static func describeCount(sessions count: Int) -> String { count == 1 ? "1 session" : "\(count) sessions" }
 
-    private static func show(_ ended: SignInRequest.Ended, as format: OutputFormat, _ sentence: String) {
-        if format == .json { return FileHandles.print(JSONText.line(ended)) }
+    private static func printResult(
+        _ result: SignInRequest.EndSessionsResponse, as format: OutputFormat, _ sentence: String
+    ) {
+        if format == .json { return FileHandles.print(JSONText.line(result)) }
         FileHandles.print(sentence)
-        guard !ended.otherRegions.isEmpty else { return }
+        guard !result.otherRegions.isEmpty else { return }
         FileHandles.print(
-            "Each region has its own sessions. Repeat this command on a node of: \(ended.otherRegions.joined(separator: ", "))\n"
+            "Each region has its own sessions. Repeat this command on a node of: \(result.otherRegions.joined(separator: ", "))\n"
         )
     }
 }

@@ -19,7 +19,7 @@ extension SignInCommands {
                     --public-url https://conclave.example.org:8443
                 """)
 
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Option(help: ArgumentHelp("The provider's URL, exactly as its tokens have it.", valueName: "url"))
         var issuer: String
         @Option(help: ArgumentHelp("The id of the client that you registered at the provider.", valueName: "id"))
@@ -65,7 +65,7 @@ extension SignInCommands {
         func run() async throws {
             let json = try node.sendRequest(
                 SignInRequest.enable(
-                    try settings, clientSecret: try clientSecretFile.map(Self.secret),
+                    try settings, clientSecret: try clientSecretFile.map(Self.readClientSecret),
                     try provider.connectionSettings(), isForced: force))
             if !scope.isEmpty, !scope.contains("email") {
                 FileHandles.printToStandardError(
@@ -78,13 +78,13 @@ extension SignInCommands {
                 )
             }
             if node.format == .json { return FileHandles.print(json) }
-            let answer = try JSONText.value(SignInRequest.Enabled.self, from: json)
-            let ended =
+            let answer = try JSONText.value(SignInRequest.EnableResponse.self, from: json)
+            let endedSessionsNotice =
                 answer.endedSessions == 0
                 ? "" : " Ended \(describeCount(sessions: answer.endedSessions)) of the former provider or client."
             FileHandles.print(
                 """
-                Sign-in is enabled, but the settings are not tested yet.\(ended)
+                Sign-in is enabled, but the settings are not tested yet.\(endedSessionsNotice)
                 Register this redirect URL at the provider: \(answer.redirectUrl)
                 Then test the settings: conclave sign-in check
                 To admit people: conclave sign-in grant --group GROUP --role ROLE
@@ -115,7 +115,7 @@ extension SignInCommands {
             }
         }
 
-        private static func secret(in file: String) throws(CommandFailure) -> String {
+        private static func readClientSecret(in file: String) throws(CommandFailure) -> String {
             var text = try TextFile.read(file == "-" ? "/dev/stdin" : file)
             while text.last?.isNewline == true { text.removeLast() }
             guard (1...1_024).contains(text.utf8.count), text.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {

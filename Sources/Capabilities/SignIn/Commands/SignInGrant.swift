@@ -7,7 +7,7 @@ internal import Encodings
 internal import JSON
 internal import NIOCore
 
-/// `grant` and `revoke` are clients of the public API, and only edit a role's trust policy (`grant` creates the role if
+/// `makeGrant` and `revoke` are clients of the public API, and only edit a role's trust policy (`makeGrant` creates the role if
 /// needed).
 extension SignInCommands {
     struct Grant: AsyncParsableCommand {
@@ -29,31 +29,31 @@ extension SignInCommands {
 
         func run() async throws {
             let client = try await options.connect()
-            let settings = try await GrantOptions.settings(by: client)
+            let settings = try await GrantOptions.fetchSettings(by: client)
             if requireMfa, settings.mfaAmr.isEmpty, settings.mfaAcr.isEmpty {
                 throw CommandFailure(
                     description:
                         "nobody could meet --require-mfa; first run 'conclave sign-in enable' again, with --mfa-amr or --mfa-acr"
                 )
             }
-            let role = try await target.role(by: client)
-            let grant = try await target.grant(settings, requiresSecondFactor: requireMfa, by: client)
-            let changed = try grant.adding(to: role?.policy)
-            let policy = changed ?? role?.text ?? ""
+            let role = try await target.fetchRole(by: client)
+            let grant = try await target.makeGrant(settings, requiresSecondFactor: requireMfa, by: client)
+            let updatedPolicy = try grant.adding(to: role?.policy)
+            let policy = updatedPolicy ?? role?.text ?? ""
             if onlyPrints { return FileHandles.print(policy + "\n") }
             var arn = role?.arn
             if role == nil {
                 arn = try await client.iam("CreateRole", ["RoleName": target.name, "AssumeRolePolicyDocument": policy])
                     .text("Arn")
-            } else if changed != nil {
+            } else if updatedPolicy != nil {
                 try await client.iam("UpdateAssumeRolePolicy", ["RoleName": target.name, "PolicyDocument": policy])
             }
-            let next =
+            let nextStepHint =
                 "The role is new, and has no rights yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
-            options.show(
-                Change(role: arn, changed: changed != nil, created: role == nil),
-                "\(target.granteeDescription) can \(changed == nil ? "already " : "")sign in to the role \(target.name).\n"
-                    + (role == nil ? next : ""))
+            options.printResult(
+                GrantResult(role: arn, changed: updatedPolicy != nil, created: role == nil),
+                "\(target.granteeDescription) can \(updatedPolicy == nil ? "already " : "")sign in to the role \(target.name).\n"
+                    + (role == nil ? nextStepHint : ""))
         }
     }
 
@@ -72,10 +72,10 @@ extension SignInCommands {
 
         func run() async throws {
             let client = try await options.connect()
-            let grant = try await target.grant(
-                try await GrantOptions.settings(by: client), requiresSecondFactor: false, by: client)
+            let grant = try await target.makeGrant(
+                try await GrantOptions.fetchSettings(by: client), requiresSecondFactor: false, by: client)
             let advice = "'aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
-            guard let role = try await target.role(by: client) else {
+            guard let role = try await target.fetchRole(by: client) else {
                 throw CommandFailure(
                     description: "there is no role '\(target.name.asOneLine)'; 'aws iam list-roles' lists the roles")
             }
@@ -83,8 +83,8 @@ extension SignInCommands {
                 throw CommandFailure(description: "the role has no such grant, so nothing was changed; \(advice)")
             }
             try await client.iam("UpdateAssumeRolePolicy", ["RoleName": target.name, "PolicyDocument": policy])
-            options.show(
-                Change(role: role.arn, changed: true, created: false),
+            options.printResult(
+                GrantResult(role: role.arn, changed: true, created: false),
                 "Removed the grant. Credentials that were issued by it expire within 15 minutes.\n")
             if grant.isMentioned(in: policy) {
                 FileHandles.printToStandardError("Another statement has the same name in it: \(advice).")
@@ -92,7 +92,7 @@ extension SignInCommands {
         }
     }
 
-    private struct Change: Encodable {
+    private struct GrantResult: Encodable {
         let role: String?
         let changed: Bool
         let created: Bool
@@ -111,7 +111,7 @@ struct GrantOptions: ParsableArguments {
         name: .customLong("role"), help: ArgumentHelp("The name of a role in the caller's account.", valueName: "role"))
     var name: String
 
-    private var grantee: TrustGrant.GrantSubject {
+    private var grantee: TrustGrant.SignInGrantee {
         group.map { .group($0) } ?? email.map { .email($0) } ?? .domain(domain ?? "")
     }
 
@@ -121,9 +121,9 @@ struct GrantOptions: ParsableArguments {
     }
 
     func validate() throws {
-        let given = [group, email, domain].compactMap { $0 }
-        guard given.count == 1 else { throw ValidationError("Give one of --group, --email and --domain.") }
-        guard !given[0].isEmpty, !given[0].contains("*") else {
+        let granteeValues = [group, email, domain].compactMap { $0 }
+        guard granteeValues.count == 1 else { throw ValidationError("Give one of --group, --email and --domain.") }
+        guard !granteeValues[0].isEmpty, !granteeValues[0].contains("*") else {
             throw ValidationError("Give one exact name, without wildcards.")
         }
         if let email,
@@ -131,12 +131,12 @@ struct GrantOptions: ParsableArguments {
         {
             throw ValidationError("--email takes an address in ASCII, like alice@example.org.")
         }
-        if let domain, !domain.utf8.allSatisfy(CharacterSet128(CharacterSet128.alphanumerics + "-.").contains) {
+        if let domain, !domain.utf8.allSatisfy(ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-.").contains) {
             throw ValidationError("--domain takes what follows the @ of an address, like example.org.")
         }
     }
 
-    static func settings(by client: CommandClient) async throws -> SignInSettings {
+    static func fetchSettings(by client: CommandClient) async throws -> SignInSettings {
         var json = JSONWriter()
         try await client.call(DescribeSignIn.name, [:]).write(to: &json)
         let answer = try JSONText.value(
@@ -149,21 +149,21 @@ struct GrantOptions: ParsableArguments {
         return settings
     }
 
-    func grant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: CommandClient) async throws
+    func makeGrant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: CommandClient) async throws
         -> TrustGrant
     {
-        let fields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
+        let arnFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
             String.init)
-        guard fields.count > 4 else {
+        guard arnFields.count > 4 else {
             throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
         }
-        let provider = settings.providerARN(account: fields[4], partition: fields[1])
-        return TrustGrant(grantee: grantee, provider: provider, requiresSecondFactor: requiresSecondFactor)
+        let provider = settings.providerARN(account: arnFields[4], partition: arnFields[1])
+        return TrustGrant(grantee: grantee, providerARN: provider, requiresSecondFactor: requiresSecondFactor)
     }
 
     /// - Returns: Nil if the role does not exist.
-    func role(by client: CommandClient) async throws -> (arn: String, text: String, policy: JSONValue)? {
-        let answer = try await client.iam("GetRole", ["RoleName": name], unless: "NoSuchEntity")
+    func fetchRole(by client: CommandClient) async throws -> (arn: String, text: String, policy: JSONValue)? {
+        let answer = try await client.iam("GetRole", ["RoleName": name], ignoring: "NoSuchEntity")
         guard let arn = answer.text("Arn") else { return nil }
         let text = String(decoding: answer.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
         guard let policy = try? JSONReader.read(text.utf8.span.bytes) else {

@@ -43,30 +43,30 @@ extension SignInCommands {
                 )
             }
             let endpoint = try RawSetting(text: settings.publicUrl, origin: "the public URL").parse(APIEndpoint.parse)
-            let common = """
+            let commonSettings = """
                 region = \(answer.region)
                 endpoint_url = \(endpoint.url)
                 \(caPath.map { "ca_bundle = \($0)" } ?? "# If the cluster has its own CA: ca_bundle = /path/to/ca.pem")
                 services = \(name)
                 """
-            let process = helper == .aws ? "aws configure export-credentials" : "conclave agent credentials"
+            let credentialProcess = helper == .aws ? "aws configure export-credentials" : "conclave agent credentials"
             // The text starts with an empty line, since the file that it is appended to may lack a final newline.
             let text = """
 
                 # To sign in: \(helper.rawValue) login --profile \(name)
                 [\(SharedConfig.section(ofProfile: name))]
-                \(common)
+                \(commonSettings)
 
                 # For Terraform, and other clients that cannot renew a session themselves.
                 [profile \(name)-tools]
-                credential_process = \(process) --profile \(name)
-                \(common)
+                credential_process = \(credentialProcess) --profile \(name)
+                \(commonSettings)
 
                 # Without this section, Go programs send their tokens to AWS.
                 \(SharedConfig.services(named: name, at: endpoint))
                 """
-            let facts = ["profile": name, "region": answer.region, "endpoint_url": endpoint.url, "config": text]
-            FileHandles.print(options.format == .json ? JSONText.line(facts) : text)
+            let jsonOutput = ["profile": name, "region": answer.region, "endpoint_url": endpoint.url, "config": text]
+            FileHandles.print(options.format == .json ? JSONText.line(jsonOutput) : text)
         }
     }
 }

@@ -29,7 +29,7 @@ package struct DescribeSignIn: AdminQuery {
     package init() {}
 
     package func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
-        try await node.member.handle.catchUpUnlessStalled()
+        try await node.member.stateHandle.catchUpUnlessStalled()
         return try Answer(node.store)
     }
 
@@ -41,7 +41,7 @@ struct ListSignInSessions: AdminQuery {
     struct Answer: Codable, PagedAnswer, Sendable {
         var sessions: [SignInSessionSummary]
         var nextToken: String?
-        /// Tells the caller that the response omits data that they may not see. See ``Viewer/limitNotice``.
+        /// Tells the caller that the response omits data that they may not see. See ``Viewer/restrictedViewNotice``.
         var notice: String?
     }
 
@@ -55,21 +55,21 @@ struct ListSignInSessions: AdminQuery {
     var nextToken: String?
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
-        let last = try nextToken.map { token in
+        let cursor = try nextToken.map { token in
             guard let id = Base64URL.decode(token.utf8.span.bytes), id.count <= 64 else {
                 throw OperatorError("next_token is not from this list")
             }
             return id
         }
-        try await node.member.handle.catchUpUnlessStalled()
-        let sessions = try node.store.signIns(at: node.member.handle.now, after: last, limit: Self.pageSize) {
+        try await node.member.stateHandle.catchUpUnlessStalled()
+        let sessions = try node.store.signIns(at: node.member.stateHandle.now, after: cursor, limit: Self.pageSize) {
             session in
-            viewer.sees(session.role.account) && person.map(session.person.hasName) ?? true
+            viewer.canSee(session.role.account) && person.map(session.person.hasName) ?? true
         }
         return Answer(
             sessions: sessions.map(SignInSessionSummary.init),
             nextToken: sessions.count < Self.pageSize ? nil : sessions.last.map { Base64URL.encode($0.id) },
-            notice: viewer.seesCluster ? nil : Viewer.limitNotice)
+            notice: viewer.canSeeCluster ? nil : Viewer.restrictedViewNotice)
     }
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
@@ -77,6 +77,7 @@ struct ListSignInSessions: AdminQuery {
 
 struct SignInSessionSummary: Codable, Sendable {
     let person: String
+    /// The provider's identifier for the person: the `sub` claim.
     let subject: String
     let email: String?
     /// The role's ARN.

@@ -11,13 +11,14 @@ internal import State
 
 /// The admin requests that the `conclave sign-in` commands send to a running node.
 enum SignInRequest: AdminRequest {
-    /// The response is an ``Enabled``.
+    /// Enables sign-in, or replaces its settings. The response is an ``EnableResponse``.
     case enable(SignInSettings, clientSecret: String?, ProviderConnectionSettings, isForced: Bool)
-    /// The response is an ``Ended``, as it is for `end`.
+    /// Disables sign-in and ends all sessions. The response is an ``EndSessionsResponse``.
     case disable
+    /// Ends one person's sessions. The response is an ``EndSessionsResponse``.
     case end(person: String)
 
-    struct Enabled: Codable {
+    struct EnableResponse: Codable {
         let redirectUrl: String
         /// The number of ended sessions, which belonged to the previous issuer or client.
         let endedSessions: Int
@@ -25,7 +26,7 @@ enum SignInRequest: AdminRequest {
         let warning: String?
     }
 
-    struct Ended: Codable {
+    struct EndSessionsResponse: Codable {
         let endedSessions: Int
         /// The paired regions, which keep their own sessions.
         let otherRegions: [String]
@@ -50,64 +51,70 @@ enum SignInRequest: AdminRequest {
         }
     }
 
-    func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
+    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         let services = try node.services()
         let store = node.store
-        try await services.handle.catchUpUnlessStalled()
+        try await services.stateHandle.catchUpUnlessStalled()
         let sessions = try store.signIns(at: services.now()) { _ in true }
         let providers = services.state.component(IdentityProviders.self)
         let regions = try store.pairedClusters().map(\.name)
         switch self {
         case .enable(let settings, let secret, let reach, let isForced):
-            try settings.check(allowsShortSessions: services.takesShortSchedules)
-            let wrapped = secret.map {
+            try settings.validate(allowsShortSessions: services.allowsShortSchedules)
+            let wrappedSecret = secret.map {
                 store.keyring.wrapCredential(
                     SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSignInSettings.secretID, account: "")
             }
-            let previous = try store.signInSettings()
-            if let previous, !previous.isSameClient(as: settings), !isForced {
+            let previousSettings = try store.signInSettings()
+            if let previousSettings, !previousSettings.isSameClient(as: settings), !isForced {
                 try await Self.verifyProvider(settings, secret: secret, reach, services)
             }
-            let endedCount = previous?.isSameClient(as: settings) == false ? sessions.count : 0
+            let endedCount = previousSettings?.isSameClient(as: settings) == false ? sessions.count : 0
             let warning =
-                previous?.issuer == settings.issuer ? nil : try GrantSummary(issuer: settings.issuer, services).warning
+                previousSettings?.issuer == settings.issuer
+                ? nil : try GrantSummary(issuer: settings.issuer, services).warning
             try await providers.allowForSignIn(settings.issuer, reach)
-            try await change(.configure(StoredSignInSettings(settings: settings, wrappedSecret: wrapped)), on: node)
-            try await providers.releaseSignInIssuers(except: settings.issuer, services.identities)
-            return AdminHandler.Answer(
-                json: Enabled(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning))
+            try await proposeAndPropagate(
+                .configure(StoredSignInSettings(settings: settings, wrappedSecret: wrappedSecret)), on: node)
+            try await providers.removeUnusedSignInRules(except: settings.issuer, services.identities)
+            return AdminHandler.Response(
+                json: EnableResponse(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning))
         case .disable:
-            if try store.signInSettings() != nil { try await change(.configure(nil), on: node) }
-            try await providers.releaseSignInIssuers(except: nil, services.identities)
-            return AdminHandler.Answer(json: Ended(endedSessions: sessions.count, otherRegions: regions))
+            if try store.signInSettings() != nil { try await proposeAndPropagate(.configure(nil), on: node) }
+            try await providers.removeUnusedSignInRules(except: nil, services.identities)
+            return AdminHandler.Response(
+                json: EndSessionsResponse(endedSessions: sessions.count, otherRegions: regions))
         case .end(let name):
             guard (1...255).contains(name.utf8.count) else {
                 throw OperatorError("name the person as 'conclave sign-in sessions' shows them")
             }
-            if try store.signInSettings() != nil { try await change(.endPerson(name), on: node) }
+            if try store.signInSettings() != nil { try await proposeAndPropagate(.endPerson(name), on: node) }
             let people = sessions.map(\.person).filter { $0.hasName(name) }
             let subjects = Set(people.map(\.subject))
-            // Until the cluster upgrade is finished, `apply` matches only verified names, so each subject is also ended
-            // explicitly.
+            // Until the cluster upgrade is finished, `apply` matches only verified names, so the sessions are also
+            // ended by each person's `sub` claim.
             if try store.level() < .v0_10 {
-                for subject in subjects { try await change(.endPerson(subject), on: node) }
+                for subject in subjects { try await proposeAndPropagate(.endPerson(subject), on: node) }
             }
-            var ended = Ended(
+            var response = EndSessionsResponse(
                 endedSessions: sessions.count { subjects.contains($0.person.subject) }, otherRegions: regions)
-            ended.people = Set(people.map(\.name)).sorted()
-            if subjects.isEmpty { ended.similarNames = try store.signInNames(near: name, in: nil, at: services.now()) }
-            return AdminHandler.Answer(json: ended)
+            response.people = Set(people.map(\.name)).sorted()
+            if subjects.isEmpty {
+                response.similarNames = try store.signInNames(similarNames: name, in: nil, at: services.now())
+            }
+            return AdminHandler.Response(json: response)
         }
     }
 
     /// Throws unless the issuer's discovery works and the issuer accepts the client. An issuer that is already allowed
     /// is contacted under its existing rule, which a failed test must not change.
     private static func verifyProvider(
-        _ settings: SignInSettings, secret: String?, _ reach: ProviderConnectionSettings, _ services: Services
+        _ settings: SignInSettings, secret: String?, _ connectionSettings: ProviderConnectionSettings,
+        _ services: Services
     ) async throws {
         let providers = services.state.component(IdentityProviders.self)
         let issuer = settings.issuer
-        if try !providers.allows(issuer) { try await providers.allowForSignIn(issuer, reach) }
+        if try !providers.allows(issuer) { try await providers.allowForSignIn(issuer, connectionSettings) }
         var failure: String?
         do {
             let discovery = try await providers.refresh(issuer).discovery
@@ -116,20 +123,20 @@ enum SignInRequest: AdminRequest {
             failure = "issuer fails: \(CheckSignIn.discoveryFailureMessage(on: error))"
         }
         if failure == nil {
-            let party = RelyingParty(settings: settings, services: services, secret: .given(secret))
-            let check = await CheckSignIn.checkClient(party, try await providers.discovery(of: issuer))
+            let relyingParty = RelyingParty(settings: settings, services: services, secretSource: .explicit(secret))
+            let check = await CheckSignIn.checkClient(relyingParty, try await providers.discovery(of: issuer))
             if check.result == .failed { failure = "client fails: \(check.detail)" }
         }
         guard let failure else { return }
-        try await providers.releaseSignInIssuers(
+        try await providers.removeUnusedSignInRules(
             except: try services.state.store.signInSettings()?.issuer, services.identities)
         throw OperatorError(
             "the settings and sessions are kept, because the new \(failure.asOneLine) (--force skips this test)")
     }
 
     /// Returns once every reachable node has applied the command, so that even stale reads see the change.
-    private func change(_ command: SignInCommand, on node: NodeContext) async throws {
-        let outcome = try await node.member.change(Command(command))
+    private func proposeAndPropagate(_ command: SignInCommand, on node: NodeContext) async throws {
+        let outcome = try await node.member.proposeAndWait(Command(command))
         guard outcome == .done else { throw OperatorError("nothing was changed (\(outcome)); run the command again") }
         if let problem = try await node.waitForPropagation() { throw OperatorError(problem) }
     }

@@ -6,7 +6,7 @@ internal import Policies
 
 /// A grant that admits one group, email address or domain in a trust policy. Grants of the same kind share a statement.
 struct TrustGrant: Equatable {
-    enum GrantSubject: Equatable {
+    enum SignInGrantee: Equatable {
         case group(String)
         case email(String)
         case domain(String)
@@ -14,13 +14,13 @@ struct TrustGrant: Equatable {
 
     private static let valuesMax = PolicyError.Limit.values.rawValue
 
-    let grantee: GrantSubject
+    let grantee: SignInGrantee
     /// The identity provider's ARN.
-    let provider: String
+    let providerARN: String
     let requiresSecondFactor: Bool
 
     private var conditionKey: String {
-        let issuer = Issuer(provider: provider)?.spelling ?? provider
+        let issuer = Issuer(provider: providerARN)?.nameAsWritten ?? providerARN
         return switch grantee {
         case .group: "\(issuer):groups"
         case .email: "\(issuer):email"
@@ -45,7 +45,7 @@ struct TrustGrant: Equatable {
         if requiresSecondFactor { flags.append(("aws:MultiFactorAuthPresent", .string("true"))) }
         let list = values.count == 1 ? JSONValue.string(values[0]) : .array(values.map(JSONValue.string))
         let members: [(String, JSONValue)] = [
-            ("Effect", .string("Allow")), ("Principal", Self.object([("Federated", .string(provider))])),
+            ("Effect", .string("Allow")), ("Principal", Self.object([("Federated", .string(providerARN))])),
             ("Action", .string(RoleTrustCheck.action.name)),
             (
                 "Condition",
@@ -59,11 +59,11 @@ struct TrustGrant: Equatable {
     /// - Returns: The policy with this grant replacing any other for the same grantee, from any issuer; nil if no
     ///   change is needed.
     func adding(to policy: JSONValue?) throws(CommandFailure) -> String? {
-        let existing = Self.statements(of: policy).compactMap(parseStatement).filter {
+        let existingGrants = Self.statements(of: policy).compactMap(parseStatement).filter {
             $0.values.contains(conditionValue)
         }.map(\.grant)
-        if existing == [self] { return nil }
-        guard requiresSecondFactor || !existing.contains(where: \.requiresSecondFactor) else {
+        if existingGrants == [self] { return nil }
+        guard requiresSecondFactor || !existingGrants.contains(where: \.requiresSecondFactor) else {
             throw CommandFailure(
                 description: "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
         }
@@ -74,11 +74,12 @@ struct TrustGrant: Equatable {
         }
         var statements = removingGrantee(Self.statements(of: policy)).filter { !Self.isPlaceholder($0) }
         // A statement with a `Sid` was written by hand, so the grant is never merged into it.
-        let shared = statements.firstIndex {
+        let sharedStatementIndex = statements.firstIndex {
             $0["Sid"] == nil && parseStatement($0).map { $0.grant == self && $0.values.count < Self.valuesMax } == true
         }
-        if let shared {
-            statements[shared] = statement(for: (parseStatement(statements[shared])?.values ?? []) + [conditionValue])
+        if let sharedStatementIndex {
+            statements[sharedStatementIndex] = statement(
+                for: (parseStatement(statements[sharedStatementIndex])?.values ?? []) + [conditionValue])
         } else {
             statements.append(statement(for: [conditionValue]))
         }
@@ -91,8 +92,8 @@ struct TrustGrant: Equatable {
         guard statements.compactMap(parseStatement).contains(where: { $0.values.contains(conditionValue) }) else {
             return nil
         }
-        let kept = removingGrantee(statements)
-        return Self.text(of: policy, with: kept.isEmpty ? [Self.placeholder] : kept)
+        let remainingStatements = removingGrantee(statements)
+        return Self.text(of: policy, with: remainingStatements.isEmpty ? [Self.placeholder] : remainingStatements)
     }
 
     /// Whether the policy still contains the grantee's name anywhere, such as in a hand-written statement.
@@ -103,8 +104,8 @@ struct TrustGrant: Equatable {
             guard let (grant, values) = parseStatement(statement), values.contains(conditionValue) else {
                 return statement
             }
-            let others = values.filter { $0 != conditionValue }
-            return others.isEmpty ? nil : grant.statement(for: others, sid: statement["Sid"])
+            let remainingValues = values.filter { $0 != conditionValue }
+            return remainingValues.isEmpty ? nil : grant.statement(for: remainingValues, sid: statement["Sid"])
         }
     }
 
@@ -113,15 +114,16 @@ struct TrustGrant: Equatable {
     private func parseStatement(_ statement: JSONValue) -> (grant: Self, values: [String])? {
         guard let provider = Self.providers(of: statement).first else { return nil }
         for requiresSecondFactor in [false, true] {
-            let grant = Self(grantee: grantee, provider: provider, requiresSecondFactor: requiresSecondFactor)
-            let values = Self.list(statement["Condition"]?[conditionOperator]?[grant.conditionKey]).compactMap(\.text)
+            let grant = Self(grantee: grantee, providerARN: provider, requiresSecondFactor: requiresSecondFactor)
+            let values = Self.elements(statement["Condition"]?[conditionOperator]?[grant.conditionKey]).compactMap(
+                \.text)
             if Self.normalized(grant.statement(for: values)) == Self.normalized(statement) { return (grant, values) }
         }
         return nil
     }
 
     static func providers(of statement: JSONValue) -> [String] {
-        list(statement["Principal"]?["Federated"]).compactMap(\.text)
+        elements(statement["Principal"]?["Federated"]).compactMap(\.text)
     }
 
     /// A statement without effect, needed because IAM rejects a policy with no statements.
@@ -140,9 +142,9 @@ struct TrustGrant: Equatable {
         .object(members.map { JSONMember(name: $0, value: $1) })
     }
 
-    static func statements(of policy: JSONValue?) -> [JSONValue] { list(policy?["Statement"]) }
+    static func statements(of policy: JSONValue?) -> [JSONValue] { elements(policy?["Statement"]) }
 
-    private static func list(_ value: JSONValue?) -> [JSONValue] {
+    private static func elements(_ value: JSONValue?) -> [JSONValue] {
         switch value {
         case .array(let values): values
         case let value?: [value]
@@ -152,7 +154,7 @@ struct TrustGrant: Equatable {
 
     private static func text(of policy: JSONValue?, with statements: [JSONValue]) -> String {
         var members = [JSONMember(name: "Version", value: .string("2012-10-17"))]
-        if case .object(let old) = policy { members = old.filter { $0.name != "Statement" } }
+        if case .object(let existingMembers) = policy { members = existingMembers.filter { $0.name != "Statement" } }
         return text(.object(members + [JSONMember(name: "Statement", value: .array(statements))]))
     }
 

@@ -16,12 +16,14 @@ enum ClientAuthentication: Sendable {
         first: Self, others: [Self]
     ) {
         guard let secret else { return (.post, []) }
-        let listed = discovery.list("token_endpoint_auth_methods_supported") ?? []
-        let first =
+        let supportedMethods = discovery.stringArray("token_endpoint_auth_methods_supported") ?? []
+        let firstMethod =
             lastAccepted
-            ?? (listed.contains("client_secret_basic") || !listed.contains("client_secret_post") ? .basic : .post)
-        let all: [Self] = [.basic, .post] + ((id + secret).percentEncoded == id + secret ? [] : [.unencodedBasic])
-        return (first, all.filter { $0 != first })
+            ?? (supportedMethods.contains("client_secret_basic") || !supportedMethods.contains("client_secret_post")
+                ? .basic : .post)
+        let allMethods: [Self] =
+            [.basic, .post] + ((id + secret).percentEncoded == id + secret ? [] : [.unencodedBasic])
+        return (firstMethod, allMethods.filter { $0 != firstMethod })
     }
 
     func credentials(id: String, secret: String?) -> (authorization: String?, form: [(name: String, value: String)]) {

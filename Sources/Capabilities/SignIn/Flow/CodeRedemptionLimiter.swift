@@ -6,13 +6,14 @@
 struct CodeRedemptionLimiter: Sendable {
     enum Requester: Hashable, Sendable {
         case network([UInt8])
-        /// A returning user; see ``ReturningUserTicket``.
+        /// A returning user, identified by the cookie that an earlier sign-in left in the browser
+        /// (``ReturningUserTicket``).
         case person([UInt8])
     }
 
     struct Charge: Sendable {
         fileprivate let requester: Requester
-        fileprivate let pool: Int?
+        fileprivate let poolIndex: Int?
     }
 
     private struct TokenBucket {
@@ -23,9 +24,9 @@ struct CodeRedemptionLimiter: Sendable {
         var fullAt: ContinuousClock.Instant?
 
         mutating func take(at now: ContinuousClock.Instant) -> Bool {
-            let due = max(fullAt ?? now, now) + refillInterval
-            guard due <= now + refillInterval * burst else { return false }
-            fullAt = due
+            let newFullAt = max(fullAt ?? now, now) + refillInterval
+            guard newFullAt <= now + refillInterval * burst else { return false }
+            fullAt = newFullAt
             return true
         }
 
@@ -34,7 +35,7 @@ struct CodeRedemptionLimiter: Sendable {
 
     /// One requester's unrefunded charges and its own rate limit.
     private struct Usage {
-        var count = 0
+        var chargeCount = 0
         var bucket = TokenBucket(burst: 10, refillInterval: .seconds(1))
     }
 
@@ -53,23 +54,23 @@ struct CodeRedemptionLimiter: Sendable {
     /// - Returns: Nil if the limit is reached and the provider must not be called.
     mutating func take(for requester: Requester, at now: ContinuousClock.Instant) -> Charge? {
         var usage = usages[requester] ?? Usage()
-        var pool = Int?.none
+        var poolIndex = Int?.none
         guard usage.bucket.take(at: now) else { return nil }
         if case .network = requester {
-            pool = (usage.count == 0 ? [0, 1] : [1]).first { pools[$0].take(at: now) }
-            guard pool != nil else { return nil }
+            poolIndex = (usage.chargeCount == 0 ? [0, 1] : [1]).first { pools[$0].take(at: now) }
+            guard poolIndex != nil else { return nil }
         }
-        usage.count += 1
+        usage.chargeCount += 1
         usages[requester] = usage
-        return Charge(requester: requester, pool: pool)
+        return Charge(requester: requester, poolIndex: poolIndex)
     }
 
     mutating func refund(_ charge: Charge) {
-        if let pool = charge.pool { pools[pool].refund() }
+        if let pool = charge.poolIndex { pools[pool].refund() }
         guard var usage = usages[charge.requester] else { return }
-        usage.count -= 1
+        usage.chargeCount -= 1
         usage.bucket.refund()
-        usages[charge.requester] = usage.count == 0 ? nil : usage
+        usages[charge.requester] = usage.chargeCount == 0 ? nil : usage
     }
 
     mutating func removeExpiredUsage(at now: ContinuousClock.Instant) {

@@ -22,8 +22,8 @@ struct DPoPProof {
             FlowRefusal(.invalidProof, "The DPoP proof \(problem). \(advice)")
         }
         let parts = (text ?? "").split(separator: ".", maxSplits: 3, omittingEmptySubsequences: false).map(String.init)
-        guard parts.count == 3, let header = Self.object(parts[0]), let claims = Self.object(parts[1]),
-            let signature = Self.bytes(parts[2])
+        guard parts.count == 3, let header = Self.decodeJSON(parts[0]), let claims = Self.decodeJSON(parts[1]),
+            let signature = Self.decodeBase64URL(parts[2])
         else {
             throw refusal("is missing, or is not a JWT")
         }
@@ -33,8 +33,8 @@ struct DPoPProof {
             let x = Self.coordinate(jwk["x"]?.text),
             let y = Self.coordinate(jwk["y"]?.text), let key = VerifyingKey(curve: .p256, x: x, y: y)
         else { throw refusal("must have the type dpop+jwt, the algorithm ES256 and a public key on P-256") }
-        let signed = "\(parts[0]).\(parts[1])"
-        guard key.isValidSignature(signature, of: signed.utf8.span.bytes, hash: .sha256) else {
+        let signingInput = "\(parts[0]).\(parts[1])"
+        guard key.isValidSignature(signature, of: signingInput.utf8.span.bytes, hash: .sha256) else {
             throw refusal("has a wrong signature")
         }
         guard claims["htm"]?.text == "POST", let url = claims["htu"]?.text, urls.contains(url.lowercased()) else {
@@ -50,18 +50,22 @@ struct DPoPProof {
                 "is more than \(Self.clockSkewSecondsMax / 60) minutes from the node's time",
                 "Set this computer's clock.")
         }
-        let canonical = #"{"crv":"P-256","kty":"EC","x":"\#(Base64URL.encode(x))","y":"\#(Base64URL.encode(y))"}"#
-        thumbprint = Base64URL.encode(canonical.sha256.bytes)
+        let canonicalJWK = #"{"crv":"P-256","kty":"EC","x":"\#(Base64URL.encode(x))","y":"\#(Base64URL.encode(y))"}"#
+        thumbprint = Base64URL.encode(canonicalJWK.sha256.bytes)
     }
 
     /// Decodes a key coordinate and left-pads it. Some libraries omit leading zeros, which affects one key in 128.
     static func coordinate(_ text: String?) -> [UInt8]? {
         let count = VerifyingKey.Curve.p256.coordinateByteCount
-        return bytes(text).flatMap { $0.count <= count ? [UInt8](repeating: 0, count: count - $0.count) + $0 : nil }
+        return decodeBase64URL(text).flatMap {
+            $0.count <= count ? [UInt8](repeating: 0, count: count - $0.count) + $0 : nil
+        }
     }
 
-    private static func bytes(_ text: String?) -> [UInt8]? { text.flatMap { Base64URL.decode($0.utf8.span.bytes) } }
-    private static func object(_ text: String) -> JSONValue? {
-        bytes(text).flatMap { try? JSONReader.read($0.span.bytes) }
+    private static func decodeBase64URL(_ text: String?) -> [UInt8]? {
+        text.flatMap { Base64URL.decode($0.utf8.span.bytes) }
+    }
+    private static func decodeJSON(_ text: String) -> JSONValue? {
+        decodeBase64URL(text).flatMap { try? JSONReader.read($0.span.bytes) }
     }
 }

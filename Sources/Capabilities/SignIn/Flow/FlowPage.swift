@@ -61,22 +61,25 @@ struct FlowPage {
             isUnauthenticated: status != 200)
     }
 
-    static func redirect(to location: String, isFromStranger: Bool = true) -> HTTPResponse {
+    static func redirect(to location: String, isUnauthenticated: Bool = true) -> HTTPResponse {
         let headers = commonHeaders + [HTTPHeader("Location", location)]
-        return HTTPResponse(status: 303, contentType: "text/plain", headers: headers, isUnauthenticated: isFromStranger)
+        return HTTPResponse(
+            status: 303, contentType: "text/plain", headers: headers, isUnauthenticated: isUnauthenticated)
     }
 
     /// The role selection page. For a CLI it is also the confirmation page, so that a forwarded link cannot give
     /// someone else a session unnoticed.
-    static func roles(_ choice: RoleChoice, for authorization: OAuthAuthorizationRequest, ticket: String) -> FlowPage {
-        let state: Markup = choice.hasMore ? "" : choice.roles.count == 1 ? " required checked" : " required"
+    static func roleSelection(_ choice: RoleChoice, for authorization: OAuthAuthorizationRequest, ticket: String)
+        -> FlowPage
+    {
+        let radioAttributes: Markup = choice.hasMore ? "" : choice.roles.count == 1 ? " required checked" : " required"
         let options = choice.roles.map { role -> Markup in
             """
-            <label class="check"><input type="radio" name="role" value="\(role.arn)"\(markup: state)>\
+            <label class="check"><input type="radio" name="role" value="\(role.arn)"\(markup: radioAttributes)>\
             <span>\(role.name) <small>Account \(role.account.description)</small></span></label>
             """
         }
-        let other: Markup =
+        let otherRoleField: Markup =
             #"<label class="field stack">You have more roles. To use another, enter its ARN<input name="other"></label>"#
         let content: Markup = """
             \(markup: warning(for: authorization))
@@ -88,7 +91,7 @@ struct FlowPage {
             <form class="stack" method="post" action="\(authorization.client == .crossDevice ? FlowPath.confirmation : FlowPath.authorize)">
             <input type="hidden" name="ticket" value="\(ticket)">
             <fieldset class="stack"><legend>Role</legend>
-            \(markup: options + (choice.hasMore ? [other] : []))
+            \(markup: options + (choice.hasMore ? [otherRoleField] : []))
             </fieldset>
             <div class="row"><button class="primary">Continue</button><button name="cancel" value="yes" formnovalidate>Cancel</button></div>
             </form>
@@ -100,19 +103,19 @@ struct FlowPage {
 
     private static func warning(for authorization: OAuthAuthorizationRequest) -> Markup {
         guard authorization.client != .console else { return "" }
-        let place =
+        let clientLocation =
             authorization.loopbackOrigin.map { "on this computer (\($0.dropFirst("http://".count)))" }
             ?? "on another computer"
         return """
-            <div class="notice stack warn"><p><strong>A command line \(place) asks to act as you.</strong></p>
+            <div class="notice stack warn"><p><strong>A command line \(clientLocation) asks to act as you.</strong></p>
             <p>Continue only if you have just run <code>aws login</code> or <code>conclave login</code> yourself. \
             If somebody sent you this link, cancel.</p></div>
             """
     }
 
-    static func code(_ text: String, role: String) -> FlowPage {
+    static func authorizationCode(_ text: String, role: String) -> FlowPage {
         let content: Markup = """
-            <p>Paste this code into the command line within \(String(SignInService.codeMilliseconds / 60_000)) minutes.</p>
+            <p>Paste this code into the command line within \(String(SignInService.codeLifetimeMilliseconds / 60_000)) minutes.</p>
             <pre id="code">\(text)</pre>
             <div class="notice stack warn"><p><strong>Give it to nobody else.</strong></p><p>It signs in as you, in the role \(role).</p></div>
             """
@@ -123,9 +126,10 @@ struct FlowPage {
         title: "Sign-in cancelled", content: "<p>The command line got no access. Stop it with Ctrl-C.</p>")
 
     /// - Parameter authorization: Nil unless the client's request is known and its redirect URI is allowed.
-    static func refusal(_ message: String, for authorization: OAuthAuthorizationRequest?, restart: String?) -> FlowPage
+    static func refusal(_ message: String, for authorization: OAuthAuthorizationRequest?, restartURL: String?)
+        -> FlowPage
     {
-        var links: [Markup] = restart.map { [#"<a href="\#($0)">Try again</a>"#] } ?? []
+        var links: [Markup] = restartURL.map { [#"<a href="\#($0)">Try again</a>"#] } ?? []
         if authorization?.client == .sameDevice, let location = authorization?.cancelLocation {
             links.append(#"<a href="\#(location)">Cancel the sign-in</a>"#)
         } else if authorization?.client != .crossDevice {

@@ -11,7 +11,7 @@ struct FlowRefusal: Error, Equatable {
         case providerRefused = "provider_refused"
         case providerFailed = "provider_failed"
         case invalidIDToken = "invalid_id_token"
-        case notAdmitted = "not_admitted"
+        case notAuthorized = "not_admitted"
         case expiredCode = "expired_code"
         case wrongVerifier = "wrong_verifier"
         case invalidProof = "invalid_proof"
@@ -43,8 +43,9 @@ struct FlowRefusal: Error, Equatable {
             switch failure.kind {
             case .busy: self = .tooManyAttempts
             case .unavailable: self.init(failure: .unavailable)
-            case .unreachable: self = .provider("The provider does not answer.", cause: failure.description)
-            case .notAllowed: self = .provider("Conclave may not connect to the provider.", cause: failure.description)
+            case .unreachable: self = .providerFailure("The provider does not answer.", cause: failure.description)
+            case .notAllowed:
+                self = .providerFailure("Conclave may not connect to the provider.", cause: failure.description)
             case .badAnswer: self = .invalidProviderResponse(failure.description)
             }
         default: self.init(.unavailable, SignInFailure.unavailable.message, cause: "\(error)")
@@ -56,7 +57,7 @@ struct FlowRefusal: Error, Equatable {
         case .disabled: self.init(.disabled, failure.message)
         case .settingsChanged: self.init(.wrongState, failure.message)
         case .unusableClaims(let cause): self.init(.invalidIDToken, failure.message, cause: cause)
-        case .notAdmitted: self.init(.notAdmitted, failure.message)
+        case .notAuthorized: self.init(.notAuthorized, failure.message)
         case .usedOrExpired: self.init(.expiredCode, failure.message)
         case .ended: self.init(.ended, failure.message)
         case .wrongBinding: self.init(.wrongKey, failure.message)
@@ -70,14 +71,14 @@ struct FlowRefusal: Error, Equatable {
     static let tooManyAttempts = Self(
         .tooManyAttempts, "There are too many sign-ins right now. Wait a few seconds, and reload this page.")
 
-    static func invalid(_ problem: String) -> Self {
+    static func invalidRequest(_ problem: String) -> Self {
         Self(.invalidRequest, "\(problem) Start again from the console, or with 'aws login'.")
     }
-    static func provider(_ sentence: String, cause: String) -> Self {
+    static func providerFailure(_ sentence: String, cause: String) -> Self {
         Self(.providerFailed, "\(sentence) \(advice)", cause: cause)
     }
     static func invalidProviderResponse(_ cause: String) -> Self {
-        provider("The provider's answer cannot be used.", cause: cause)
+        providerFailure("The provider's answer cannot be used.", cause: cause)
     }
     static func invalidIDToken(_ problem: String) -> Self {
         Self(.invalidIDToken, "The provider's ID token \(problem). \(advice)", cause: "the ID token \(problem)")
@@ -87,7 +88,7 @@ struct FlowRefusal: Error, Equatable {
     var status: UInt16 {
         switch reason {
         case .invalidRequest, .wrongState, .expiredCode, .wrongVerifier, .invalidProof, .wrongKey, .ended: 400
-        case .providerRefused, .invalidIDToken, .notAdmitted: 403
+        case .providerRefused, .invalidIDToken, .notAuthorized: 403
         case .disabled: 404
         case .tooManyAttempts: 429
         case .providerFailed: 502
@@ -102,7 +103,7 @@ struct FlowRefusal: Error, Equatable {
             (400, "ValidationException", "INVALID_REQUEST")
         case .expiredCode: (401, "AccessDeniedException", "AUTHCODE_EXPIRED")
         case .disabled, .ended, .wrongKey: (401, "AccessDeniedException", "TOKEN_EXPIRED")
-        case .notAdmitted: (401, "AccessDeniedException", "INSUFFICIENT_PERMISSIONS")
+        case .notAuthorized: (401, "AccessDeniedException", "INSUFFICIENT_PERMISSIONS")
         case .tooManyAttempts: (429, "TooManyRequestsError", "INVALID_REQUEST")
         case .providerRefused, .providerFailed, .invalidIDToken, .unavailable:
             (500, "InternalServerException", "server_error")

@@ -74,11 +74,11 @@ struct FormFields {
             return String(decoding: text.percentDecoded, as: UTF8.self)
         }
         let pairs = text.utf8.split(separator: UInt8(ascii: "&"), maxSplits: Self.countMax)
-        guard pairs.count <= Self.countMax else { throw .invalid("The request has too many parameters.") }
+        guard pairs.count <= Self.countMax else { throw .invalidRequest("The request has too many parameters.") }
         for pair in pairs {
             let name = pair.prefix { $0 != UInt8(ascii: "=") }
             guard values.updateValue(decoded(pair.dropFirst(name.count + 1)), forKey: decoded(name)) == nil else {
-                throw .invalid("The request has a parameter twice.")
+                throw .invalidRequest("The request has a parameter twice.")
             }
         }
     }
@@ -86,7 +86,7 @@ struct FormFields {
     /// Returns nil if the parameter is missing or empty.
     subscript(name: String) -> String? { values[name].flatMap { $0.isEmpty ? nil : $0 } }
 
-    static func text(_ fields: KeyValuePairs<String, String>) -> String {
+    static func encode(_ fields: KeyValuePairs<String, String>) -> String {
         fields.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&")
     }
 }

@@ -7,22 +7,23 @@ internal import Synchronization
 
 /// The sign-in steps that a browser requests.
 extension FlowStep {
-    private static let browserCookie = "__Host-conclave-sign-in"
-    private static let visitorCookie = "__Host-conclave-visitor"
+    private static let browserCookieName = "__Host-conclave-sign-in"
+    private static let returningUserCookieName = "__Host-conclave-visitor"
     /// How long the user has to sign in at the provider.
-    private static let stateSeconds: Int64 = 900
-    private static let visitorSeconds: Int64 = 30 * 86_400
+    private static let stateLifetimeSeconds: Int64 = 900
+    private static let returningUserSeconds: Int64 = 30 * 86_400
 
     /// `GET /v1/authorize`: sends the browser to the provider.
     mutating func authorize() async throws -> HTTPResponse {
         let query = try FormFields(request.query)
         let settings = try await currentSettings()
         let clientRequest: OAuthAuthorizationRequest
-        if let sealed = query["request"] {
-            guard let opened = try await open(OAuthAuthorizationRequest.self, sealed, settings) else {
-                throw FlowRefusal.invalid("The link has expired.")
+        if let sealedTicket = query["request"] {
+            guard let restartedRequest = try await openTicket(OAuthAuthorizationRequest.self, sealedTicket, settings)
+            else {
+                throw FlowRefusal.invalidRequest("The link has expired.")
             }
-            clientRequest = opened
+            clientRequest = restartedRequest
         } else {
             clientRequest = try OAuthAuthorizationRequest(
                 query, publicUrl: settings.publicUrl,
@@ -34,15 +35,16 @@ extension FlowStep {
         }
         authorization = clientRequest
         // Sign-ins in several tabs share the cookie.
-        let existingCookie = request.cookie(Self.browserCookie).flatMap { Base64URL.decode($0.utf8.span.bytes) }
+        let existingCookie = request.cookie(Self.browserCookieName).flatMap { Base64URL.decode($0.utf8.span.bytes) }
         let cookie = Base64URL.encode(existingCookie.flatMap { $0.count == 32 ? $0 : nil } ?? SecureRandom.bytes(32))
-        let state = StateTicket(clientRequest, browser: cookie.sha256)
-        let sealed = try seal(state, settings, seconds: Self.stateSeconds)
+        let state = StateTicket(clientRequest, cookieDigest: cookie.sha256)
+        let sealedTicket = try sealTicket(state, settings, seconds: Self.stateLifetimeSeconds)
         var response = FlowPage.redirect(
-            to: try await RelyingParty(settings: settings, services: services).location(for: state, sealed: sealed))
+            to: try await RelyingParty(settings: settings, services: services).authorizationURL(
+                for: state, sealedState: sealedTicket))
         response.headers.append(
             Self.setCookieHeader(
-                Self.browserCookie, cookie, seconds: Self.stateSeconds + Person.validMilliseconds / 1_000))
+                Self.browserCookieName, cookie, seconds: Self.stateLifetimeSeconds + Person.validMilliseconds / 1_000))
         return response
     }
 
@@ -50,12 +52,14 @@ extension FlowStep {
     mutating func callback() async throws -> HTTPResponse {
         let query = try FormFields(request.query)
         let settings = try await currentSettings()
-        guard let state = try await open(StateTicket.self, query["state"], settings) else { throw Self.expired }
-        try checkBrowser(is: state.browser)
+        guard let state = try await openTicket(StateTicket.self, query["state"], settings) else {
+            throw Self.expiredRefusal
+        }
+        try checkBrowser(is: state.cookieDigest)
         authorization = state.authorization
-        // RFC 9207.
+        // Rejects a response from another issuer (RFC 9207).
         guard query["iss"] ?? settings.issuer == settings.issuer else {
-            throw FlowRefusal.invalid("The answer comes from another provider.")
+            throw FlowRefusal.invalidRequest("The answer comes from another provider.")
         }
         guard query["error"] == nil, let code = query["code"] else {
             let error = RelyingParty.errorName(query["error"]) ?? "no code"
@@ -64,24 +68,28 @@ extension FlowStep {
                 "The provider did not sign you in (\(error)). Try again, or ask its administrator for access.")
         }
 
-        let visitor = request.cookie(Self.visitorCookie).flatMap {
+        let returningUser = request.cookie(Self.returningUserCookieName).flatMap {
             signInService.seal.open(ReturningUserTicket.self, $0, under: settings, at: services.now())
         }
-        guard let charge = site.chargeRedemption(as: visitor.map { .person($0.person) } ?? .network(request.network))
+        guard
+            let charge = site.chargeRedemption(
+                as: returningUser.map { .person($0.sessionPrefix) } ?? .network(request.network))
         else { throw FlowRefusal.tooManyAttempts }
-        let person = try await RelyingParty(settings: settings, services: services).person(for: code, state)
-        site.failures.withLock { $0.recordSuccess() }
+        let person = try await RelyingParty(settings: settings, services: services).authenticate(for: code, state)
+        site.failureTracker.withLock { $0.recordSuccess() }
         let (roles, hasMore) = try await signInService.roles(for: person, from: request.origin)
-        guard !roles.isEmpty else { throw Self.noRole(person) }
+        guard !roles.isEmpty else { throw Self.noRoleRefusal(person) }
         site.refundRedemption(charge)
 
-        let ticket = try seal(RoleChoiceTicket(state, person), settings, seconds: Person.validMilliseconds / 1_000)
+        let ticket = try sealTicket(
+            RoleChoiceTicket(state, person), settings, seconds: Person.validMilliseconds / 1_000)
         let choice = RoleChoice(
             person: person.name, roles: roles, hasMore: hasMore, address: request.origin.address,
             region: services.scope.region)
-        var response = FlowPage.roles(choice, for: state.authorization, ticket: ticket).response()
-        let cookie = try seal(ReturningUserTicket(person), settings, seconds: Self.visitorSeconds)
-        response.headers.append(Self.setCookieHeader(Self.visitorCookie, cookie, seconds: Self.visitorSeconds))
+        var response = FlowPage.roleSelection(choice, for: state.authorization, ticket: ticket).response()
+        let cookie = try sealTicket(ReturningUserTicket(person), settings, seconds: Self.returningUserSeconds)
+        response.headers.append(
+            Self.setCookieHeader(Self.returningUserCookieName, cookie, seconds: Self.returningUserSeconds))
         return response
     }
 
@@ -89,38 +97,41 @@ extension FlowStep {
     mutating func chooseRole() async throws -> HTTPResponse {
         let form = try FormFields(request.body)
         let settings = try await currentSettings()
-        guard let choice = try await open(RoleChoiceTicket.self, form["ticket"], settings) else { throw Self.expired }
-        try checkBrowser(is: choice.browser)
+        guard let choice = try await openTicket(RoleChoiceTicket.self, form["ticket"], settings) else {
+            throw Self.expiredRefusal
+        }
+        try checkBrowser(is: choice.cookieDigest)
         let clientRequest = choice.authorization
         authorization = clientRequest
         guard form["cancel"] == nil else {
             return clientRequest.cancelLocation.map { FlowPage.redirect(to: $0) } ?? FlowPage.cancelled.response()
         }
-        guard let role = form["other"] ?? form["role"] else { throw FlowRefusal.invalid("No role was chosen.") }
-        let offer = try await signInService.offer(
+        guard let role = form["other"] ?? form["role"] else { throw FlowRefusal.invalidRequest("No role was chosen.") }
+        let offer = try await signInService.createPendingSession(
             role, to: choice.person, client: clientRequest.client.name, from: request.origin)
         let code = try signInService.seal.seal(
-            CodeTicket(session: offer.id, clientRequest), under: settings, until: offer.endsAt)
-        if let location = clientRequest.location(with: "code", code) {
-            return FlowPage.redirect(to: location, isFromStranger: false)
+            CodeTicket(sessionID: offer.id, clientRequest), under: settings, until: offer.endsAt)
+        if let location = clientRequest.redirectLocation(with: "code", code) {
+            return FlowPage.redirect(to: location, isUnauthenticated: false)
         }
-        return FlowPage.code(
-            FormFields.text(["state": clientRequest.state, "code": code]).base64, role: offer.role.name
+        return FlowPage.authorizationCode(
+            FormFields.encode(["state": clientRequest.state, "code": code]).base64, role: offer.role.name
         ).response()
     }
 
     func page(for refusal: FlowRefusal) -> HTTPResponse {
-        let restart = authorization.flatMap { try? restartURL($0, try settings()) }
-        return FlowPage.refusal(refusal.message, for: authorization, restart: restart).response(status: refusal.status)
+        let retryURL = authorization.flatMap { try? restartURL($0, try settings()) }
+        return FlowPage.refusal(refusal.message, for: authorization, restartURL: retryURL).response(
+            status: refusal.status)
     }
 
     /// Returns a URL that restarts the client's request at the public URL.
     private func restartURL(_ authorization: OAuthAuthorizationRequest, _ settings: SignInSettings) throws -> String {
-        "\(settings.publicUrl)\(FlowPath.authorize)?request=\(try seal(authorization, settings, seconds: Self.stateSeconds))"
+        "\(settings.publicUrl)\(FlowPath.authorize)?request=\(try sealTicket(authorization, settings, seconds: Self.stateLifetimeSeconds))"
     }
 
-    private func checkBrowser(is expected: Digest) throws(FlowRefusal) {
-        guard request.cookie(Self.browserCookie)?.sha256 == expected else {
+    private func checkBrowser(is expectedCookieDigest: Digest) throws(FlowRefusal) {
+        guard request.cookie(Self.browserCookieName)?.sha256 == expectedCookieDigest else {
             throw FlowRefusal(
                 .wrongState,
                 "This sign-in began in another browser, or cookies are blocked here. Allow them, and sign in again.")
@@ -132,10 +143,10 @@ extension FlowStep {
         HTTPHeader("Set-Cookie", "\(name)=\(value); Max-Age=\(seconds); Path=/; Secure; HttpOnly; SameSite=Lax")
     }
 
-    private static let expired = FlowRefusal(
+    private static let expiredRefusal = FlowRefusal(
         .wrongState, "This sign-in has expired, or did not begin here. Sign in again.")
 
-    private static func noRole(_ person: Person) -> FlowRefusal {
+    private static func noRoleRefusal(_ person: Person) -> FlowRefusal {
         let groups =
             person.groups.isEmpty ? "no groups" : person.groups.count == 1 ? "1 group" : "\(person.groups.count) groups"
         let names = person.groups.isEmpty ? "" : ": " + person.groups.map { "'\($0)'" }.joined(separator: ", ")
@@ -146,7 +157,7 @@ extension FlowStep {
                 + "--userinfo of 'conclave sign-in enable'. Otherwise ask for a grant ('conclave sign-in grant')."
             : "Ask an administrator to check your membership at the provider, and the grants ('conclave sign-in grant')."
         return FlowRefusal(
-            .notAdmitted,
+            .notAuthorized,
             "No role admits \(person.name). The provider sent \(groups) for you\(names). \(address) \(advice)")
     }
 }

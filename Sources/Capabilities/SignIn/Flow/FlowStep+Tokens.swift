@@ -13,7 +13,7 @@ extension FlowStep {
     /// `GET /v1/sign-in`: tells the console whether to offer sign-in. Works without a quorum.
     func describe() throws -> HTTPResponse {
         let settings = try services.state.store.signInSettings()
-        return Self.response(isFromStranger: true) { json in
+        return Self.response(isUnauthenticated: true) { json in
             json.member("enabled", settings != nil)
             guard let settings else { return }
             json.member("publicUrl", settings.publicUrl)
@@ -28,18 +28,18 @@ extension FlowStep {
         let client = try FlowClient.named(members["clientId"]?.text)
         switch members["grantType"]?.text {
         case "authorization_code":
-            let id = try await session(ofCodeIn: members, client, settings)
-            let grant = try await signInService.begin(
+            let id = try await sessionID(ofCodeIn: members, client, settings)
+            let grant = try await signInService.redeemCode(
                 id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
             return try response(grant, client, settings, idToken: idToken(grant, client, settings))
         case "refresh_token":
-            guard let id = try await session(ofRefreshTokenIn: members, client, settings, for: "RenewSignIn") else {
+            guard let id = try await sessionID(ofRefreshTokenIn: members, client, settings, for: "RenewSignIn") else {
                 throw SignInFailure.ended
             }
             let grant = try await signInService.renew(
                 id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
             return try response(grant, client, settings, idToken: nil)
-        default: throw FlowRefusal.invalid("grantType must be authorization_code or refresh_token.")
+        default: throw FlowRefusal.invalidRequest("grantType must be authorization_code or refresh_token.")
         }
     }
 
@@ -47,18 +47,18 @@ extension FlowStep {
     mutating func revoke() async throws -> HTTPResponse {
         let members = try jsonBody()
         let settings = try await currentSettings()
-        let id = try await session(
+        let id = try await sessionID(
             ofRefreshTokenIn: members, try FlowClient.named(members["clientId"]?.text), settings, for: "SignOut")
         if let id {
-            try await signInService.end(
+            try await signInService.signOut(
                 id, binding: try thumbprint(for: FlowPath.revoke, settings), from: request.origin)
         }
-        return Self.response(isFromStranger: id == nil) { _ in }
+        return Self.response(isUnauthenticated: id == nil) { _ in }
     }
 
     static func error(for refusal: FlowRefusal) -> HTTPResponse {
         let (status, type, error) = refusal.awsError
-        var response = response(isFromStranger: status < 500) { json in
+        var response = response(isUnauthenticated: status < 500) { json in
             json.member("error", error)
             json.member("message", refusal.message)
         }
@@ -72,43 +72,47 @@ extension FlowStep {
     private func jsonBody() throws(FlowRefusal) -> JSONValue {
         let body = request.body
         guard let members = try? JSONReader.read(body.utf8.span.bytes), members.kind == .object else {
-            throw .invalid("The body must be a JSON object of at most \(FlowRequest.bodyByteCountMax) bytes.")
+            throw .invalidRequest("The body must be a JSON object of at most \(FlowRequest.bodyByteCountMax) bytes.")
         }
         return members
     }
 
-    private mutating func session(ofCodeIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings)
+    private mutating func sessionID(ofCodeIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings)
         async throws -> [UInt8]
     {
         guard let text = members["code"]?.text, let redirect = members["redirectUri"]?.text,
             let verifier = members["codeVerifier"]?.text,
             (43...128).contains(verifier.utf8.count)
         else {
-            throw FlowRefusal.invalid(
+            throw FlowRefusal.invalidRequest(
                 "The request must have code, redirectUri, and a codeVerifier of 43 to 128 characters.")
         }
-        guard let code = try await open(CodeTicket.self, text, settings) else { throw SignInFailure.usedOrExpired }
-        session = (code.session, "SignIn")
-        guard code.client == client, code.redirect == redirect.sha256 else {
-            throw FlowRefusal.invalid("The code is for another client or redirect.")
+        guard let code = try await openTicket(CodeTicket.self, text, settings) else {
+            throw SignInFailure.usedOrExpired
+        }
+        auditContext = (code.sessionID, "SignIn")
+        guard code.client == client, code.redirectDigest == redirect.sha256 else {
+            throw FlowRefusal.invalidRequest("The code is for another client or redirect.")
         }
         guard code.challenge == verifier.sha256 else {
             throw FlowRefusal(
                 .wrongVerifier, "The code belongs to another sign-in: the verifier does not match. Sign in again.")
         }
-        return code.session
+        return code.sessionID
     }
 
-    private mutating func session(
+    private mutating func sessionID(
         ofRefreshTokenIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings, for action: String
     ) async throws -> [UInt8]? {
         guard let text = members["refreshToken"]?.text else {
-            throw FlowRefusal.invalid("The request must have a refreshToken.")
+            throw FlowRefusal.invalidRequest("The request must have a refreshToken.")
         }
-        guard let token = try await open(RefreshTicket.self, text, settings) else { return nil }
-        session = (token.session, action)
-        guard token.client == client else { throw FlowRefusal.invalid("The refresh token is for another client.") }
-        return token.session
+        guard let token = try await openTicket(RefreshTicket.self, text, settings) else { return nil }
+        auditContext = (token.sessionID, action)
+        guard token.client == client else {
+            throw FlowRefusal.invalidRequest("The refresh token is for another client.")
+        }
+        return token.sessionID
     }
 
     private func thumbprint(for path: String, _ settings: SignInSettings) throws(FlowRefusal) -> String {
@@ -125,8 +129,8 @@ extension FlowStep {
         let session = grant.session
         let credentials = grant.credentials
         let refreshToken = try signInService.seal.seal(
-            RefreshTicket(session: session.id, client: client), under: settings, until: session.endsAt)
-        return Self.response(isFromStranger: false) { json in
+            RefreshTicket(sessionID: session.id, client: client), under: settings, until: session.endsAt)
+        return Self.response(isUnauthenticated: false) { json in
             json.object("accessToken") { json in
                 json.member("accessKeyId", credentials.accessKeyID)
                 json.member("secretAccessKey", secretText: credentials.secret)
@@ -134,9 +138,10 @@ extension FlowStep {
             }
             json.member("tokenType", "aws_sigv4")
             json.member("expiresIn", Int64(grant.expiresIn))
-            json.member("sessionExpiresIn", session.reference.endsAt - (credentials.expiresAt - Int64(grant.expiresIn)))
+            json.member(
+                "sessionExpiresIn", session.reference.expiresAt - (credentials.expiresAt - Int64(grant.expiresIn)))
             json.member("refreshToken", refreshToken)
-            json.member("idToken", ifAny: idToken)
+            json.member("idToken", ifPresent: idToken)
         }
     }
 
@@ -163,11 +168,11 @@ extension FlowStep {
         return [#"{"alg":"none"}"#, claims, ""].map { Base64URL.encode(Array($0.utf8)) }.joined(separator: ".")
     }
 
-    private static func response(isFromStranger: Bool, _ members: (inout JSONWriter) -> Void) -> HTTPResponse {
+    private static func response(isUnauthenticated: Bool, _ members: (inout JSONWriter) -> Void) -> HTTPResponse {
         var json = JSONWriter(capacity: 4_096)
         json.object(members)
         return HTTPResponse(
             status: 200, contentType: "application/json", headers: FlowPage.commonHeaders, body: json.finish(),
-            isUnauthenticated: isFromStranger)
+            isUnauthenticated: isUnauthenticated)
     }
 }

@@ -11,9 +11,10 @@ struct FlowStep {
     let request: FlowRequest
     let services: Services
     let site: SignInSite
-    /// What the step has parsed so far, kept for the error page and the audit record in case it fails.
+    /// The client's request, once parsed. Kept for the error page in case the step fails.
     var authorization: OAuthAuthorizationRequest?
-    var session: (id: [UInt8], action: String)?
+    /// The session that the request concerns, once known, and the action to audit if the step fails.
+    var auditContext: (id: [UInt8], action: String)?
 
     var signInService: SignInService { SignInService(services) }
 
@@ -30,13 +31,14 @@ struct FlowStep {
         return try settings()
     }
 
-    func seal(_ ticket: some SignInTicket, _ settings: SignInSettings, seconds: Int64) throws -> String {
+    func sealTicket(_ ticket: some SignInTicket, _ settings: SignInSettings, seconds: Int64) throws -> String {
         try signInService.seal.seal(
             ticket, under: settings, until: services.now().adding(milliseconds: seconds * 1_000))
     }
 
-    /// - Returns: Nil if the ticket is missing or expired, or if this cluster did not seal it as that kind.
-    func open<Kind: SignInTicket>(_ kind: Kind.Type, _ text: String?, _ settings: SignInSettings) async throws -> Kind?
+    /// - Returns: Nil if the ticket is missing or expired, or if this cluster did not seal it as a `kind`.
+    func openTicket<Kind: SignInTicket>(_ kind: Kind.Type, _ text: String?, _ settings: SignInSettings) async throws
+        -> Kind?
     {
         guard let text else { return nil }
         if let ticket = signInService.seal.open(kind, text, under: settings, at: services.now()) { return ticket }
@@ -46,6 +48,6 @@ struct FlowStep {
     }
 
     private func catchUp() async throws(SignInFailure) {
-        do { try await services.handle.catchUpUnlessStalled() } catch { throw .unavailable }
+        do { try await services.stateHandle.catchUpUnlessStalled() } catch { throw .unavailable }
     }
 }

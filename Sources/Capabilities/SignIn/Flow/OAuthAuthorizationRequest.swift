@@ -25,7 +25,7 @@ enum FlowClient: UInt8, CaseIterable {
 
     static func named(_ id: String?) throws(FlowRefusal) -> Self {
         guard let client = allCases.first(where: { $0.id == id }) else {
-            throw .invalid("The client id is not that of the console or the AWS CLI.")
+            throw .invalidRequest("The client id is not that of the console or the AWS CLI.")
         }
         return client
     }
@@ -53,17 +53,19 @@ struct OAuthAuthorizationRequest: Equatable, Sendable {
             case .sameDevice: Self.isLoopback(redirectURI)
             case .crossDevice: confirmationURLs.contains(redirectURI.lowercased())
             }
-        guard isAllowed else { throw .invalid("The link would send your sign-in to an address that is not allowed.") }
+        guard isAllowed else {
+            throw .invalidRequest("The link would send your sign-in to an address that is not allowed.")
+        }
         guard query["response_type"] == "code", query["scope"] == "openid" else {
-            throw .invalid("The link must have response_type=code and scope=openid.")
+            throw .invalidRequest("The link must have response_type=code and scope=openid.")
         }
         guard let state = query["state"], state.isVisibleASCII, state.utf8.count <= Self.stateByteCountMax else {
-            throw .invalid("The link must have a state of 1 to \(Self.stateByteCountMax) ASCII characters.")
+            throw .invalidRequest("The link must have a state of 1 to \(Self.stateByteCountMax) ASCII characters.")
         }
         // "SHA-256" is AWS's name for the standard method "S256".
         guard ["SHA-256", "S256"].contains(query["code_challenge_method"]), let text = query["code_challenge"],
             let challenge = Base64URL.decode(text.utf8.span.bytes), challenge.count == Digest.byteCount
-        else { throw .invalid("The link must have a whole code_challenge, with the method SHA-256.") }
+        else { throw .invalidRequest("The link must have a whole code_challenge, with the method SHA-256.") }
         self.state = state
         self.challenge = challenge
     }
@@ -87,12 +89,12 @@ struct OAuthAuthorizationRequest: Equatable, Sendable {
 
     /// Returns the URL that delivers a result to the client; nil if the user has to paste the code. The console
     /// receives the result in the URL fragment, which never reaches proxy logs.
-    func location(with name: String, _ value: String) -> String? {
+    func redirectLocation(with name: String, _ value: String) -> String? {
         client == .crossDevice
-            ? nil : redirectURI + (client == .console ? "#" : "?") + FormFields.text([name: value, "state": state])
+            ? nil : redirectURI + (client == .console ? "#" : "?") + FormFields.encode([name: value, "state": state])
     }
 
-    var cancelLocation: String? { location(with: "error", "access_denied") }
+    var cancelLocation: String? { redirectLocation(with: "error", "access_denied") }
 
     private static func isLoopback(_ url: String) -> Bool {
         guard let port = UInt16(url.dropFirst(loopback.start.count).dropLast(loopback.end.count)), port > 0 else {

@@ -12,39 +12,39 @@ internal import State
 struct RelyingParty: Sendable {
     let settings: SignInSettings
     let services: Services
-    var secret = Secret.stored
+    var secretSource = SecretSource.stored
 
-    enum Secret {
+    enum SecretSource {
         case stored
         /// The secret for settings that are not stored yet; nil for a public client.
-        case given(String?)
+        case explicit(String?)
     }
 
     var providers: IdentityProviders { services.state.component(IdentityProviders.self) }
 
     /// Returns the URL of the provider's sign-in page.
     ///
-    /// - Parameter sealed: The sealed `state` ticket, which the provider passes back unchanged.
-    func location(for state: StateTicket, sealed: String) async throws -> String {
-        let endpoint = try Self.required(
+    /// - Parameter sealedState: The sealed `state` ticket, which the provider passes back unchanged.
+    func authorizationURL(for state: StateTicket, sealedState: String) async throws -> String {
+        let endpoint = try Self.requireEndpoint(
             try await providers.discovery(of: settings.issuer).authorizationEndpoint, "authorization_endpoint")
-        let query = FormFields.text([
+        let query = FormFields.encode([
             "response_type": "code", "client_id": settings.clientId, "redirect_uri": settings.redirectURL,
-            "scope": settings.scopes.joined(separator: " "), "state": sealed, "nonce": state.nonce,
+            "scope": settings.scopes.joined(separator: " "), "state": sealedState, "nonce": state.nonce,
             "code_challenge": Base64URL.encode(state.verifier.sha256.bytes), "code_challenge_method": "S256",
         ])
         return endpoint + (endpoint.contains("?") ? "&" : "?") + query
     }
 
     /// Redeems the provider's code and returns the verified person. The provider's tokens are not kept.
-    func person(for code: String, _ state: StateTicket) async throws -> Person {
+    func authenticate(for code: String, _ state: StateTicket) async throws -> Person {
         let discovery = try await providers.discovery(of: settings.issuer)
         let answer = try await redeem(code, verifier: state.verifier, at: discovery)
         guard answer.status == 200, let tokens = answer.json, let idToken = tokens["id_token"]?.text else {
             throw Self.refusal(answer)
         }
-        let identity = try await identity(in: idToken)
-        guard identity.claims["nonce"] == .one(state.nonce) else {
+        let identity = try await verifyIDToken(in: idToken)
+        guard identity.claims["nonce"] == .single(state.nonce) else {
             throw FlowRefusal.invalidIDToken("belongs to another sign-in: its nonce is wrong")
         }
         // If the token has an `azp`, token verification has checked only that claim. `oaud` holds the token's own
@@ -52,16 +52,17 @@ struct RelyingParty: Sendable {
         guard identity.claims["oaud"]?.texts.contains(settings.clientId) == true else {
             throw Self.refusal(.unknownAudience)
         }
-        let userinfo = settings.asksUserinfo ? try await userinfo(by: tokens["access_token"]?.text, at: discovery) : nil
+        let userinfo =
+            settings.asksUserinfo ? try await fetchUserinfo(by: tokens["access_token"]?.text, at: discovery) : nil
         return try Person(
             identity, userinfo: userinfo, settings: settings, at: services.now(), isUsed: isUsedByTrustPolicy)
     }
 
     private func isUsedByTrustPolicy(_ claim: String) -> Bool {
-        let directory = services.state.component(SignInDirectory.self)
+        let lookupCache = services.state.component(SignInLookupCache.self)
         let accounts = (try? services.identities.accountIDs().compactMap(services.identities.account)) ?? []
         return accounts.contains { account in
-            directory.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy).contains {
+            lookupCache.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy).contains {
                 $0.0.trustPolicy.lowercased().contains(":\(claim)\"")
             }
         }
@@ -69,11 +70,11 @@ struct RelyingParty: Sendable {
 
     /// Tries each ``ClientAuthentication`` until the provider accepts the client. Failed client authentication does not
     /// consume the code.
-    func redeem(_ code: String, verifier: String, at discovery: DiscoveryDocument) async throws -> ProviderAnswer {
-        let endpoint = try Self.required(discovery.tokenEndpoint, "token_endpoint")
+    func redeem(_ code: String, verifier: String, at discovery: DiscoveryDocument) async throws -> ProviderResponse {
+        let endpoint = try Self.requireEndpoint(discovery.tokenEndpoint, "token_endpoint")
         let secret = try clientSecret()
         let site = services.state.component(SignInSite.self)
-        func send(_ method: ClientAuthentication) async throws -> ProviderAnswer {
+        func send(_ method: ClientAuthentication) async throws -> ProviderResponse {
             let (authorization, fields) = method.credentials(id: settings.clientId, secret: secret)
             let form = [
                 (name: "grant_type", value: "authorization_code"), ("code", code),
@@ -83,28 +84,32 @@ struct RelyingParty: Sendable {
             return try await providers.call(
                 endpoint, of: settings.issuer, authorization: authorization, form: form + fields)
         }
-        let (first, others) = ClientAuthentication.order(
+        let (firstMethod, fallbackMethods) = ClientAuthentication.order(
             id: settings.clientId, secret: secret, discovery, lastAccepted: site.authentication(for: settings))
-        let answer = try await send(first)
+        let answer = try await send(firstMethod)
         guard Self.refusesClient(answer) else { return answer }
-        for method in others {
-            let other = try await send(method)
-            guard other.status == 200 || other.json?["error"]?.text == "invalid_grant" else { continue }
-            if other.status == 200 { site.remember(method, for: settings) }
-            return other
+        for method in fallbackMethods {
+            let fallbackAnswer = try await send(method)
+            guard fallbackAnswer.status == 200 || fallbackAnswer.json?["error"]?.text == "invalid_grant" else {
+                continue
+            }
+            if fallbackAnswer.status == 200 { site.recordAccepted(method, for: settings) }
+            return fallbackAnswer
         }
         return answer
     }
 
     private func clientSecret() throws -> String? {
-        if case .given(let text) = secret { return text }
-        guard let (current, stored) = try services.state.store.signInClient(), current.isSameClient(as: settings) else {
+        if case .explicit(let text) = secretSource { return text }
+        guard let (currentSettings, storedSecret) = try services.state.store.signInClient(),
+            currentSettings.isSameClient(as: settings)
+        else {
             throw SignInFailure.settingsChanged
         }
-        return stored?.revealed
+        return storedSecret?.unwipedString
     }
 
-    private func identity(in text: String) async throws -> WebIdentity {
+    private func verifyIDToken(in text: String) async throws -> WebIdentity {
         guard text.utf8.count <= WebIdentityToken.characterCountMax else {
             throw SignInFailure.unusableClaims(
                 "The provider's ID token is longer than \(WebIdentityToken.characterCountMax) characters. It must send fewer groups or claims."
@@ -119,12 +124,12 @@ struct RelyingParty: Sendable {
         }
     }
 
-    private func userinfo(by accessToken: String?, at discovery: DiscoveryDocument) async throws -> JSONValue {
+    private func fetchUserinfo(by accessToken: String?, at discovery: DiscoveryDocument) async throws -> JSONValue {
         guard let accessToken else {
             throw FlowRefusal.invalidProviderResponse(
                 "the token endpoint has sent no access_token, which --userinfo needs")
         }
-        let endpoint = try Self.required(discovery.userinfoEndpoint, "userinfo_endpoint")
+        let endpoint = try Self.requireEndpoint(discovery.userinfoEndpoint, "userinfo_endpoint")
         let answer = try await providers.call(endpoint, of: settings.issuer, authorization: "Bearer \(accessToken)")
         guard answer.status == 200, let claims = answer.json else {
             throw FlowRefusal.invalidProviderResponse(
@@ -135,7 +140,7 @@ struct RelyingParty: Sendable {
 
     // MARK: Refusals
 
-    /// Returns `text` only if it looks like an OAuth error code. Other text from the provider may quote a code or a
+    /// Returns `encode` only if it looks like an OAuth error code. Other text from the provider may quote a code or a
     /// secret, and is never shown.
     static func errorName(_ text: String?) -> String? {
         text.flatMap {
@@ -145,7 +150,7 @@ struct RelyingParty: Sendable {
     }
 
     /// Returns the refusal for a token endpoint response that has no ID token.
-    static func refusal(_ answer: ProviderAnswer) -> FlowRefusal {
+    static func refusal(_ answer: ProviderResponse) -> FlowRefusal {
         let error = errorName(answer.json?["error"]?.text)
         var cause = "the token endpoint answers with status \(answer.status) and \(error ?? "no id_token")"
         // Entra ID's numeric error codes, such as 53003 for Conditional Access.
@@ -160,14 +165,14 @@ struct RelyingParty: Sendable {
             return FlowRefusal(.expiredCode, "\(SignInFailure.usedOrExpired.message) \(advice)", cause: cause)
         }
         if refusesClient(answer) {
-            return .provider("The provider does not accept Conclave's client id or secret.", cause: cause)
+            return .providerFailure("The provider does not accept Conclave's client id or secret.", cause: cause)
         }
         var refusal = FlowRefusal.invalidProviderResponse(cause)
         refusal.mayBeCallersFault = answer.status == 400
         return refusal
     }
 
-    static func refusesClient(_ answer: ProviderAnswer) -> Bool {
+    static func refusesClient(_ answer: ProviderResponse) -> Bool {
         answer.status == 401 || ["invalid_client", "unauthorized_client"].contains(answer.json?["error"]?.text)
     }
 
@@ -189,7 +194,7 @@ struct RelyingParty: Sendable {
         }
     }
 
-    static func required(_ endpoint: String?, _ name: String) throws(FlowRefusal) -> String {
+    static func requireEndpoint(_ endpoint: String?, _ name: String) throws(FlowRefusal) -> String {
         guard let endpoint else { throw .invalidProviderResponse("the discovery document has no https URL as \(name)") }
         return endpoint
     }

@@ -4,7 +4,7 @@ internal import Operator
 /// Tracks consecutive sign-in failures on this node that are due to the provider or the settings. Failures that an
 /// unauthenticated caller can cause do not count.
 struct SignInFailureTracker {
-    private static let countMin = 3
+    private static let reportThreshold = 3
     /// Failures expire, because the next successful sign-in may happen on another node and so never reset them.
     private static let retention = Swift.Duration.seconds(900)
 
@@ -16,13 +16,15 @@ struct SignInFailureTracker {
         guard [.providerFailed, .invalidIDToken].contains(refusal.reason), !refusal.mayBeCallersFault,
             let cause = refusal.cause
         else { return }
-        streak = (settings, count(under: settings, at: now) + 1, cause, now)
+        streak = (settings, failureCount(under: settings, at: now) + 1, cause, now)
     }
 
     mutating func recordSuccess() { streak = nil }
 
     func findings(under settings: StoredSignInSettings, at now: ContinuousClock.Instant) -> [Finding] {
-        guard let cause = streak?.cause, count(under: settings, at: now) >= Self.countMin else { return [] }
+        guard let cause = streak?.cause, failureCount(under: settings, at: now) >= Self.reportThreshold else {
+            return []
+        }
         return [
             Finding(
                 "sign-in-failing", .warning, subject: "sign-in",
@@ -31,7 +33,7 @@ struct SignInFailureTracker {
         ]
     }
 
-    private func count(under settings: StoredSignInSettings, at now: ContinuousClock.Instant) -> Int {
+    private func failureCount(under settings: StoredSignInSettings, at now: ContinuousClock.Instant) -> Int {
         guard let streak, streak.settings == settings, now - streak.lastAt < Self.retention else { return 0 }
         return streak.count
     }

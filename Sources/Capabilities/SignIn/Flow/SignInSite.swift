@@ -6,21 +6,22 @@ internal import NIOCore
 internal import Synchronization
 internal import Telemetry
 
-/// Serves the sign-in pages and API calls under `/v1`, as `aws login` expects them. See ``FlowStep``. Thread-safe.
+/// Serves the sign-in pages and API calls under `/v1`, as `aws login` expects them. Each request is handled by a
+/// ``FlowStep``. Thread-safe.
 final class SignInSite: Site {
     private enum Route {
-        case describe, authorize, callback, choose, token, revoke
+        case describe, authorize, callback, chooseRole, token, revoke
         /// A GET of the confirmation page. The authorization code is shown only after a POST, so that a link cannot
         /// show another user's code.
-        case noCode
+        case confirmationPage
 
         init?(_ method: String, _ path: String) {
             switch (method, path) {
             case ("GET", FlowPath.description): self = .describe
             case ("GET", FlowPath.authorize): self = .authorize
             case ("GET", FlowPath.callback): self = .callback
-            case ("POST", FlowPath.authorize), ("POST", FlowPath.confirmation): self = .choose
-            case ("GET", FlowPath.confirmation): self = .noCode
+            case ("POST", FlowPath.authorize), ("POST", FlowPath.confirmation): self = .chooseRole
+            case ("GET", FlowPath.confirmation): self = .confirmationPage
             case ("POST", FlowPath.token): self = .token
             case ("POST", FlowPath.revoke): self = .revoke
             default: return nil
@@ -33,7 +34,7 @@ final class SignInSite: Site {
     private let logger: Logger
     private let redemptionLimiter = Mutex(CodeRedemptionLimiter())
     private let logLimiter = Mutex(RateLimiter())
-    let failures = Mutex(SignInFailureTracker())
+    let failureTracker = Mutex(SignInFailureTracker())
     private let acceptedAuthentication = Mutex<(settings: SignInSettings, method: ClientAuthentication)?>(nil)
     private let refusalCounts = Mutex<[FlowRefusal.Reason: Int]>([:])
 
@@ -41,7 +42,9 @@ final class SignInSite: Site {
 
     func everySecond() { redemptionLimiter.withLock { $0.removeExpiredUsage(at: .now) } }
 
-    func answer(_ request: borrowing HTTPRequest, in context: SiteContext, on eventLoop: any EventLoop) -> Answer? {
+    func answer(_ request: borrowing HTTPRequest, in context: SiteContext, on eventLoop: any EventLoop)
+        -> PendingResponse?
+    {
         guard let route = Route(request.method, request.path) else { return nil }
         let request = FlowRequest(request, knownHosts: context.knownHosts())
         return .later(eventLoop.makeFutureWithTask { await self.response(to: request, route, context.services) })
@@ -57,7 +60,7 @@ final class SignInSite: Site {
         acceptedAuthentication.withLock { $0?.settings.isSameClient(as: settings) == true ? $0?.method : nil }
     }
 
-    func remember(_ method: ClientAuthentication, for settings: SignInSettings) {
+    func recordAccepted(_ method: ClientAuthentication, for settings: SignInSettings) {
         acceptedAuthentication.withLock { $0 = (settings, method) }
     }
 
@@ -75,8 +78,8 @@ final class SignInSite: Site {
             case .describe: return try step.describe()
             case .authorize: return try await step.authorize()
             case .callback: return try await step.callback()
-            case .choose: return try await step.chooseRole()
-            case .noCode:
+            case .chooseRole: return try await step.chooseRole()
+            case .confirmationPage:
                 throw FlowRefusal(.invalidRequest, "This page shows a code only once. Run 'aws login --remote' again.")
             case .token: return try await step.token()
             case .revoke: return try await step.revoke()
@@ -95,18 +98,18 @@ final class SignInSite: Site {
         let origin = step.request.origin
         refusalCounts.withLock { $0[refusal.reason, default: 0] += 1 }
         if refusal.cause != nil, let settings = try? step.services.state.store.storedSignInSettings() {
-            failures.withLock { $0.recordFailure(refusal, under: settings, at: .now) }
+            failureTracker.withLock { $0.recordFailure(refusal, under: settings, at: .now) }
         }
-        if let cause = refusal.cause, let suppressed = logLimiter.withLock({ $0.admit(reason) }) {
+        if let cause = refusal.cause, let suppressedCount = logLimiter.withLock({ $0.admit(reason) }) {
             var metadata: Logger.Metadata = [
                 "reason": "\(reason)", "cause": "\(cause)", "from": "\(origin.address ?? "")",
             ]
-            if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
+            if suppressedCount > 0 { metadata["suppressed"] = "\(suppressedCount)" }
             logger.warning("a sign-in has failed", metadata: metadata)
         }
-        // ``SignInService`` has already audited this refusal.
-        guard refusal.reason != .notAdmitted else { return }
-        if let (id, action) = step.session,
+        // ``SignInService`` has already audited a `notAuthorized` refusal.
+        guard refusal.reason != .notAuthorized else { return }
+        if let (id, action) = step.auditContext,
             step.signInService.auditRefusal(action, ofSession: id, refusal.message, from: origin)
         {
             return

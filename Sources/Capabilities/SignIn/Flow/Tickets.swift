@@ -5,7 +5,7 @@ internal import State
 
 /// Sealed state that one sign-in step passes to the next through the browser or the client.
 protocol SignInTicket {
-    /// The label that keeps tickets of different kinds apart; see ``SignInSeal``.
+    /// The label that ``SignInSeal`` binds into the ticket, so that a ticket of one kind cannot be used as another.
     static var purpose: String { get }
 
     init(from reader: inout ByteReader) throws(DecodingFailure)
@@ -45,24 +45,24 @@ struct StateTicket: SignInTicket {
 
     let authorization: OAuthAuthorizationRequest
     /// The digest of the cookie of the browser that started the sign-in.
-    let browser: Digest
+    let cookieDigest: Digest
     private let seed: [UInt8]
 
-    init(_ authorization: OAuthAuthorizationRequest, browser: Digest) {
+    init(_ authorization: OAuthAuthorizationRequest, cookieDigest: Digest) {
         self.authorization = authorization
-        self.browser = browser
+        self.cookieDigest = cookieDigest
         seed = SecureRandom.bytes(Digest.byteCount)
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         authorization = try OAuthAuthorizationRequest(from: &reader)
-        browser = try reader.sha256()
+        cookieDigest = try reader.sha256()
         seed = try reader.bytes(Digest.byteCount)
     }
 
     func write(to bytes: inout [UInt8]) {
         authorization.write(to: &bytes)
-        bytes.write(raw: browser.bytes + seed)
+        bytes.write(raw: cookieDigest.bytes + seed)
     }
 
     /// The cluster's own PKCE verifier for its exchange with the provider.
@@ -79,24 +79,24 @@ struct RoleChoiceTicket: SignInTicket {
     static let purpose = "choice"
 
     let authorization: OAuthAuthorizationRequest
-    let browser: Digest
+    let cookieDigest: Digest
     let person: Person
 
     init(_ state: StateTicket, _ person: Person) {
         authorization = state.authorization
-        browser = state.browser
+        cookieDigest = state.cookieDigest
         self.person = person
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         authorization = try OAuthAuthorizationRequest(from: &reader)
-        browser = try reader.sha256()
+        cookieDigest = try reader.sha256()
         person = try Person(from: &reader)
     }
 
     func write(to bytes: inout [UInt8]) {
         authorization.write(to: &bytes)
-        bytes.write(raw: browser.bytes)
+        bytes.write(raw: cookieDigest.bytes)
         person.write(to: &bytes)
     }
 }
@@ -105,29 +105,29 @@ struct RoleChoiceTicket: SignInTicket {
 struct CodeTicket: SignInTicket {
     static let purpose = "code"
 
-    let session: [UInt8]
+    let sessionID: [UInt8]
     let client: FlowClient
-    let redirect: Digest
+    let redirectDigest: Digest
     let challenge: Digest
 
-    init(session: [UInt8], _ authorization: OAuthAuthorizationRequest) {
-        self.session = session
+    init(sessionID: [UInt8], _ authorization: OAuthAuthorizationRequest) {
+        self.sessionID = sessionID
         client = authorization.client
-        redirect = authorization.redirectURI.sha256
+        redirectDigest = authorization.redirectURI.sha256
         challenge = Digest(bytes32: authorization.challenge.span.bytes)
     }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        session = try reader.field()
+        sessionID = try reader.field()
         client = try reader.enumCase()
-        redirect = try reader.sha256()
+        redirectDigest = try reader.sha256()
         challenge = try reader.sha256()
     }
 
     func write(to bytes: inout [UInt8]) {
-        bytes.write(field: session)
+        bytes.write(field: sessionID)
         bytes.write(client.rawValue)
-        bytes.write(raw: redirect.bytes + challenge.bytes)
+        bytes.write(raw: redirectDigest.bytes + challenge.bytes)
     }
 }
 
@@ -135,20 +135,20 @@ struct CodeTicket: SignInTicket {
 struct RefreshTicket: SignInTicket {
     static let purpose = "refresh"
 
-    let session: [UInt8]
+    let sessionID: [UInt8]
     let client: FlowClient
 
-    init(session: [UInt8], client: FlowClient) {
-        self.session = session
+    init(sessionID: [UInt8], client: FlowClient) {
+        self.sessionID = sessionID
         self.client = client
     }
     init(from reader: inout ByteReader) throws(DecodingFailure) {
-        session = try reader.field()
+        sessionID = try reader.field()
         client = try reader.enumCase()
     }
 
     func write(to bytes: inout [UInt8]) {
-        bytes.write(field: session)
+        bytes.write(field: sessionID)
         bytes.write(client.rawValue)
     }
 }
@@ -159,12 +159,12 @@ struct ReturningUserTicket: SignInTicket {
     static let purpose = "visitor"
 
     /// The user's ``Person/sessionPrefix``.
-    let person: [UInt8]
+    let sessionPrefix: [UInt8]
 
-    init(_ person: Person) { self.person = person.sessionPrefix }
-    init(from reader: inout ByteReader) throws(DecodingFailure) { person = try reader.field() }
+    init(_ sessionPrefix: Person) { self.sessionPrefix = sessionPrefix.sessionPrefix }
+    init(from reader: inout ByteReader) throws(DecodingFailure) { sessionPrefix = try reader.field() }
 
-    func write(to bytes: inout [UInt8]) { bytes.write(field: person) }
+    func write(to bytes: inout [UInt8]) { bytes.write(field: sessionPrefix) }
 }
 
 extension String {

@@ -9,7 +9,7 @@ extension Service {
     static let consoleSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [RenewConsoleSession.self, EndConsoleSession.self],
-        writes: .afterBarrier, recorded: RecordedParameters(""), secretMembers: [], components: [])
+        writeMode: .afterBarrier, recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [])
 }
 
 /// Issues new credentials for the calling session. They keep its access key ID and issue time, so that
@@ -27,8 +27,8 @@ enum RenewConsoleSession: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
     static func isUnprivileged(_ record: AuditFields) -> Bool { true }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try call.current().map { call throws(APIError) in
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        try call.whenCurrent().map { call throws(APIError) in
             var session = try call.consoleSession()
             let now = call.services.now().millisecondsSince1970 / 1_000
             let id = call.principal.accessKeyID
@@ -39,7 +39,7 @@ enum RenewConsoleSession: Operation {
             else {
                 throw .internalFailure
             }
-            return PlainOutput { json in
+            return ClosureOutput { json in
                 json.member("AccessKeyId", credentials.accessKeyID)
                 json.member("SecretAccessKey", secretText: credentials.secret)
                 json.member("SessionToken", credentials.sessionToken)
@@ -64,7 +64,7 @@ enum EndConsoleSession: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
-        try call.current().flatMap { call throws(APIError) in
+        try call.whenCurrent().flatMap { call throws(APIError) in
             let session = try call.consoleSession()
             guard let count = try? call.services.state.store.revokedConsoleSessionCount(forAccessKeyOf: call.principal)
             else { throw .internalFailure }
@@ -73,8 +73,9 @@ enum EndConsoleSession: Operation {
                     .limitExceeded,
                     "This access key has signed out \(revokedCountMax) times within 12 hours. Deactivate it instead.")
             }
-            let limit = Timestamp(millisecondsSince1970: session.consoleExpiryMax * 1_000)
-            let command = SignInCommand.revokeConsoleSession(SignInKey.revocation(of: call.principal), until: limit)
+            let revokedUntil = Timestamp(millisecondsSince1970: session.consoleExpiryMax * 1_000)
+            let command = SignInCommand.revokeConsoleSession(
+                SignInKey.revocation(of: call.principal), until: revokedUntil)
             return try call.state.propose(Command(command)).map { outcome throws(APIError) in
                 guard outcome == .done else {
                     throw APIError(.serviceUnavailable, "The cluster cannot revoke the session right now. Try again.")
@@ -97,7 +98,7 @@ extension Call {
         guard let session = principal.session, session.isConsoleSession else {
             throw APIError(.accessDenied, "Only credentials of GetConsoleSession can call \(endpoint.operation.name).")
         }
-        _ = try services.authorizer.rights(of: self)
+        _ = try services.authorizer.permissions(of: self)
         guard let level = try? services.state.store.level() else { throw .internalFailure }
         guard level >= .v0_9 else {
             throw APIError(.invalidRequest, "This needs release 0.9.0 on all nodes. Finish the upgrade.")

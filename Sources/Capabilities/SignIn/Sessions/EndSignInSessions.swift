@@ -7,8 +7,8 @@ internal import State
 extension Service {
     static let endSignInSessions = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self],
-        writes: .afterBarrier,
-        recorded: RecordedParameters("Person Subject"), secretMembers: [], components: [])
+        writeMode: .afterBarrier,
+        recordedParameters: RecordedParameters("Person Subject"), secretMembers: [], requiredComponents: [])
 }
 
 /// Ends a person's sessions in the roles of the caller's account, and all sessions derived from them. Only an operator
@@ -45,57 +45,63 @@ enum EndSignInSessions: Operation {
         return .any
     }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try call.readOffloaded { [account = call.account, now = call.now] in try find(input, in: account, at: now, $0) }
-            .flatMap {
-                found throws(APIError) in
-                for name in found.people.values.sorted() { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
-                // Only people who were found are proposed, so an unknown name adds no row to the state.
-                return try end(Array(found.people.keys)[...], call).map {
-                    PlainOutput { json in
-                        json.member("EndedSessions", Int64(found.sessionCount))
-                        guard input.person != nil else { return }
-                        json.array("People", found.people.values.sorted()) { $0.string($1) }
-                        json.array("OtherRegions", found.otherRegions) { $0.string($1) }
-                        if let names = found.similarNames { json.array("SimilarNames", names) { $0.string($1) } }
-                    }
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        try call.readOffloaded { [account = call.account, now = call.now] in
+            try findMatches(input, in: account, at: now, $0)
+        }
+        .flatMap {
+            matches throws(APIError) in
+            for name in matches.people.values.sorted() { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
+            // Only people who were found are proposed, so an unknown name adds no row to the state.
+            return try endSessions(Array(matches.people.keys)[...], call).map {
+                ClosureOutput { json in
+                    json.member("EndedSessions", Int64(matches.sessionCount))
+                    guard input.person != nil else { return }
+                    json.array("People", matches.people.values.sorted()) { $0.string($1) }
+                    json.array("OtherRegions", matches.otherRegions) { $0.string($1) }
+                    if let names = matches.similarNames { json.array("SimilarNames", names) { $0.string($1) } }
                 }
             }
+        }
     }
 
-    private static func find(_ input: Input, in account: AccountID, at now: Timestamp, _ store: StateStore) throws
+    private static func findMatches(_ input: Input, in account: AccountID, at now: Timestamp, _ store: StateStore)
+        throws
         -> Matches
     {
-        var found = Matches(otherRegions: try store.pairedClusters().map(\.name))
+        var matches = Matches(otherRegions: try store.pairedClusters().map(\.name))
         try store.environment.read { txn in
             try store.forEachSignIn(prefix: input.subject.map(Person.sessionPrefix(ofSubject:)) ?? [], in: txn) {
                 session in
                 if session.role.account == account, now < session.endsAt,
                     input.person.map(session.person.hasName) ?? true
                 {
-                    found.people[session.person.sessionPrefix] = session.person.name
+                    matches.people[session.person.sessionPrefix] = session.person.name
                 }
                 return .continue
             }
         }
-        for prefix in found.people.keys {
-            found.sessionCount += try store.signIns(at: now, prefix: prefix) { $0.role.account == account }.count
+        for prefix in matches.people.keys {
+            matches.sessionCount += try store.signIns(at: now, prefix: prefix) { $0.role.account == account }.count
         }
-        if let name = input.person, found.people.isEmpty {
-            found.similarNames = try store.signInNames(near: name, in: account, at: now)
+        if let name = input.person, matches.people.isEmpty {
+            matches.similarNames = try store.signInNames(similarNames: name, in: account, at: now)
         }
-        return found
+        return matches
     }
 
-    private static func end(_ people: ArraySlice<[UInt8]>, _ call: Call) throws(APIError) -> Reply<Void> {
-        guard let person = people.first else { return .now(()) }
-        return try call.state.propose(Command(SignInCommand.endInAccount(person))).flatMap { outcome throws(APIError) in
+    private static func endSessions(_ sessionPrefixes: ArraySlice<[UInt8]>, _ call: Call) throws(APIError) -> Reply<
+        Void
+    > {
+        guard let sessionPrefix = sessionPrefixes.first else { return .now(()) }
+        return try call.state.propose(Command(SignInCommand.endInAccount(sessionPrefix))).flatMap {
+            outcome throws(APIError) in
             if case .failed(let failure) = outcome { throw APIError(failure) }
             // The first proposal was checked against the caller's permissions, and applying it has invalidated that
             // permit.
             var call = call
             call.state.permit = nil
-            return try end(people.dropFirst(), call)
+            return try endSessions(sessionPrefixes.dropFirst(), call)
         }
     }
 }

@@ -7,22 +7,22 @@ internal import Policies
 /// The issuers for which a trust policy admits people. A grant names its issuer, so it admits nobody once the settings
 /// name a different one.
 struct GrantedIssuers {
-    private(set) var hasCurrent = false
-    private(set) var others: Set<String> = []
+    private(set) var hasCurrentIssuer = false
+    private(set) var otherIssuers: Set<String> = []
 
     init(trustPolicy: String, current: Issuer?) {
         for statement in TrustGrant.statements(of: try? JSONReader.read(trustPolicy.utf8.span.bytes))
-        where Self.admitsPeople(statement) {
+        where Self.allowsSignIn(statement) {
             let issuers = TrustGrant.providers(of: statement).compactMap { Issuer(provider: $0)?.name }
             if issuers.isEmpty || issuers.contains(where: { $0 == current?.name }) {
-                hasCurrent = true
+                hasCurrentIssuer = true
             } else {
-                others.formUnion(issuers)
+                otherIssuers.formUnion(issuers)
             }
         }
     }
 
-    private static func admitsPeople(_ statement: JSONValue) -> Bool {
+    private static func allowsSignIn(_ statement: JSONValue) -> Bool {
         guard statement["Effect"]?.text == "Allow", case .object(let comparisons)? = statement["Condition"] else {
             return false
         }
@@ -35,20 +35,21 @@ struct GrantedIssuers {
 
 /// Summarizes the sign-in roles of all accounts by the issuers that their grants name.
 struct GrantSummary {
-    private static let shownCountMax = 10
+    private static let listedRolesMax = 10
 
-    private(set) var currentCount = 0
+    /// The number of roles that have a grant for the current issuer.
+    private(set) var currentRoleCount = 0
     /// Each entry is a role's ARN, followed by the other issuers that its grants name.
     private var staleRoles: [String] = []
 
     init(issuer: String, _ services: Services) throws {
-        let directory = services.state.component(SignInDirectory.self)
+        let lookupCache = services.state.component(SignInLookupCache.self)
         for account in try services.identities.accountIDs().compactMap(services.identities.account) {
-            for (role, _) in directory.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy) {
+            for (role, _) in lookupCache.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy) {
                 let issuers = GrantedIssuers(trustPolicy: role.trustPolicy, current: Issuer(url: issuer))
-                if issuers.hasCurrent { currentCount += 1 }
-                if !issuers.others.isEmpty {
-                    staleRoles.append("\(role.identity.arn) (\(issuers.others.sorted().joined(separator: ", ")))")
+                if issuers.hasCurrentIssuer { currentRoleCount += 1 }
+                if !issuers.otherIssuers.isEmpty {
+                    staleRoles.append("\(role.identity.arn) (\(issuers.otherIssuers.sorted().joined(separator: ", ")))")
                 }
             }
         }
@@ -57,9 +58,10 @@ struct GrantSummary {
     /// Nil if all grants are for the current issuer.
     var warning: String? {
         guard !staleRoles.isEmpty else { return nil }
-        let more = staleRoles.count > Self.shownCountMax ? " and \(staleRoles.count - Self.shownCountMax) more" : ""
-        let roles = staleRoles.sorted().prefix(Self.shownCountMax).joined(separator: ", ")
+        let overflowText =
+            staleRoles.count > Self.listedRolesMax ? " and \(staleRoles.count - Self.listedRolesMax) more" : ""
+        let roles = staleRoles.sorted().prefix(Self.listedRolesMax).joined(separator: ", ")
         return
-            "grants for another issuer admit nobody here: \(roles)\(more); run 'conclave sign-in grant' again for each, or 'revoke'"
+            "grants for another issuer admit nobody here: \(roles)\(overflowText); run 'conclave sign-in grant' again for each, or 'revoke'"
     }
 }

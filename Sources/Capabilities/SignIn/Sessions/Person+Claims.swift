@@ -17,7 +17,7 @@ extension Person {
     /// - Parameters:
     ///   - identity: The identity from an ID token whose signature and nonce are verified.
     ///   - userinfo: The response of the userinfo endpoint, if the settings enable it.
-    ///   - hasReceivedRequest: Whether a trust policy refers to a claim. Called only if not all claims can be kept.
+    ///   - isUsed: Whether a trust policy refers to a claim. Called only if not all claims can be kept.
     package init(
         _ identity: WebIdentity, userinfo: JSONValue?, settings: SignInSettings, at now: Timestamp,
         isUsed: (String) -> Bool = { _ in false }
@@ -26,28 +26,34 @@ extension Person {
         var sources = [identity.claims]
         if let userinfo {
             guard let claims = try? Claims(userinfo, audience: identity.audience),
-                claims["sub"] == .one(identity.subject)
+                claims["sub"] == .single(identity.subject)
             else {
                 throw .unusableClaims("The provider's userinfo is not about the person in its ID token.")
             }
             sources.append(claims)
         }
         let values = sources.map { source in
-            source.values.merging(source.nested.filter { !source.unreadable.contains($0.key) }) { top, _ in top }
+            source.topLevelValues.merging(source.nestedValues.filter { !source.unreadablePaths.contains($0.key) }) {
+                top, _ in top
+            }
         }
         // Treating unreadable groups as no groups would bypass a Deny.
-        let groups = settings.groupsClaim.lowercased()
-        let isUnreadable = sources.map { $0.unreadable.contains { groups == $0 || groups.hasPrefix($0 + ".") } }
+        let groupsClaim = settings.groupsClaim.lowercased()
+        let isUnreadable = sources.map {
+            $0.unreadablePaths.contains { groupsClaim == $0 || groupsClaim.hasPrefix($0 + ".") }
+        }
         // Userinfo may supply groups that did not fit into the token.
-        guard !isUnreadable.contains(true) || values.last?[groups] != nil else {
+        guard !isUnreadable.contains(true) || values.last?[groupsClaim] != nil else {
             throw .unusableClaims(
                 "The provider did not send the claim \(settings.groupsClaim) as a list of names; there may be too many groups."
             )
         }
         try self.init(
-            token: values[0], userinfo: values.dropFirst().first ?? [:], listedRoles: identity.roles,
-            unreadable: Set(sources.flatMap(\.unreadable)).filter { values.last?[$0] == nil && $0.utf8.count <= 255 }
-                .sorted(), settings: settings,
+            token: values[0], userinfo: values.dropFirst().first ?? [:], listedRoles: identity.allowedRoleARNs,
+            unreadable: Set(sources.flatMap(\.unreadablePaths)).filter {
+                values.last?[$0] == nil && $0.utf8.count <= 255
+            }
+            .sorted(), settings: settings,
             at: now, isUsed: isUsed)
     }
 
@@ -60,7 +66,7 @@ extension Person {
         unreadable: [String] = [],
         settings: SignInSettings, at now: Timestamp, isUsed: (String) -> Bool = { _ in false }
     ) throws(SignInFailure) {
-        guard case .one(let subject)? = token["sub"], (1...255).contains(subject.utf8.count) else {
+        guard case .single(let subject)? = token["sub"], (1...255).contains(subject.utf8.count) else {
             throw .unusableClaims("The provider's claim sub must have 1 to 255 bytes.")
         }
         var claims = token.merging(userinfo) { first, second in
@@ -84,29 +90,30 @@ extension Person {
         var sentName = email ?? subject
         var isUnverified = false
         if let claim = settings.nameClaim {
-            guard case .one(let text)? = claims[claim.lowercased()], !text.isEmpty else {
+            guard case .single(let text)? = claims[claim.lowercased()], !text.isEmpty else {
                 throw .unusableClaims("The provider sent no claim \(claim), which names the person here.")
             }
             // Some providers never say whether an address is verified. By choosing this claim, the operator has chosen
             // to trust such addresses.
             let isMarkedUnverified =
                 isPrivateGoogleAccount
-                || [token, userinfo].contains { ($0["email_verified"] ?? .one("true")) != .one("true") }
+                || [token, userinfo].contains { ($0["email_verified"] ?? .single("true")) != .single("true") }
             sentName = text
             isUnverified = claim.lowercased() == "email" && isMarkedUnverified && text.lowercased() != email
         }
         let name = Self.sessionName(sentName, isUnverified: isUnverified, subject: subject)
-        let unverified = Self.union(token["email"], userinfo["email"]).filter {
+        let unverifiedEmails = Self.union(token["email"], userinfo["email"]).filter {
             $0.lowercased() != email && $0.utf8.count <= 254
         }
-        claims[InternalClaim.sentName] = name == sentName || sentName.utf8.count > 255 ? nil : .one(sentName)
-        claims[InternalClaim.unverifiedAddresses] = unverified.isEmpty ? nil : .list(Array(unverified.prefix(2)))
+        claims[InternalClaim.sentName] = name == sentName || sentName.utf8.count > 255 ? nil : .single(sentName)
+        claims[InternalClaim.unverifiedAddresses] =
+            unverifiedEmails.isEmpty ? nil : .list(Array(unverifiedEmails.prefix(2)))
         claims["groups"] = groups.isEmpty ? nil : .list(groups)
-        claims["email"] = email.map { .one($0) }
-        claims["domain"] = isPrivateGoogleAccount ? nil : email?.split(separator: "@").last.map { .one(String($0)) }
+        claims["email"] = email.map { .single($0) }
+        claims["domain"] = isPrivateGoogleAccount ? nil : email?.split(separator: "@").last.map { .single(String($0)) }
         for claim in Self.discardedClaims { claims[claim] = nil }
-        let omitted = unreadable.filter { !Self.essentialClaims.contains($0) }
-        claims[InternalClaim.omittedClaims] = omitted.isEmpty ? nil : .list(omitted)
+        let omittedClaims = unreadable.filter { !Self.essentialClaims.contains($0) }
+        claims[InternalClaim.omittedClaims] = omittedClaims.isEmpty ? nil : .list(omittedClaims)
         let methods = token["amr"]?.texts ?? []
         let levels = token["acr"]?.texts ?? []
         self.init(
@@ -122,18 +129,19 @@ extension Person {
     /// Drops unused claims, largest first, until the person fits ``byteCountMax``. Their names are kept, so that a Deny
     /// that refers to one still applies.
     private mutating func omitLargeClaims(unless isUsed: (String) -> Bool) throws(SignInFailure) {
-        var excess = byteCount - Self.byteCountMax
-        guard excess > 0 else { return }
-        excess += 64
-        var omitted = claims[InternalClaim.omittedClaims]?.texts ?? []
+        var excessByteCount = byteCount - Self.byteCountMax
+        guard excessByteCount > 0 else { return }
+        excessByteCount += 64
+        var omittedClaims = claims[InternalClaim.omittedClaims]?.texts ?? []
         let sizes = claims.map { (name: $0.key, byteCount: $0.value.texts.reduce(0) { $0 + $1.utf8.count }) }
-        for (name, byteCount) in sizes.sorted(by: { $0.byteCount > $1.byteCount }).prefix(100) where excess > 0 {
+        for (name, byteCount) in sizes.sorted(by: { $0.byteCount > $1.byteCount }).prefix(100) where excessByteCount > 0
+        {
             guard !Self.essentialClaims.contains(name), !isUsed(name) else { continue }
             claims[name] = nil
-            omitted.append(name)
-            excess -= byteCount
+            omittedClaims.append(name)
+            excessByteCount -= byteCount
         }
-        claims[InternalClaim.omittedClaims] = .list(omitted)
+        claims[InternalClaim.omittedClaims] = .list(omittedClaims)
         guard byteCount <= Self.byteCountMax else {
             throw .unusableClaims(
                 "The claims that are used here are longer than \(Self.byteCountMax) bytes. The provider must send fewer groups."
@@ -148,14 +156,15 @@ extension Person {
     }
 
     private static func union(_ first: Claims.Value?, _ second: Claims.Value?) -> [String] {
-        let known = Set(first?.texts ?? [])
-        return (first?.texts ?? []) + (second?.texts ?? []).filter { !known.contains($0) }
+        let firstValues = Set(first?.texts ?? [])
+        return (first?.texts ?? []) + (second?.texts ?? []).filter { !firstValues.contains($0) }
     }
 
     /// Returns the verified email address in lower case. Only ASCII is accepted, since case folding could make other
     /// letters match someone else's address.
     private static func verifiedEmail(_ claims: [String: Claims.Value]) -> String? {
-        guard claims["email_verified"] == .one("true"), case .one(let text)? = claims["email"], text.isVisibleASCII,
+        guard claims["email_verified"] == .single("true"), case .single(let text)? = claims["email"],
+            text.isVisibleASCII,
             text.utf8.count <= 254
         else {
             return nil

@@ -40,7 +40,7 @@ package struct Person: Equatable, Sendable {
     /// in session names.
     package let name: String
     package let hasSecondFactor: Bool
-    /// See `WebIdentity.roles`.
+    /// The ARNs of the roles that the provider allows the person to assume; nil if only the trust policies decide.
     let listedRoles: [String]?
     /// The values of the condition keys `ISSUER:CLAIM`. `groups`, `email` and `domain` are derived by this type and
     /// replace any token claims with those names.
@@ -72,25 +72,26 @@ package struct Person: Equatable, Sendable {
     }
 
     /// The attributes that policies and the audit trail see.
-    package var facts: SignedInPerson {
+    package var attributes: SignedInPerson {
         var values = claims.mapValues { claim -> ContextValue in
             switch claim {
-            case .one(let text): .text(text)
+            case .single(let text): .text(text)
             case .list(let texts): .texts(texts)
             }
         }
         for claim in claims[InternalClaim.omittedClaims]?.texts ?? [] { values[claim] = .unknown }
         if let address = email ?? claims[InternalClaim.unverifiedAddresses]?.texts.first?.lowercased() {
-            values["email"] = .address(address, isVerified: email != nil)
+            values["email"] = .emailAddress(address, isVerified: email != nil)
             values["domain"] = address.split(separator: "@").last.map {
-                .address(String($0), isVerified: claims["domain"] != nil)
+                .emailAddress(String($0), isVerified: claims["domain"] != nil)
             }
         }
         // The provider may have checked the second factor long before this sign-in.
-        let milliseconds = claims["auth_time"]?.texts.first.flatMap(Double.init).flatMap {
+        let authTimeMilliseconds = claims["auth_time"]?.texts.first.flatMap(Double.init).flatMap {
             Int64(exactly: ($0 * 1_000).rounded())
         }
-        let checkedAt = min(verifiedAt, milliseconds.map { Timestamp(millisecondsSince1970: max(0, $0)) } ?? verifiedAt)
+        let checkedAt = min(
+            verifiedAt, authTimeMilliseconds.map { Timestamp(millisecondsSince1970: max(0, $0)) } ?? verifiedAt)
         return SignedInPerson(
             names: (email.map { [$0] } ?? []) + otherNames + [subject], issuer: issuer, claims: values,
             secondFactorAt: hasSecondFactor ? checkedAt : nil)
@@ -112,7 +113,7 @@ extension String {
 extension Claims.Value {
     var texts: [String] {
         switch self {
-        case .one(let text): [text]
+        case .single(let text): [text]
         case .list(let texts): texts
         }
     }

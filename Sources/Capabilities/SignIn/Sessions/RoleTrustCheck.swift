@@ -21,12 +21,12 @@ package struct RoleTrustCheck: RequestOrigin {
 
     package let role: SignInRole
     /// The part of the trust policy that applies to sign-in; nil if the policy admits nobody through sign-in.
-    package let trust: Policy?
+    package let trustPolicy: Policy?
     package let now: Timestamp
     package let region: String
-    private let trustText: String
+    private let trustPolicyText: String
     private let person: Person
-    private let facts: SignedInPerson
+    private let personAttributes: SignedInPerson
     private let origin: SignInOrigin
     private let tags: [Identities.IAMTag]
     private let resource: ResourceName
@@ -40,34 +40,36 @@ package struct RoleTrustCheck: RequestOrigin {
 
     /// - Returns: Nil if the account has no such role, or is disabled.
     package init?(
-        of person: Person, toRole name: String, in account: IdentityDirectory.Account, from origin: SignInOrigin,
+        of person: Person, toRole name: String, in account: IdentityCache.Account, from origin: SignInOrigin,
         _ settings: SignInSettings,
         _ services: Services
     ) {
-        guard !account.identities.isDisabled, let (found, policy) = account.identities.roleAndTrustPolicy(ofRole: name),
-            let resource = ResourceName(arn: found.identity.arn)
+        guard !account.identities.isDisabled,
+            let (storedRole, policy) = account.identities.roleAndTrustPolicy(ofRole: name),
+            let resource = ResourceName(arn: storedRole.identity.arn)
         else { return nil }
         role = SignInRole(
-            account: account.basis.account, id: found.identity.id, name: found.identity.name, arn: found.identity.arn)
+            account: account.basis.account, id: storedRole.identity.id, name: storedRole.identity.name,
+            arn: storedRole.identity.arn)
         let provider = settings.providerARN(account: role.account.description, partition: services.scope.partition)
         identity = Session.WebIdentity(provider: provider, subject: person.subject, audience: person.audience)
         self.person = person
         self.origin = origin
         self.resource = resource
-        trustText = found.trustPolicy
-        facts = person.facts
-        trust = policy.forSignIn
-        tags = found.tags
+        trustPolicyText = storedRole.trustPolicy
+        personAttributes = person.attributes
+        trustPolicy = policy.signInPolicy
+        tags = storedRole.tags
         now = services.now()
         region = services.scope.region
     }
 
     /// False if the provider's token lists the person's roles and this role is not among them.
-    package var isListed: Bool { person.listedRoles?.contains(role.arn) ?? true }
+    package var isAllowedByToken: Bool { person.listedRoles?.contains(role.arn) ?? true }
 
     /// The issuers besides the current one for which the role has grants.
     package var otherIssuers: [String] {
-        GrantedIssuers(trustPolicy: trustText, current: Issuer(provider: identity.provider)).others.sorted()
+        GrantedIssuers(trustPolicy: trustPolicyText, current: Issuer(provider: identity.provider)).otherIssuers.sorted()
     }
 
     package var request: AccessRequest {
@@ -75,25 +77,26 @@ package struct RoleTrustCheck: RequestOrigin {
     }
 
     var isAllowed: Bool {
-        trust != nil && isListed && CallerPolicies.none.decide(request, resourcePolicy: trust, context: value).isAllowed
+        trustPolicy != nil && isAllowedByToken
+            && CallerPolicies.none.decide(request, resourcePolicy: trustPolicy, context: value).isAllowed
     }
 
     /// Returns the value of a condition key for the trust policy.
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
-        case .known(.signIn), .known(.multiFactorAuthAge), .other: return facts.value(key, at: now)
+        case .known(.signIn), .known(.multiFactorAuthAge), .other: return personAttributes.value(key, at: now)
         case .known(.multiFactorAuthPresent): return .flag(person.hasSecondFactor)
         case .known(.roleSessionName), .known(.requestedSourceIdentity):
-            return facts.conditionValue(ofName: person.name)
+            return personAttributes.conditionValue(ofName: person.name)
         case .known(.federatedProvider): return .text(identity.provider)
         case .known(.roleAuthorizedByProvider): return .flag(person.listedRoles?.contains(role.arn) ?? false)
         case .known(.resourceAccount): return .text(role.account.description)
         case .resourceTag(let name): return tags.first { $0.key.lowercased() == name }.map { .text($0.value) }
         case .known, .principalTag, .requestTag:
-            let rights = CallerRights(
+            let permissions = CallerPermissions(
                 caller: request.caller, policies: .none, tags: [:], arn: identity.provider,
-                basis: AccessBasis(account: role.account, revision: 0))
-            return RequestFacts(call: self, rights: rights, resource: nil) { _ in nil }.value(key)
+                basis: AuthorizationRevision(account: role.account, revision: 0))
+            return RequestAttributes(call: self, permissions: permissions, resource: nil) { _ in nil }.value(key)
         }
     }
 }

@@ -6,7 +6,7 @@ package enum SignInFailure: Error, Equatable, Sendable {
     /// The provider's claims cannot be used. The explanation never quotes the provider.
     case unusableClaims(String)
     /// The role's trust policy does not admit the person, or the role is gone.
-    case notAdmitted
+    case notAuthorized
     /// The attempt or its code was used already, has expired, or was ended.
     case usedOrExpired
     /// The session has expired or was ended.
@@ -23,7 +23,7 @@ package enum SignInFailure: Error, Equatable, Sendable {
             "Sign-in is not enabled here. Use an access key, or ask an operator to run 'conclave sign-in enable'."
         case .settingsChanged: "The sign-in settings have changed meanwhile. Sign in again."
         case .unusableClaims(let cause): "\(cause) Ask an operator to check the provider's settings."
-        case .notAdmitted:
+        case .notAuthorized:
             "The role does not admit you. Ask an administrator to run 'conclave sign-in grant', or sign in with another role."
         case .usedOrExpired: "This sign-in was used already, or has expired. Sign in again."
         case .ended: "Your session has ended. Sign in again."

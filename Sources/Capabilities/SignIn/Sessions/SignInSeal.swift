@@ -24,16 +24,16 @@ package struct SignInSeal: Sendable {
     /// - Parameter purpose: A label for the kind of message. The message opens only under the same label.
     package func seal(_ message: [UInt8], for purpose: String, until expiry: Timestamp) throws(SignInFailure) -> String
     {
-        guard let current = try? store.sessionKeys().keys.current else { throw .unavailable }
+        guard let currentKey = try? store.sessionKeys().keys.current else { throw .unavailable }
         let salt = SecureRandom.bytes(Self.saltByteCount)
         let nonce = Self.nonce
         var sealed = [UInt8]()
         var plaintext = [UInt8]()
-        sealed.write(current.number)
+        sealed.write(currentKey.number)
         sealed.write(raw: salt)
         plaintext.write(expiry)
         plaintext.write(raw: message)
-        let key = key(current, salt: salt, purpose: purpose)
+        let key = deriveKey(currentKey, salt: salt, purpose: purpose)
         AESGCM.seal(plaintext.span.bytes, key: key.bytes, nonce: nonce.span.bytes, aad: RawSpan(), appendingTo: &sealed)
         return Base64URL.encode(sealed)
     }
@@ -44,10 +44,11 @@ package struct SignInSeal: Sendable {
         let parts = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             (try reader.number(UInt32.self), try reader.bytes(Self.saltByteCount), try reader.rest())
         }
-        guard let (number, salt, sealed) = parts, let master = try? store.sessionKeys().keys.key(number, at: now) else {
+        guard let (number, salt, sealed) = parts, let sessionKey = try? store.sessionKeys().keys.key(number, at: now)
+        else {
             return nil
         }
-        let key = key(master, salt: salt, purpose: purpose)
+        let key = deriveKey(sessionKey, salt: salt, purpose: purpose)
         let nonce = Self.nonce
         var plaintext: [UInt8] = []
         do {
@@ -61,10 +62,11 @@ package struct SignInSeal: Sendable {
         }
     }
 
-    private func key(_ master: SessionKeys.Key, salt: [UInt8], purpose: String) -> SecretBytes {
+    private func deriveKey(_ sessionKey: SessionKeys.Key, salt: [UInt8], purpose: String) -> SecretBytes {
         var info: [UInt8] = []
         for field in ["conclave/v1/sign-in", store.keyring.clusterID, store.scope.region, purpose] { info.write(field) }
         return HKDF.derive(
-            from: store.keyring.sessionKey(seed: master.seed), salt: salt.span.bytes, info: info.span.bytes, count: 32)
+            from: store.keyring.sessionKey(seed: sessionKey.seed), salt: salt.span.bytes, info: info.span.bytes,
+            count: 32)
     }
 }

@@ -24,9 +24,9 @@ package struct SignInService: Sendable {
         package let expiresIn: Int
     }
 
-    package static let codeMilliseconds: Int64 = 300_000
+    package static let codeLifetimeMilliseconds: Int64 = 300_000
     package static let roleCountMax = 200
-    private static let credentialSeconds: Int64 = 900
+    private static let credentialLifetimeSeconds: Int64 = 900
 
     private let services: Services
     private var store: StateStore { services.state.store }
@@ -37,25 +37,25 @@ package struct SignInService: Sendable {
 
     /// Lists the roles that admit the person, ordered by account and name. If there are none, the refusal is audited.
     ///
-    /// - Returns: At most ``roleCountMax`` roles, and whether there are more. ``offer(_:to:client:from:)`` also accepts
+    /// - Returns: At most ``roleCountMax`` roles, and whether there are more. ``createPendingSession(_:to:client:from:)`` also accepts
     ///   the unlisted ones.
     package func roles(for person: Person, from origin: SignInOrigin) async throws(SignInFailure) -> (
         roles: [SignInRole], hasMore: Bool
     ) {
         try await withCurrentSettings { settings in
             guard person.matches(settings) else { throw SignInFailure.settingsChanged }
-            let directory = services.state.component(SignInDirectory.self)
+            let lookupCache = services.state.component(SignInLookupCache.self)
             var roles: [SignInRole] = []
             for id in try services.identities.accountIDs() {
                 guard let account = try services.identities.account(id) else { continue }
-                for name in directory.roleNames(of: account) {
+                for name in lookupCache.roleNames(of: account) {
                     guard
-                        let admission = RoleTrustCheck(
+                        let trustCheck = RoleTrustCheck(
                             of: person, toRole: name, in: account, from: origin, settings, services),
-                        admission.isAllowed
+                        trustCheck.isAllowed
                     else { continue }
                     guard roles.count < Self.roleCountMax else { return (roles, true) }
-                    roles.append(admission.role)
+                    roles.append(trustCheck.role)
                 }
             }
             if roles.isEmpty { auditRefusal("SignIn", of: person, role: nil, from: origin) }
@@ -66,9 +66,9 @@ package struct SignInService: Sendable {
     /// Stores a pending session for the role that the person chose. This is the first step that stores anything, and it
     /// does so once per attempt: repeating the same choice succeeds, and a different choice is refused.
     ///
-    /// - Parameter client: See ``SignInSession/client``.
-    /// - Returns: The session, whose `id` goes into the sealed code. The code is valid until the session's `endsAt`.
-    package func offer(
+    /// - Parameter client: The display name of the client: `console` or `command line`.
+    /// - Returns: The session, whose `id` goes into the sealed code. The code is valid until the session's `expiresAt`.
+    package func createPendingSession(
         _ roleARN: String, to person: Person, client: String, from origin: SignInOrigin
     ) async throws(SignInFailure) -> SignInSession {
         try await withCurrentSettings { settings in
@@ -78,31 +78,37 @@ package struct SignInService: Sendable {
                 throw SignInFailure.usedOrExpired
             }
             let session = SignInSession(
-                person: person, role: try admit(person, to: roleARN, for: "SignIn", from: origin, settings).role,
+                person: person, role: try authorize(person, to: roleARN, for: "SignIn", from: origin, settings).role,
                 client: client,
                 address: origin.address, keyNumber: try store.sessionKeys().keys.current.number, binding: nil,
                 startedAt: now,
-                endsAt: now.adding(milliseconds: Self.codeMilliseconds))
-            if try store.signIn(session.id) == nil { try await propose(.offer(session)) }
-            guard let offer = try validSession(session.id), offer.binding == nil, offer.role == session.role else {
+                endsAt: now.adding(milliseconds: Self.codeLifetimeMilliseconds))
+            if try store.signIn(session.id) == nil { try await propose(.createPendingSession(session)) }
+            guard let pendingSession = try validSession(session.id), pendingSession.binding == nil,
+                pendingSession.role == session.role
+            else {
                 throw SignInFailure.usedOrExpired
             }
-            return offer
+            return pendingSession
         }
     }
 
     /// Redeems a session's code. A code works only once, so check the PKCE verifier and the DPoP proof first.
     ///
     /// - Parameter binding: The key thumbprint that every renewal must present.
-    package func begin(_ id: [UInt8], binding: String, from origin: SignInOrigin) async throws(SignInFailure) -> Grant {
+    package func redeemCode(_ id: [UInt8], binding: String, from origin: SignInOrigin) async throws(SignInFailure)
+        -> Grant
+    {
         try await withCurrentSettings { settings in
-            guard let offer = try validSession(id), offer.binding == nil else { throw SignInFailure.usedOrExpired }
-            let admission = try admit(offer, for: "SignIn", from: origin, settings)
-            try await propose(.begin(id, role: offer.role.id, binding: binding))
+            guard let pendingSession = try validSession(id), pendingSession.binding == nil else {
+                throw SignInFailure.usedOrExpired
+            }
+            let trustCheck = try authorize(pendingSession, for: "SignIn", from: origin, settings)
+            try await propose(.redeemCode(id, role: pendingSession.role.id, binding: binding))
             guard let session = try validSession(id), session.binding == binding else { throw SignInFailure.ended }
-            do { return try await grant(session, admission, as: "SignIn", from: origin) } catch {
+            do { return try await issueCredentials(session, trustCheck, as: "SignIn", from: origin) } catch {
                 // The client never received the session, and its code cannot be used again.
-                try? await propose(.end(id))
+                try? await propose(.endSession(id))
                 throw error
             }
         }
@@ -114,21 +120,22 @@ package struct SignInService: Sendable {
         try await withCurrentSettings { settings in
             guard let session = try validSession(id), session.binding != nil else { throw SignInFailure.ended }
             guard session.binding == binding else { throw SignInFailure.wrongBinding }
-            return try await grant(
-                session, try admit(session, for: "RenewSignIn", from: origin, settings), as: "RenewSignIn", from: origin
+            return try await issueCredentials(
+                session, try authorize(session, for: "RenewSignIn", from: origin, settings), as: "RenewSignIn",
+                from: origin
             )
         }
     }
 
     /// Signs out: ends the session, its credentials and all credentials derived from them. Succeeds if the session has
     /// already ended.
-    package func end(_ id: [UInt8], binding: String, from origin: SignInOrigin) async throws(SignInFailure) {
+    package func signOut(_ id: [UInt8], binding: String, from origin: SignInOrigin) async throws(SignInFailure) {
         try await withCurrentSettings { _ in
             guard let session = try validSession(id) else { return }
             guard session.binding == binding else { throw SignInFailure.wrongBinding }
-            try await propose(.end(id))
+            try await propose(.endSession(id))
             _ = await writeAuditRecord(
-                fields("SignOut", of: session.person, role: session.role.arn, from: origin).with(.ok))
+                auditFields("SignOut", of: session.person, role: session.role.arn, from: origin).with(.ok))
         }
     }
 
@@ -138,14 +145,14 @@ package struct SignInService: Sendable {
         -> Value
     {
         do {
-            try await services.handle.catchUpUnlessStalled()
+            try await services.stateHandle.catchUpUnlessStalled()
             guard let settings = try store.signInSettings() else { throw SignInFailure.disabled }
             return try await body(settings)
         } catch { throw error as? SignInFailure ?? .unavailable }
     }
 
     private func propose(_ command: SignInCommand) async throws {
-        switch try await services.handle.proposeAndWait(Command(command)) {
+        switch try await services.stateHandle.proposeAndWait(Command(command)) {
         case .done: break
         case .failed(.accessChanged): throw SignInFailure.usedOrExpired
         default: throw SignInFailure.unavailable
@@ -158,52 +165,54 @@ package struct SignInService: Sendable {
         return session
     }
 
-    private func admit(
+    private func authorize(
         _ session: SignInSession, for action: String, from origin: SignInOrigin, _ settings: SignInSettings
     ) throws -> RoleTrustCheck {
-        try admit(session.person, to: session.role.arn, id: session.role.id, for: action, from: origin, settings)
+        try authorize(session.person, to: session.role.arn, id: session.role.id, for: action, from: origin, settings)
     }
 
     /// - Parameter id: If given, the unique ID that the role must have.
-    private func admit(
+    private func authorize(
         _ person: Person, to arn: String, id: String? = nil, for action: String, from origin: SignInOrigin,
         _ settings: SignInSettings
     ) throws -> RoleTrustCheck {
         let account = try ResourceName(arn: arn).flatMap { AccountID($0.account) }.flatMap(services.identities.account)
         let name = String(arn.split(separator: "/").last ?? "")
-        let admission = account.flatMap {
+        let trustCheck = account.flatMap {
             RoleTrustCheck(of: person, toRole: name, in: $0, from: origin, settings, services)
         }
-        guard let admission, admission.role.arn == arn, id == nil || id == admission.role.id, admission.isAllowed else {
-            auditRefusal(action, of: person, role: id == nil ? admission?.role.arn : arn, from: origin)
-            throw SignInFailure.notAdmitted
+        guard let trustCheck, trustCheck.role.arn == arn, id == nil || id == trustCheck.role.id, trustCheck.isAllowed
+        else {
+            auditRefusal(action, of: person, role: id == nil ? trustCheck?.role.arn : arn, from: origin)
+            throw SignInFailure.notAuthorized
         }
-        return admission
+        return trustCheck
     }
 
-    private func grant(
-        _ signIn: SignInSession, _ admission: RoleTrustCheck, as action: String, from origin: SignInOrigin
+    private func issueCredentials(
+        _ signIn: SignInSession, _ trustCheck: RoleTrustCheck, as action: String, from origin: SignInOrigin
     ) async throws -> Grant {
         let now = services.now().millisecondsSince1970 / 1_000
         let reference = signIn.reference
-        guard now < reference.endsAt else { throw SignInFailure.ended }
+        guard now < reference.expiresAt else { throw SignInFailure.ended }
         var session = Session(
-            .role(id: signIn.role.id, name: signIn.role.name), name: reference.person, issuedAt: now,
-            expiresAt: min(now + Self.credentialSeconds, reference.endsAt))
+            .role(id: signIn.role.id, name: signIn.role.name), name: reference.personName, issuedAt: now,
+            expiresAt: min(now + Self.credentialLifetimeSeconds, reference.expiresAt))
         session.signIn = reference
-        session.sourceIdentity = reference.person
-        session.webIdentity = admission.identity
-        let key = AccessKeyID.make(
+        session.sourceIdentity = reference.personName
+        session.webIdentity = trustCheck.identity
+        let accessKeyID = AccessKeyID.make(
             prefix: .temporary, account: reference.account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let principal = Principal(
-            .session(session), in: reference.account, accessKeyID: key, partition: services.scope.partition)
+            .session(session), in: reference.account, accessKeyID: accessKeyID, partition: services.scope.partition)
         // Renewals count against their role's quota, like every other call by its sessions.
-        guard action == "SignIn" || services.quota.admits(principal, at: services.now()) else {
+        guard action == "SignIn" || services.quota.tryAcquire(principal, at: services.now()) else {
             throw SignInFailure.unavailable
         }
-        let credentials = try services.sessionKeys.tokens().issue(session, in: reference.account, accessKeyID: key)
-        var fields = fields(action, of: signIn.person, role: signIn.role.arn, from: origin)
-        fields.add(.issuedKey, key)
+        let credentials = try services.sessionKeys.tokens().issue(
+            session, in: reference.account, accessKeyID: accessKeyID)
+        var fields = auditFields(action, of: signIn.person, role: signIn.role.arn, from: origin)
+        fields.add(.issuedKey, accessKeyID)
         fields.add(.issuedTo, principal.arn)
         fields.add(.detail, "client=\(signIn.client)")
         guard await writeAuditRecord(fields.with(.ok)) else { throw SignInFailure.unavailable }
@@ -213,11 +222,13 @@ package struct SignInService: Sendable {
 
     // MARK: Auditing
 
-    private func fields(_ action: String, of person: Person, role: String?, from origin: SignInOrigin) -> AuditFields {
+    private func auditFields(_ action: String, of person: Person, role: String?, from origin: SignInOrigin)
+        -> AuditFields
+    {
         var fields = AuditFields(.write, action, of: "signin", ["secondFactor": "\(person.hasSecondFactor)"])
         fields.add(.callerType, "WebIdentityUser")
         fields.add(.callerName, person.name)
-        fields.add(otherNames: person.facts.names)
+        fields.add(otherNames: person.attributes.names)
         fields.add(.callerID, "\(person.issuer):\(person.audience):\(person.subject)")
         fields.add(.sourceIdentity, person.name)
         fields.add(.account, role.flatMap { ResourceName(arn: $0)?.account })
@@ -243,12 +254,12 @@ package struct SignInService: Sendable {
         _ action: String, of person: Person, role: String?, _ message: String? = nil, from origin: SignInOrigin
     ) {
         guard let recorder = services.recorder, recorder.trail.recording.isRecordingCalls else { return }
-        var fields = fields(action, of: person, role: role, from: origin).with(.denied)
+        var fields = auditFields(action, of: person, role: role, from: origin).with(.denied)
         fields.add(.errorCode, "AccessDenied")
         fields.add(
             .errorMessage,
             message ?? (role == nil ? "No role admits the person." : "The role does not admit the person."))
-        if recorder.admits(refusal: fields) { recorder.trail.recordEvent(fields) }
+        if recorder.tryChargeQuota(refusal: fields) { recorder.trail.recordEvent(fields) }
     }
 
     /// - Returns: False if the record did not reach the disk and the audit trail is in strict mode.

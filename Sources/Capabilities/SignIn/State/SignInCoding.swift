@@ -40,7 +40,7 @@ extension Person {
         bytes.write(list: claims.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }) { bytes, claim in
             bytes.write(claim.key)
             switch claim.value {
-            case .one(let text):
+            case .single(let text):
                 bytes.write(false)
                 bytes.write(text)
             case .list(let texts):
@@ -60,7 +60,7 @@ extension Person {
         hasSecondFactor = try reader.flag()
         listedRoles = try reader.optional { reader throws(DecodingFailure) in try reader.texts() }
         let list = try reader.list { reader throws(DecodingFailure) -> (String, Claims.Value) in
-            (try reader.text(), try reader.flag() ? .list(try reader.texts()) : .one(try reader.text()))
+            (try reader.text(), try reader.flag() ? .list(try reader.texts()) : .single(try reader.text()))
         }
         claims = Dictionary(list) { first, _ in first }
     }

@@ -36,14 +36,14 @@ package struct SignInSettings: Codable, Equatable, Sendable {
     /// Returns the provider's ARN as an account's trust policies spell it. The account does not need an IAM provider
     /// with that name.
     package func providerARN(account: String, partition: String) -> String {
-        "arn:\(partition):iam::\(account):oidc-provider/\(Issuer(url: issuer)?.spelling ?? issuer)"
+        "arn:\(partition):iam::\(account):oidc-provider/\(Issuer(url: issuer)?.nameAsWritten ?? issuer)"
     }
 
     /// Whether issuer and client ID are the same, so that sessions started under `other` stay valid.
     func isSameClient(as other: SignInSettings) -> Bool { issuer == other.issuer && clientId == other.clientId }
 
     /// - Parameter allowsShortSessions: Allows session limits below 15 minutes, for testing.
-    func check(allowsShortSessions: Bool) throws(OperatorError) {
+    func validate(allowsShortSessions: Bool) throws(OperatorError) {
         guard Issuer(url: issuer) != nil, issuer.hasPrefix("https://"), issuer.utf8.count <= 255 else {
             throw OperatorError(
                 "--issuer must be the provider's URL without a query, like https://login.example.org/realms/staff")
@@ -54,12 +54,12 @@ package struct SignInSettings: Codable, Equatable, Sendable {
             throw OperatorError(
                 "--public-url must be https:// and a host without a path, like https://conclave.example.org:8443")
         }
-        let words = [
+        let valuesByFlag = [
             ("--client-id", [clientId]), ("--scope", scopes), ("--groups-claim", [groupsClaim]),
             ("--name-claim", nameClaim.map { [$0] } ?? []),
             ("--mfa-amr", mfaAmr), ("--mfa-acr", mfaAcr),
         ]
-        for (flag, values) in words
+        for (flag, values) in valuesByFlag
         where values.count > 32 || values.contains(where: { !$0.isVisibleASCII || $0.utf8.count > 255 }) {
             throw OperatorError("\(flag) takes at most 32 values, each of 1 to 255 ASCII characters without blanks")
         }

@@ -19,7 +19,9 @@ extension TableDescription {
     /// Maps a ``SignInKey`` to its sealed row.
     static let signIn = TableDescription(
         "signIn", snapshotOrder: 26,
-        sweep: .sealed(.signIn) { row, key, step in key == SignInKey.settings ? try step.rewrap(settings: row) : row },
+        sweep: .sealed(.signIn) { row, key, transition in
+            key == SignInKey.settings ? try transition.rewrap(settings: row) : row
+        },
         verify: nil)
 }
 
@@ -34,19 +36,19 @@ enum SignInKey {
     /// The key prefix of ``SignInSession`` rows; the session's ID follows it.
     static let sessions: [UInt8] = [2]
 
-    /// The key of the row that stores when the operator last ended the sessions for that name, email address or `sub`.
+    /// The key of the row that stores when the operator last ended the sessions for a name, email address or `sub`.
     static func lastEnded(of name: String) -> [UInt8] { [3] + digest(name.foldedBytes) }
 
-    /// The key of the row that stores when an account last ended the sessions of the person with that
+    /// The key of the row that stores when an account last ended the sessions of a person, who is identified by
     /// ``Person/sessionPrefix``.
-    static func lastEnded(of person: [UInt8], in account: AccountID) -> [UInt8] {
-        [5] + digest(Array(account.description.utf8) + person)
+    static func lastEnded(of sessionPrefix: [UInt8], in account: AccountID) -> [UInt8] {
+        [5] + digest(Array(account.description.utf8) + sessionPrefix)
     }
 
     /// The key prefix shared by the revocations of all console sessions that were opened with the same access key as
     /// the caller's.
     static func revocationPrefix(forAccessKeyOf caller: Principal) -> [UInt8] {
-        [4] + digest(Array("\(caller.account)/\(caller.session?.key?.id ?? "")".utf8))
+        [4] + digest(Array("\(caller.account)/\(caller.session?.longTermKey?.id ?? "")".utf8))
     }
 
     /// The key of the row that marks the caller's console session as revoked. The row stores when the session would

@@ -20,28 +20,30 @@ extension StateStore {
         return (stored.settings, secret)
     }
 
-    /// Returns the sessions that are active at `now` and satisfy `isWanted`, ordered by ID.
+    /// Returns the sessions that are active at `now` and satisfy `isIncluded`, ordered by ID.
     package func signIns(
         at now: Timestamp, prefix: [UInt8] = [], after id: [UInt8]? = nil, limit: Int = .max,
-        where isWanted: (SignInSession) -> Bool
+        where isIncluded: (SignInSession) -> Bool
     ) throws -> [SignInSession] {
         let keys = try sessionKeys().keys
-        var found: [SignInSession] = []
+        var sessions: [SignInSession] = []
         try environment.read { txn in
             try forEachSignIn(prefix: prefix, after: id, in: txn) { session in
-                if session.binding != nil, session.isValid(at: now, keys), isWanted(session) { found.append(session) }
-                return found.count < limit ? .continue : .stop
+                if session.binding != nil, session.isValid(at: now, keys), isIncluded(session) {
+                    sessions.append(session)
+                }
+                return sessions.count < limit ? .continue : .stop
             }
         }
-        return found
+        return sessions
     }
 
     /// Returns the names of signed-in people that are within a few typos of `name`; nil if there are none.
-    func signInNames(near name: String, in account: AccountID?, at now: Timestamp) throws -> [String]? {
+    func signInNames(similarNames name: String, in account: AccountID?, at now: Timestamp) throws -> [String]? {
         let people = try signIns(at: now) { account ?? $0.role.account == $0.role.account }.map(\.person)
         let names = Set(people.flatMap { [$0.name, $0.email].compactMap { $0 } + $0.otherNames })
-        let near = Spelling.nearest(to: name, among: names.sorted())
-        return near.isEmpty ? nil : Array(near.prefix(5))
+        let similarNames = Spelling.nearest(to: name, among: names.sorted())
+        return similarNames.isEmpty ? nil : Array(similarNames.prefix(5))
     }
 
     func storedSignInSettings() throws -> StoredSignInSettings? {
@@ -129,8 +131,9 @@ extension SessionKeys {
     /// - Returns: Nil if the key is unknown, or was retired so long ago that no session signed with it can still be
     ///   valid.
     func key(_ number: UInt32, at now: Timestamp) -> Key? {
-        let old = retired.filter { now < $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) }.map(
-            \.key)
-        return ([current, next].compactMap { $0 } + old).first { $0.number == number }
+        let retiredKeys = retired.filter { now < $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) }
+            .map(
+                \.key)
+        return ([current, next].compactMap { $0 } + retiredKeys).first { $0.number == number }
     }
 }

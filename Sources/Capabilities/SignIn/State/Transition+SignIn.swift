@@ -7,30 +7,37 @@ extension Transition {
     static let signInsPerPersonMax = 32
 
     mutating func configureSignIn(_ stored: StoredSignInSettings?, in txn: inout WriteTransaction) throws {
-        if let old = try store.storedSignInSettings(in: txn), stored?.settings.isSameClient(as: old.settings) != true {
-            try end(try signIns(in: txn) { _ in true }, in: &txn)
+        if let previousSettings = try store.storedSignInSettings(in: txn),
+            stored?.settings.isSameClient(as: previousSettings.settings) != true
+        {
+            try deleteSessions(try signIns(in: txn) { _ in true }, in: &txn)
         }
         let key = SignInKey.settings
         guard let stored else { return try delete(tables.signIn, key: key.span.bytes, in: &txn) }
         try seal(tables.signIn, key: key.span.bytes, in: &txn, stored.write)
     }
 
-    mutating func offer(_ session: SignInSession, in txn: inout WriteTransaction) throws {
+    mutating func createPendingSignIn(_ session: SignInSession, in txn: inout WriteTransaction) throws {
         let person = session.person
         let id = session.id
         guard let settings = try store.storedSignInSettings(in: txn)?.settings, person.matches(settings),
             try !store.wasEnded(person, for: session.role.account, at: mutation.level, in: txn)
         else { throw StoreFailure.accessChanged }
-        if let first = try store.signIn(id, in: txn) {
-            guard first.binding == nil, first.role == session.role else { throw StoreFailure.accessChanged }
+        if let existingSession = try store.signIn(id, in: txn) {
+            guard existingSession.binding == nil, existingSession.role == session.role else {
+                throw StoreFailure.accessChanged
+            }
             return
         }
-        let others = try signIns(prefix: person.sessionPrefix, in: txn) { _ in true }.sorted { $0.endsAt < $1.endsAt }
-        try end(others.dropLast(Self.signInsPerPersonMax - 1), in: &txn)
+        let existingSessions = try signIns(prefix: person.sessionPrefix, in: txn) { _ in true }.sorted {
+            $0.endsAt < $1.endsAt
+        }
+        try deleteSessions(existingSessions.dropLast(Self.signInsPerPersonMax - 1), in: &txn)
         try save(session, in: &txn)
     }
 
-    mutating func beginSignIn(_ id: [UInt8], role: String, binding: String, in txn: inout WriteTransaction) throws {
+    mutating func redeemSignInCode(_ id: [UInt8], role: String, binding: String, in txn: inout WriteTransaction) throws
+    {
         guard var session = try store.signIn(id, in: txn), session.binding == nil, session.role.id == role,
             mutation.at < session.endsAt,
             let settings = try store.storedSignInSettings(in: txn)?.settings
@@ -43,30 +50,31 @@ extension Transition {
 
     mutating func endSignIn(_ id: [UInt8], in txn: inout WriteTransaction) throws {
         guard let session = try store.signIn(id, in: txn) else { return }
-        try end([Summary(session)], in: &txn)
+        try deleteSessions([Summary(session)], in: &txn)
     }
 
     mutating func endSignIns(of name: String, in txn: inout WriteTransaction) throws {
         // Match by subject, since a person's email address may have changed between two sign-ins.
-        let isAnyName = mutation.level >= .v0_10
-        let subjects = Set(
-            try signIns(in: txn) { isAnyName ? $0.person.hasName(name) : $0.person.hasVerifiedName(name) }.map(
-                \.subject))
-        try end(try signIns(in: txn) { subjects.contains($0.person.sessionPrefix) }, in: &txn)
-        // Record the time, since the person may be on the role selection page right now.
+        let matchesUnverifiedNames = mutation.level >= .v0_10
+        let sessionPrefixes = Set(
+            try signIns(in: txn) { matchesUnverifiedNames ? $0.person.hasName(name) : $0.person.hasVerifiedName(name) }
+                .map(
+                    \.sessionPrefix))
+        try deleteSessions(try signIns(in: txn) { sessionPrefixes.contains($0.person.sessionPrefix) }, in: &txn)
+        // Records the time, so that a person who is on the role selection page right now cannot start a session either.
         let key = SignInKey.lastEnded(of: name)
         let time = mutation.at
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
     }
 
-    /// - Parameter person: A ``Person/sessionPrefix``.
-    mutating func endSignInsInAccount(of person: [UInt8], in txn: inout WriteTransaction) throws {
+    /// - Parameter sessionPrefix: The person's ``Person/sessionPrefix``.
+    mutating func endSignInsInAccount(of sessionPrefix: [UInt8], in txn: inout WriteTransaction) throws {
         let account = mutation.account
         let time = mutation.at
-        try end(try signIns(prefix: person, in: txn) { $0.role.account == account }, in: &txn)
+        try deleteSessions(try signIns(prefix: sessionPrefix, in: txn) { $0.role.account == account }, in: &txn)
         // Without this row, resubmitting the role selection form would start a new session without going through the
         // provider.
-        let key = SignInKey.lastEnded(of: person, in: account)
+        let key = SignInKey.lastEnded(of: sessionPrefix, in: account)
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
     }
 
@@ -87,27 +95,27 @@ extension Transition {
     /// A session without its claims, which may be large.
     private struct Summary {
         let id: [UInt8]
-        let subject: [UInt8]
+        let sessionPrefix: [UInt8]
         let account: AccountID
         let endsAt: Timestamp
 
         init(_ session: SignInSession) {
             id = session.id
-            subject = session.person.sessionPrefix
+            sessionPrefix = session.person.sessionPrefix
             account = session.role.account
             endsAt = session.endsAt
         }
     }
 
     private func signIns(
-        prefix: [UInt8] = [], in txn: borrowing WriteTransaction, where isWanted: (SignInSession) -> Bool
+        prefix: [UInt8] = [], in txn: borrowing WriteTransaction, where isIncluded: (SignInSession) -> Bool
     ) throws -> [Summary] {
-        var found: [Summary] = []
+        var summaries: [Summary] = []
         try store.forEachSignIn(prefix: prefix, in: txn) { session in
-            if isWanted(session) { found.append(Summary(session)) }
+            if isIncluded(session) { summaries.append(Summary(session)) }
             return .continue
         }
-        return found
+        return summaries
     }
 
     private mutating func save(_ session: SignInSession, in txn: inout WriteTransaction) throws {
@@ -117,7 +125,7 @@ extension Transition {
 
     /// Deletes the sessions and increments their accounts' revisions, which invalidates cached permissions and rejects
     /// in-flight writes.
-    private mutating func end(_ sessions: [Summary], in txn: inout WriteTransaction) throws {
+    private mutating func deleteSessions(_ sessions: [Summary], in txn: inout WriteTransaction) throws {
         for session in sessions {
             let key = SignInKey.sessions + session.id
             try delete(tables.signIn, key: key.span.bytes, in: &txn)

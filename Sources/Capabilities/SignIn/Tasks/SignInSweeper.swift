@@ -23,7 +23,8 @@ struct SignInSweeper: LeaderTask {
                 index.entries(of: ExpiringRows(), before: now).prefix(Self.rowsPerSweepMax).map(\.key)
             }
             guard !keys.isEmpty else { return 0 }
-            return (try? await state.proposeAndWait(Command(SignInCommand.sweep(keys)))) == .done ? keys.count : 0
+            return (try? await state.proposeAndWait(Command(SignInCommand.removeExpiredRows(keys)))) == .done
+                ? keys.count : 0
         } catch {
             logger.warning("expired sign-in sessions cannot be listed", metadata: ["error": "\(error)"])
             return 0

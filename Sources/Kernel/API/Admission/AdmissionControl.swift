@@ -2,11 +2,12 @@ internal import Synchronization
 
 /// Divides a node's threads and memory fairly among callers, with one ``FairQueue`` per ``CostClass``. Thread-safe.
 package final class AdmissionControl: Sendable {
-    /// Called once, on any thread: with a turn if the entry may run, or with nil if it was dropped.
-    typealias Completion = @Sendable (Turn?) -> Void
+    /// Called once, on any thread: with a slot if the entry may run, or with nil if it was dropped.
+    typealias Completion = @Sendable (Slot?) -> Void
 
-    /// Permission to run one queued entry. It ends with ``finish()``, or when this object is deallocated.
-    final class Turn: Sendable {
+    /// One unit of a queue's concurrency limit, held while an entry runs. It is freed by ``finish()``, or when this
+    /// object is deallocated.
+    final class Slot: Sendable {
         private let admission: AdmissionControl
         private let cost: CostClass
         private let share: CallerShare
@@ -33,7 +34,7 @@ package final class AdmissionControl: Sendable {
 
     init(watchersMax: Int) {
         var limits = CostClass.watch.limits
-        limits.waitingCount = watchersMax
+        limits.waitingCountMax = watchersMax
         queues.withLock { [limits] in $0[.watch] = Queue(limits) }
     }
 
@@ -42,34 +43,34 @@ package final class AdmissionControl: Sendable {
     /// - Parameters:
     ///   - byteCount: The memory that the entry holds while it waits.
     ///   - completion: May be called before this method returns.
-    /// - Returns: The entry's number, or nil if the queue has no room. In that case `completion` is never called.
+    /// - Returns: The entry's ID, or nil if the queue has no room. In that case `completion` is never called.
     func enqueue(_ cost: CostClass, for share: CallerShare, byteCount: Int, _ completion: @escaping Completion)
         -> UInt64?
     {
-        let (number, started, dropped) = queues.withLock { queues in
-            let number = queues[cost, default: Queue(cost.limits)].add(
+        let (entryID, started, dropped) = queues.withLock { queues in
+            let entryID = queues[cost, default: Queue(cost.limits)].add(
                 completion, for: share, byteCount: byteCount, at: .now)
             let started = Self.startAll(in: &queues[cost, default: Queue(cost.limits)])
-            return (number, started, queues[cost]?.dropExcess(newest: share) ?? [])
+            return (entryID, started, queues[cost]?.dropExcess(newest: share) ?? [])
         }
-        for entry in started { entry.item(Turn(self, cost, entry.share)) }
-        for entry in dropped where entry.number != number { entry.item(nil) }
-        return dropped.contains { $0.number == number } ? nil : number
+        for entry in started { entry.item(Slot(self, cost, entry.share)) }
+        for entry in dropped where entry.id != entryID { entry.item(nil) }
+        return dropped.contains { $0.id == entryID } ? nil : entryID
     }
 
     /// Removes a waiting entry without calling its completion handler.
-    func cancel(_ number: UInt64, _ cost: CostClass, of share: CallerShare) {
+    func cancel(_ entryID: UInt64, _ cost: CostClass, of share: CallerShare) {
         // The entry's closure is released outside the lock.
-        _ = queues.withLock { $0[cost]?.remove(number, of: share) }
+        _ = queues.withLock { $0[cost]?.remove(entryID, of: share) }
     }
 
-    /// - Returns: A turn if the caller can start immediately; otherwise nil.
-    func turnWithoutWaiting(_ cost: CostClass, for share: CallerShare) -> Turn? {
-        queues.withLock { $0[cost, default: Queue(cost.limits)].startNow(for: share) } ? Turn(self, cost, share) : nil
+    /// - Returns: A slot if the caller can start immediately; otherwise nil.
+    func tryAcquireSlot(_ cost: CostClass, for share: CallerShare) -> Slot? {
+        queues.withLock { $0[cost, default: Queue(cost.limits)].startNow(for: share) } ? Slot(self, cost, share) : nil
     }
 
-    /// Drops the entries that have waited too long.
-    func everySecond() {
+    /// Drops the entries that have waited too long. Call it once a second.
+    func dropExpiredEntries() {
         let dropped = queues.withLock { queues in Array(queues.keys).flatMap { queues[$0]?.dropExpired(at: .now) ?? [] }
         }
         for entry in dropped { entry.item(nil) }
@@ -80,7 +81,7 @@ package final class AdmissionControl: Sendable {
             queues[cost]?.finish(share)
             return Self.startAll(in: &queues[cost, default: Queue(cost.limits)])
         }
-        for entry in started { entry.item(Turn(self, cost, entry.share)) }
+        for entry in started { entry.item(Slot(self, cost, entry.share)) }
     }
 
     private static func startAll(in queue: inout Queue) -> [Queue.Entry] {

@@ -2,37 +2,37 @@ internal import NIOCore
 internal import NIOPosix
 package import State
 
-// Each pool has one thread for each turn, so an admitted job starts at once. Dispatch queues would not do: under load
+// Each pool has one thread for each slot, so an admitted job starts at once. Dispatch queues are unsuitable: under load
 // they start threads faster than idle ones exit, until the stacks exhaust a memory limit.
 private let queryThreads = startThreadPool(for: .query)
 private let revocationThreads = startThreadPool(for: .revocation)
 
 private func startThreadPool(for cost: CostClass) -> NIOThreadPool {
-    let pool = NIOThreadPool(numberOfThreads: cost.limits.running.node)
+    let pool = NIOThreadPool(numberOfThreads: cost.limits.concurrency.node)
     pool.start()
     return pool
 }
 
 extension Call {
-    /// Runs `job` on another thread once the caller gets a turn, then continues on the call's event loop.
+    /// Runs `job` on another thread once the caller gets a slot, then continues on the call's event loop.
     ///
-    /// The job must not touch the call's audit record. Split long work into several jobs, so that other callers get
-    /// turns in between.
+    /// The job must not touch the call's audit record. Split long work into several jobs, so that other callers can run
+    /// in between.
     ///
     /// - Parameter byteCount: The memory that the job holds in addition to the call's input.
     /// - Returns: The job's result. Fails with ThrottlingException if the queue is full and the caller exceeds its
     ///   share, or if the job waits too long.
     package func offload<Value: Sendable>(
-        holding byteCount: Int = 0, _ job: @escaping @Sendable () throws -> Value
+        extraByteCount byteCount: Int = 0, _ job: @escaping @Sendable () throws -> Value
     ) throws(APIError) -> Reply<Value> {
         // An operation that offloads work must declare a cost class other than `light`.
         guard endpoint.cost != .light else { throw .internalFailure }
         let promise = eventLoop.makePromise(of: Value.self)
         let cost: CostClass = endpoint.cost == .revocation ? .revocation : .query
-        enqueue(cost, byteCount: heldByteCount + byteCount, promise) { turn in
+        enqueue(cost, byteCount: estimatedByteCount + byteCount, promise) { slot in
             (cost == .revocation ? revocationThreads : queryThreads).submit { _ in
                 let result = Result(catching: job)
-                turn.finish()
+                slot.finish()
                 promise.completeWith(result)
             }
         }
@@ -48,31 +48,33 @@ extension Call {
         }
     }
 
-    /// Whether the whole call needs a turn, rather than only the jobs that it offloads.
-    var needsTurn: Bool {
+    /// Whether the whole call needs a slot, rather than only the jobs that it offloads.
+    var needsSlot: Bool {
         switch endpoint.cost {
         case .light, .query, .revocation, .watch: false
         case .status, .scan: true
-        case .upload: uploadedMember != nil && !hasUploadTurn
+        case .upload: uploadedMember != nil && !hasUploadSlot
         }
     }
 
-    /// Runs `body` on the call's event loop once the caller gets a turn. The turn lasts until the reply is complete.
-    func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws(APIError) -> Reply<Value>) throws(APIError)
+    /// Runs `body` on the call's event loop once the caller gets a slot. The slot is held until the reply is complete.
+    func runInSlot<Value: Sendable>(_ body: @escaping @Sendable () throws(APIError) -> Reply<Value>) throws(APIError)
         -> Reply<Value>
     {
-        let before = try services.authorizer.rights(of: self)
+        let initialPermissions = try services.authorizer.permissions(of: self)
         let promise = eventLoop.makePromise(of: Value.self)
-        enqueue(endpoint.cost, byteCount: endpoint.cost == .upload ? uploadByteCount : heldByteCount, promise) { turn in
+        enqueue(endpoint.cost, byteCount: endpoint.cost == .upload ? uploadByteCount : estimatedByteCount, promise) {
+            slot in
             eventLoop.execute {
-                promise.futureResult.whenComplete { _ in turn.finish() }
+                promise.futureResult.whenComplete { _ in slot.finish() }
                 do throws(APIError) {
                     // The caller may have lost its key or a permission while it waited. If so, ``AuthorizationAttempt``
                     // authorizes the call again.
-                    let after = try services.authorizer.rights(of: self)
+                    let currentPermissions = try services.authorizer.permissions(of: self)
                     guard
                         state.permit == nil
-                            || after.basis == before.basis && after.sourceAccountBasis == before.sourceAccountBasis
+                            || currentPermissions.basis == initialPermissions.basis
+                                && currentPermissions.sourceAccountBasis == initialPermissions.sourceAccountBasis
                     else { throw .accessChanged }
                     switch try body() {
                     case .now(let value): promise.succeed(value)
@@ -86,27 +88,27 @@ extension Call {
         return .later(promise.futureResult)
     }
 
-    /// Runs `body` in a turn of class `cost`. Use it for a part of a call that is more expensive than the call's own
+    /// Runs `body` in a slot of class `cost`. Use it for a part of a call that is more expensive than the call's own
     /// class allows.
-    package func withTurn<Value>(of cost: CostClass, _ body: () async throws -> Value) async throws -> Value {
-        let promise = eventLoop.makePromise(of: AdmissionControl.Turn.self)
-        enqueue(cost, byteCount: heldByteCount, promise) { promise.succeed($0) }
-        let turn = try await promise.futureResult.get()
-        defer { turn.finish() }
+    package func withSlot<Value>(of cost: CostClass, _ body: () async throws -> Value) async throws -> Value {
+        let promise = eventLoop.makePromise(of: AdmissionControl.Slot.self)
+        enqueue(cost, byteCount: estimatedByteCount, promise) { promise.succeed($0) }
+        let slot = try await promise.futureResult.get()
+        defer { slot.finish() }
         return try await body()
     }
 
     /// The estimated memory that a waiting call holds. Parsed input takes up to eight times the size of its text (for
     /// example, a list of one-letter names). A watcher keeps only its filters.
-    private var heldByteCount: Int { 2_048 + (endpoint.cost == .watch ? 0 : 8 * bodyByteCount) }
+    private var estimatedByteCount: Int { 2_048 + (endpoint.cost == .watch ? 0 : 8 * bodyByteCount) }
 
     private func enqueue<Value: Sendable>(
         _ cost: CostClass, byteCount: Int, _ promise: EventLoopPromise<Value>,
-        start: @escaping @Sendable (AdmissionControl.Turn) -> Void
+        start: @escaping @Sendable (AdmissionControl.Slot) -> Void
     ) {
-        let number = services.admission.enqueue(cost, for: CallerShare(of: principal), byteCount: byteCount) { turn in
-            if let turn { start(turn) } else { promise.fail(APIError.throttled) }
+        let entryID = services.admission.enqueue(cost, for: CallerShare(of: principal), byteCount: byteCount) { slot in
+            if let slot { start(slot) } else { promise.fail(APIError.throttled) }
         }
-        if number == nil { promise.fail(APIError.throttled) }
+        if entryID == nil { promise.fail(APIError.throttled) }
     }
 }

@@ -28,24 +28,28 @@ extension CostClass {
     /// cannot exhaust the node's.
     var limits: QueueLimits {
         switch self {
-        case .light: QueueLimits(running: (0, 0, 0), waitingCount: 0, waitingByteCount: 0, timeout: nil)
+        case .light: QueueLimits(concurrency: (0, 0, 0), waitingCountMax: 0, waitingBytesMax: 0, timeout: nil)
         case .query:
             QueueLimits(
-                running: (Self.coreCount, Self.coreCount + 1, Self.coreCount + 2), waitingCount: 32_768,
-                waitingByteCount: 64 << 20,
+                concurrency: (Self.coreCount, Self.coreCount + 1, Self.coreCount + 2), waitingCountMax: 32_768,
+                waitingBytesMax: 64 << 20,
                 timeout: .seconds(5))
         case .revocation:
-            QueueLimits(running: (1, 2, 4), waitingCount: 1_024, waitingByteCount: 16 << 20, timeout: .seconds(20))
-        // A watcher stays queued for the whole call and never runs. The `watchers-max` setting supplies `waitingCount`.
-        case .watch: QueueLimits(running: (0, 0, 0), waitingCount: 0, waitingByteCount: 128 << 20, timeout: nil)
+            QueueLimits(
+                concurrency: (1, 2, 4), waitingCountMax: 1_024, waitingBytesMax: 16 << 20, timeout: .seconds(20))
+        // A watcher stays queued for the whole call and never runs. The `watchers-max` setting supplies
+        // `waitingCountMax`.
+        case .watch: QueueLimits(concurrency: (0, 0, 0), waitingCountMax: 0, waitingBytesMax: 128 << 20, timeout: nil)
         case .status:
-            QueueLimits(running: (8, 16, 256), waitingCount: 1_024, waitingByteCount: 16 << 20, timeout: .seconds(10))
+            QueueLimits(
+                concurrency: (8, 16, 256), waitingCountMax: 1_024, waitingBytesMax: 16 << 20, timeout: .seconds(10))
         case .scan:
-            QueueLimits(running: (2, 4, 16), waitingCount: 256, waitingByteCount: 16 << 20, timeout: .seconds(10))
+            QueueLimits(concurrency: (2, 4, 16), waitingCountMax: 256, waitingBytesMax: 16 << 20, timeout: .seconds(10))
         // The server has memory for three maximum-size uploads, so one caller holds at most two thirds of that memory.
         case .upload:
             QueueLimits(
-                running: (1, 2, 3), waitingCount: 64, waitingByteCount: HTTPLimits.uploadBytesMax, timeout: .seconds(30)
+                concurrency: (1, 2, 3), waitingCountMax: 64, waitingBytesMax: HTTPLimits.uploadBytesMax,
+                timeout: .seconds(30)
             )
         }
     }

@@ -15,16 +15,16 @@ extension CallerShare {
         let isRoot = principal.isRoot || session?.source == .federatedUser(of: nil)
         self.init(
             account: principal.account,
-            caller: session?.signIn.map { "person \($0.person)" } ?? (isRoot ? "root" : principal.ownerID))
+            caller: session?.signIn.map { "person \($0.personName)" } ?? (isRoot ? "root" : principal.ownerID))
     }
 }
 
 struct QueueLimits: Sendable {
     /// The maximum number of entries that run concurrently, per caller, per account and per node.
-    let running: (caller: Int, account: Int, node: Int)
+    let concurrency: (caller: Int, account: Int, node: Int)
     /// The limit on all waiting entries combined. One caller may use all of it while no other caller is waiting.
-    var waitingCount: Int
-    let waitingByteCount: Int
+    var waitingCountMax: Int
+    let waitingBytesMax: Int
     /// How long an entry may wait; nil for no limit.
     let timeout: Duration?
 }
@@ -33,7 +33,7 @@ struct QueueLimits: Sendable {
 /// newest entries of the heaviest caller in the heaviest account. It reads no clock and takes no lock.
 struct FairQueue<Item> {
     struct Entry {
-        let number: UInt64
+        let id: UInt64
         let share: CallerShare
         let byteCount: Int
         let addedAt: ContinuousClock.Instant
@@ -41,13 +41,13 @@ struct FairQueue<Item> {
     }
 
     private struct Usage {
-        var running = 0
+        var runningCount = 0
         var waitingCount = 0
         var waitingByteCount = 0
-        /// The value of `counter` at the last turn. The lowest value is served next.
-        var lastTurn: UInt64 = 0
+        /// The value of `sequenceNumber` when an entry last started. The lowest value is served next.
+        var lastServed: UInt64 = 0
 
-        var isIdle: Bool { running == 0 && waitingCount == 0 }
+        var isIdle: Bool { runningCount == 0 && waitingCount == 0 }
 
         mutating func updateWaiting(_ entry: Entry, _ sign: Int) {
             waitingCount += sign
@@ -69,30 +69,32 @@ struct FairQueue<Item> {
     var limits: QueueLimits
     private var total = Usage()
     private var accounts: [String: Account] = [:]
-    /// The source of sequence numbers for entries and turns.
-    private var counter: UInt64 = 0
+    /// The source of entry IDs and of the round-robin order.
+    private var sequenceNumber: UInt64 = 0
 
     init(_ limits: QueueLimits) { self.limits = limits }
 
     /// Adds a waiting entry. Call ``startNext()`` and ``dropExcess(newest:)`` afterwards.
     mutating func add(_ item: Item, for share: CallerShare, byteCount: Int, at now: ContinuousClock.Instant) -> UInt64 {
         let (account, caller) = register(share)
-        counter += 1
-        let entry = Entry(number: counter, share: share, byteCount: byteCount, addedAt: now, item: item)
+        sequenceNumber += 1
+        let entry = Entry(id: sequenceNumber, share: share, byteCount: byteCount, addedAt: now, item: item)
         caller.waiting.append(entry)
         updateWaiting(entry, 1, account, caller)
-        return entry.number
+        return entry.id
     }
 
     /// Dequeues the next entry, if the limits allow one to run. Call ``finish(_:)`` when its work is done.
     mutating func startNext() -> Entry? {
-        guard total.waitingCount > 0, total.running < limits.running.node else { return nil }
-        let ready = accounts.values.filter { $0.usage.waitingCount > 0 && $0.usage.running < limits.running.account }
-        for account in ready.sorted(by: { $0.usage.lastTurn < $1.usage.lastTurn }) {
+        guard total.waitingCount > 0, total.runningCount < limits.concurrency.node else { return nil }
+        let readyAccounts = accounts.values.filter {
+            $0.usage.waitingCount > 0 && $0.usage.runningCount < limits.concurrency.account
+        }
+        for account in readyAccounts.sorted(by: { $0.usage.lastServed < $1.usage.lastServed }) {
             let callers = account.callers.values.lazy.filter { [limits] in
-                !$0.waiting.isEmpty && $0.usage.running < limits.running.caller
+                !$0.waiting.isEmpty && $0.usage.runningCount < limits.concurrency.caller
             }
-            guard let caller = callers.min(by: { $0.usage.lastTurn < $1.usage.lastTurn }),
+            guard let caller = callers.min(by: { $0.usage.lastServed < $1.usage.lastServed }),
                 let entry = caller.waiting.popFirst()
             else { continue }
             // Copy the slice now and then, because it keeps already dequeued elements alive.
@@ -104,14 +106,14 @@ struct FairQueue<Item> {
         return nil
     }
 
-    /// Takes a turn without queueing.
+    /// Takes a slot without queueing.
     ///
     /// - Returns: False if the limits allow nothing more to run for this share.
     mutating func startNow(for share: CallerShare) -> Bool {
         let (account, caller) = register(share)
         defer { removeIfIdle(share) }
-        guard total.running < limits.running.node, account.usage.running < limits.running.account,
-            caller.usage.running < limits.running.caller
+        guard total.runningCount < limits.concurrency.node, account.usage.runningCount < limits.concurrency.account,
+            caller.usage.runningCount < limits.concurrency.caller
         else { return false }
         start(account, caller)
         return true
@@ -119,21 +121,21 @@ struct FairQueue<Item> {
 
     mutating func finish(_ share: CallerShare) {
         guard let account = accounts[share.account], let caller = account.callers[share.caller] else { return }
-        total.running -= 1
-        account.usage.running -= 1
-        caller.usage.running -= 1
+        total.runningCount -= 1
+        account.usage.runningCount -= 1
+        caller.usage.runningCount -= 1
         removeIfIdle(share)
     }
 
     /// - Returns: The removed entry, or nil if it is no longer waiting.
-    mutating func remove(_ number: UInt64, of share: CallerShare) -> Entry? {
+    mutating func remove(_ entryID: UInt64, of share: CallerShare) -> Entry? {
         guard let account = accounts[share.account], let caller = account.callers[share.caller] else { return nil }
         var range = caller.waiting.indices
         while range.count > 1 {
             let middle = range.lowerBound + range.count / 2
-            range = caller.waiting[middle].number <= number ? middle..<range.upperBound : range.lowerBound..<middle
+            range = caller.waiting[middle].id <= entryID ? middle..<range.upperBound : range.lowerBound..<middle
         }
-        guard let index = range.first, caller.waiting[index].number == number else { return nil }
+        guard let index = range.first, caller.waiting[index].id == entryID else { return nil }
         let entry = caller.waiting.remove(at: index)
         updateWaiting(entry, -1, account, caller)
         removeIfIdle(share)
@@ -146,9 +148,9 @@ struct FairQueue<Item> {
     ///   not keep evicting each other's entries.
     mutating func dropExcess(newest: CallerShare) -> [Entry] {
         var dropped: [Entry] = []
-        while total.waitingCount > limits.waitingCount || total.waitingByteCount > limits.waitingByteCount {
+        while total.waitingCount > limits.waitingCountMax || total.waitingByteCount > limits.waitingBytesMax {
             let size: (Usage) -> Int =
-                total.waitingByteCount > limits.waitingByteCount ? { $0.waitingByteCount } : { $0.waitingCount }
+                total.waitingByteCount > limits.waitingBytesMax ? { $0.waitingByteCount } : { $0.waitingCount }
             func rank(_ usage: Usage, isNewest: Bool) -> (Int, Int) { (size(usage), isNewest ? 1 : 0) }
             let account = accounts.max {
                 rank($0.value.usage, isNewest: $0.key == newest.account)
@@ -158,7 +160,7 @@ struct FairQueue<Item> {
                 rank($0.value.usage, isNewest: $0.key == newest.caller)
                     < rank($1.value.usage, isNewest: $1.key == newest.caller)
             }
-            guard let last = caller?.value.waiting.last, let entry = remove(last.number, of: last.share) else { break }
+            guard let last = caller?.value.waiting.last, let entry = remove(last.id, of: last.share) else { break }
             dropped.append(entry)
         }
         return dropped
@@ -169,20 +171,20 @@ struct FairQueue<Item> {
         let expired = accounts.values.flatMap(\.callers.values).flatMap {
             $0.waiting.prefix { now - $0.addedAt >= timeout }
         }
-        return expired.compactMap { remove($0.number, of: $0.share) }
+        return expired.compactMap { remove($0.id, of: $0.share) }
     }
 
     /// Finds or creates the share's account and caller. New ones join at the end of the round-robin order.
     private mutating func register(_ share: CallerShare) -> (Account, Caller) {
         let account = accounts[share.account] ?? Account()
         let caller = account.callers[share.caller] ?? Caller()
-        counter += 1
+        sequenceNumber += 1
         if account.usage.isIdle {
-            account.usage.lastTurn = counter
+            account.usage.lastServed = sequenceNumber
             accounts[share.account] = account
         }
         if caller.usage.isIdle {
-            caller.usage.lastTurn = counter
+            caller.usage.lastServed = sequenceNumber
             account.callers[share.caller] = caller
         }
         return (account, caller)
@@ -195,12 +197,12 @@ struct FairQueue<Item> {
     }
 
     private mutating func start(_ account: Account, _ caller: Caller) {
-        counter += 1
-        total.running += 1
-        account.usage.running += 1
-        account.usage.lastTurn = counter
-        caller.usage.running += 1
-        caller.usage.lastTurn = counter
+        sequenceNumber += 1
+        total.runningCount += 1
+        account.usage.runningCount += 1
+        account.usage.lastServed = sequenceNumber
+        caller.usage.runningCount += 1
+        caller.usage.lastServed = sequenceNumber
     }
 
     private mutating func updateWaiting(_ entry: Entry, _ sign: Int, _ account: Account, _ caller: Caller) {

@@ -11,13 +11,13 @@ package final class ThrottledCallers: Sendable {
         package let name: String
         /// The action of the most recently throttled call.
         package fileprivate(set) var action: String
-        package fileprivate(set) var count = 0
+        package fileprivate(set) var throttledCount = 0
         fileprivate let firstThrottledAt: ContinuousClock.Instant
         fileprivate var lastThrottledAt: ContinuousClock.Instant
     }
 
     /// Throttling counts as persistent after this long, and as ended after a gap of this length.
-    private static let period = Swift.Duration.seconds(10)
+    private static let persistenceThreshold = Swift.Duration.seconds(10)
     private static let countMax = 4_096
 
     private let callers = Mutex<[CallerShare: Caller]>([:])
@@ -26,7 +26,9 @@ package final class ThrottledCallers: Sendable {
         guard principal.kind != .anonymous, let account = AccountID(principal.account) else { return }
         let share = CallerShare(of: principal)
         callers.withLock { callers in
-            if let known = callers[share], now - known.lastThrottledAt > Self.period { callers[share] = nil }
+            if let previous = callers[share], now - previous.lastThrottledAt > Self.persistenceThreshold {
+                callers[share] = nil
+            }
             guard callers[share] != nil || callers.count < Self.countMax else { return }
             var caller =
                 callers[share]
@@ -34,7 +36,7 @@ package final class ThrottledCallers: Sendable {
                     account: account, name: Self.name(of: principal, partition), action: action, firstThrottledAt: now,
                     lastThrottledAt: now)
             caller.action = action
-            caller.count += 1
+            caller.throttledCount += 1
             caller.lastThrottledAt = now
             callers[share] = caller
         }
@@ -43,15 +45,16 @@ package final class ThrottledCallers: Sendable {
     /// Returns the persistently throttled callers, the most throttled first.
     package func persistentlyThrottled(at now: ContinuousClock.Instant = .now) -> [Caller] {
         callers.withLock { callers in
-            callers = callers.filter { now - $0.value.lastThrottledAt <= Self.period }
-            return callers.values.filter { $0.lastThrottledAt - $0.firstThrottledAt >= Self.period }.sorted {
-                $0.count > $1.count
-            }
+            callers = callers.filter { now - $0.value.lastThrottledAt <= Self.persistenceThreshold }
+            return callers.values.filter { $0.lastThrottledAt - $0.firstThrottledAt >= Self.persistenceThreshold }
+                .sorted {
+                    $0.throttledCount > $1.throttledCount
+                }
         }
     }
 
     private static func name(of principal: Principal, _ partition: String) -> String {
-        if let person = principal.session?.signIn?.person { return person }
+        if let person = principal.session?.signIn?.personName { return person }
         guard case .role(_, let role)? = principal.session?.source else { return principal.arn }
         return "arn:\(partition):iam::\(principal.account):role/\(role)"
     }

@@ -5,21 +5,24 @@ package import Policies
 /// Evaluates policies for one caller and one resource, for any number of actions.
 package struct AccessCheck {
     private let resource: Resource
-    private let facts: RequestFacts<Call>
+    private let attributes: RequestAttributes<Call>
     private let name: ResourceName
     private let displayName: String?
     private let customDecision: ((Action) throws(APIError) -> Decision)?
     /// The resource-based policy.
     package var policy: Policy?
 
-    /// - Parameter input: See ``Operation/condition(_:of:)``.
-    package init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ input: @escaping ConditionValues)
+    /// - Parameter inputConditions: Returns the values of the condition keys that come from the operation's input.
+    package init(
+        _ call: Call, _ permissions: CallerPermissions, on resource: Resource,
+        _ inputConditions: @escaping ConditionValues
+    )
         throws(APIError)
     {
-        try self.init(call, rights, on: resource, try Self.describe(resource, call, rights, input))
+        try self.init(call, permissions, on: resource, try Self.describe(resource, call, permissions, inputConditions))
     }
 
-    init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ description: ResourceDescription)
+    init(_ call: Call, _ permissions: CallerPermissions, on resource: Resource, _ description: ResourceDescription)
         throws(APIError)
     {
         guard let name = description.name else { throw .invalidName }
@@ -27,32 +30,40 @@ package struct AccessCheck {
         self.name = name
         displayName = description.displayName
         policy = description.policy
-        customDecision = description.decide
-        facts = RequestFacts(call: call, rights: rights, resource: description.facts, input: description.conditions)
+        customDecision = description.customDecision
+        attributes = RequestAttributes(
+            call: call, permissions: permissions, resource: description.attributes,
+            inputConditions: description.conditions)
     }
 
     private static func describe(
-        _ resource: Resource, _ call: Call, _ rights: CallerRights, _ input: @escaping ConditionValues
+        _ resource: Resource, _ call: Call, _ permissions: CallerPermissions,
+        _ inputConditions: @escaping ConditionValues
     ) throws(APIError) -> ResourceDescription {
         let account = call.principal.account
         switch resource {
-        case .any: return ResourceDescription(name: .any(in: account), displayName: nil, conditions: input)
-        case .other(let resource): return try resource.describe(call, rights, input: input)
-        case .identity(let arn, let shown):
-            let identities = try call.services.identities.current(call.account)?.identities
+        case .any: return ResourceDescription(name: .any(in: account), displayName: nil, conditions: inputConditions)
+        case .capability(let resource):
+            return try resource.describe(call, permissions, inputConditions: inputConditions)
+        case .identity(let arn, let displayName):
+            let identities = try call.services.identities.currentAccount(call.account)?.identities
             let identity = identities?.resourceAttributes(of: arn)
             return ResourceDescription(
                 name: arn == "*" ? .any(in: account) : name(ofIdentity: identity?.arn ?? arn, owner: account),
-                displayName: shown,
+                displayName: displayName,
                 conditions: { key in
-                    guard case .text(let text)? = input(key) else { return input(key) ?? identity?.condition(key) }
+                    guard case .text(let text)? = inputConditions(key) else {
+                        return inputConditions(key) ?? identity?.condition(key)
+                    }
                     return .text(identities?.canonicalARN(policy: text) ?? text)
                 })
         case .renamed(let arn, let newName, let newPath):
-            let identity = try call.services.identities.current(call.account)?.identities.resourceAttributes(of: arn)
-            let new = renamed(identity?.arn ?? arn, to: newName, path: newPath)
+            let identity = try call.services.identities.currentAccount(call.account)?.identities.resourceAttributes(
+                of: arn)
+            let newARN = renamedARN(identity?.arn ?? arn, to: newName, path: newPath)
             return ResourceDescription(
-                name: ResourceName(arn: new), displayName: new, conditions: { input($0) ?? identity?.condition($0) })
+                name: ResourceName(arn: newARN), displayName: newARN,
+                conditions: { inputConditions($0) ?? identity?.condition($0) })
         }
     }
 
@@ -67,7 +78,7 @@ package struct AccessCheck {
     /// Returns `arn` with its name or path replaced.
     ///
     /// - Parameter arn: For example, `arn:aws:iam::123456789012:user/path/name`.
-    private static func renamed(_ arn: String, to name: String?, path: String?) -> String {
+    private static func renamedARN(_ arn: String, to name: String?, path: String?) -> String {
         guard let pathStart = arn.firstIndex(of: "/"), let nameStart = arn.lastIndex(of: "/").map(arn.index(after:))
         else { return arn }
         return "\(arn[..<pathStart])\(path ?? String(arn[pathStart..<nameStart]))\(name ?? String(arn[nameStart...]))"
@@ -82,11 +93,12 @@ package struct AccessCheck {
 
     /// Returns AWS's access-denied message, or nil if the action is allowed.
     package func refusal(of action: Action) throws(APIError) -> String? {
-        let principal = facts.call.principal
+        let principal = attributes.call.principal
         guard !isLockoutExemption(action),
             let refusal = try decide(action).refusal(of: action, to: principal.arn, on: displayName)
         else { return nil }
-        return facts.call.services.authorizer.runnerSessions?.clarify(refusal, of: action, to: principal) ?? refusal
+        return attributes.call.services.authorizer.runnerSessions?.clarify(refusal, of: action, to: principal)
+            ?? refusal
     }
 
     /// - Throws: AccessDeniedException with AWS's message.
@@ -96,12 +108,12 @@ package struct AccessCheck {
 
     private func decide(_ action: Action) throws(APIError) -> Decision {
         if let customDecision { return try customDecision(action) }
-        let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
-        return facts.rights.policies.decide(request, resourcePolicy: policy) { facts.value($0) }
+        let request = AccessRequest(caller: attributes.permissions.caller, action: action, resource: name)
+        return attributes.permissions.policies.decide(request, resourcePolicy: policy) { attributes.value($0) }
     }
 
     private func isLockoutExemption(_ action: Action) -> Bool {
-        guard case .other(let resource) = resource else { return false }
-        return resource.isLockoutExemption(action, of: facts.call.principal, name)
+        guard case .capability(let resource) = resource else { return false }
+        return resource.isLockoutExemption(action, of: attributes.call.principal, name)
     }
 }

@@ -6,7 +6,7 @@ internal import State
 /// The permissions that a caller needs for a call.
 package struct AccessRequirement: Sendable {
     package let action: Action
-    /// The permissions required besides the operation's action. See ``Operation/additionalPermissions(_:_:)``.
+    /// The permissions required besides the operation's action, from ``Operation/additionalPermissions(_:_:)``.
     package var additionalPermissions: [RequiredPermission] = []
     /// Returns the request's value for a policy condition key. See ``Operation/condition(_:of:)``.
     var condition: @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
@@ -19,20 +19,22 @@ package struct AccessRequirement: Sendable {
     /// it names.
     ///
     /// - Throws: AccessDeniedException.
-    package func require(of rights: CallerRights, _ call: Call) throws(APIError) {
-        try require(of: rights, on: call.resource, call)
+    package func require(of permissions: CallerPermissions, _ call: Call) throws(APIError) {
+        try require(of: permissions, on: call.resource, call)
     }
 
     /// Like ``require(of:_:)``, but with the call's resource already looked up.
-    package func require(of rights: CallerRights, on resource: Resource, _ call: Call) throws(APIError) {
-        let check = try AccessCheck(call, rights, on: resource, condition)
+    package func require(of permissions: CallerPermissions, on resource: Resource, _ call: Call) throws(APIError) {
+        let check = try AccessCheck(call, permissions, on: resource, condition)
         try check.require(action)
         for permission in additionalPermissions {
-            let other =
-                if let resource = permission.resource { try AccessCheck(call, rights, on: resource, condition) } else {
+            let permissionCheck =
+                if let resource = permission.resource {
+                    try AccessCheck(call, permissions, on: resource, condition)
+                } else {
                     check
                 }
-            try other.require(Action(permission.action))
+            try permissionCheck.require(Action(permission.action))
         }
     }
 }
@@ -54,21 +56,21 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
     func run() throws(APIError) -> Reply<Value> {
         // Read the indexes before any state that authorization depends on. If they are the same at the end, that state
         // has not changed.
-        let index = authorizer.applier.accessIndex
-        let accountIndex = authorizer.applier.accountIndex
-        return try caughtUp(call).flatMap { call throws(APIError) in
+        let permissionChangeIndex = authorizer.applier.permissionChangeIndex
+        let accountChangeIndex = authorizer.applier.accountChangeIndex
+        return try waitForPermissionChanges(call).flatMap { call throws(APIError) in
             try Reply.result { () throws(APIError) in try authorize(call) }.flatMap { decision throws(APIError) in
                 switch decision {
-                case .success(let allowed):
-                    return try Reply.result { () throws(APIError) in try body(allowed) }.flatMap {
+                case .success(let authorizedCall):
+                    return try Reply.result { () throws(APIError) in try body(authorizedCall) }.flatMap {
                         result throws(APIError) in
-                        try conclude(result, allowed, since: index)
+                        try revalidate(result, authorizedCall, since: permissionChangeIndex)
                     }
                 case .failure(let denial):
                     // A permission that moves from one policy to another is never absent. But the caller's policies may
                     // have been read before the move and the resource's policy after it, so retry if an account has
                     // changed.
-                    guard authorizer.applier.accountIndex != accountIndex else { throw denial }
+                    guard authorizer.applier.accountChangeIndex != accountChangeIndex else { throw denial }
                     return try retry(insteadOf: denial)
                 }
             }
@@ -85,25 +87,32 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
             guard error == .accessChanged || !error.isServerFault else { throw error }
             return try run()
         }
-        var first = self
-        first.requirement.isOptimistic = true
+        var optimisticAttempt = self
+        optimisticAttempt.requirement.isOptimistic = true
         do throws(APIError) {
-            return try first.authorize(call).flatMap(body).recover { try fallBack(after: APIError($0)) }
+            return try optimisticAttempt.authorize(call).flatMap(body).recover { try fallBack(after: APIError($0)) }
         } catch {
             return try fallBack(after: error)
         }
     }
 
-    private func conclude(_ result: Result<Value, APIError>, _ allowed: Call, since index: UInt64) throws(APIError)
+    /// Returns the operation's result if its authorization still holds; otherwise retries the call.
+    private func revalidate(
+        _ result: Result<Value, APIError>, _ authorizedCall: Call, since permissionChangeIndex: UInt64
+    ) throws(APIError)
         -> Reply<Value>
     {
-        if case .failure(let error) = result, error.isOutdated(for: allowed) { return try retry(insteadOf: error) }
-        guard authorizer.applier.accessIndex != index, result.revealsState(isRead: requirement.isReadOnly) else {
+        if case .failure(let error) = result, error.isOutdated(for: authorizedCall) {
+            return try retry(insteadOf: error)
+        }
+        guard authorizer.applier.permissionChangeIndex != permissionChangeIndex,
+            result.revealsState(isRead: requirement.isReadOnly)
+        else {
             return .now(try result.get())
         }
         // The result may reflect state that is newer than the authorization, so authorize again.
         return try Reply.result { () throws(APIError) in
-            try caughtUp(allowed).flatMap { call throws(APIError) in try authorize(call) }
+            try waitForPermissionChanges(authorizedCall).flatMap { call throws(APIError) in try authorize(call) }
         }.flatMap { decision throws(APIError) in
             if case .failure(let denial) = decision { return try retry(insteadOf: denial) }
             return .now(try result.get())
@@ -121,8 +130,8 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
 
     /// Returns the call once this node's state shows the permission changes that it has applied. The first attempt
     /// waits only for the caller's account, which is nearly always enough; retries wait for all changes.
-    private func caughtUp(_ call: Call) throws(APIError) -> Reply<Call> {
-        try call.current().flatMap { call throws(APIError) in
+    private func waitForPermissionChanges(_ call: Call) throws(APIError) -> Reply<Call> {
+        try call.whenCurrent().flatMap { call throws(APIError) in
             if attemptsLeft == Authorizer.attemptsMax { return .now(call) }
             return try call.waitUntilVisible().map { _ in
                 call
@@ -133,12 +142,15 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
     /// - Returns: The call with its permit set. The call stays bound to the resource that was found, even if another
     ///   resource later takes that name.
     private func authorize(_ call: Call) throws(APIError) -> Reply<Call> {
-        // Read the rights before the resource, so that a write is rejected if anything changes from here on.
-        let rights = try authorizer.rights(of: call)
+        // Read the permissions before the resource, so that a write is rejected if anything changes from here on.
+        let permissions = try authorizer.permissions(of: call)
         var call = call
-        call.state.permit = Permit(accounts: [rights.basis, rights.sourceAccountBasis].compactMap { $0 })
-        if case .other(let resource) = call.resource { return try resource.authorize(requirement, rights, call) }
-        try requirement.require(of: rights, call)
+        call.state.permit = Permit(
+            accountRevisions: [permissions.basis, permissions.sourceAccountBasis].compactMap { $0 })
+        if case .capability(let resource) = call.resource {
+            return try resource.authorize(requirement, permissions, call)
+        }
+        try requirement.require(of: permissions, call)
         return .now(call)
     }
 }
@@ -151,7 +163,7 @@ extension APIError {
     /// Whether the call failed because its authorization is stale. In that case the call had no effect.
     fileprivate func isOutdated(for call: Call) -> Bool {
         if self == .accessChanged { return true }
-        guard case .other(let resource) = call.resource else { return false }
+        guard case .capability(let resource) = call.resource else { return false }
         return resource.isOutdated(by: self)
     }
 }

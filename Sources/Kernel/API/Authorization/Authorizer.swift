@@ -16,14 +16,14 @@ package struct Authorizer: Sendable {
 
     let applier: Applier
     let runnerSessions: (any RunnerSessionIssuer)?
-    private let directory: IdentityDirectory
-    private let cache: CallerRightsCache
+    private let identityCache: IdentityCache
+    private let cache: CallerPermissionsCache
 
-    init(directory: IdentityDirectory, applier: Applier, runnerSessions: (any RunnerSessionIssuer)?) {
+    init(identityCache: IdentityCache, applier: Applier, runnerSessions: (any RunnerSessionIssuer)?) {
         self.runnerSessions = runnerSessions
-        self.directory = directory
+        self.identityCache = identityCache
         self.applier = applier
-        cache = CallerRightsCache(directory)
+        cache = CallerPermissionsCache(identityCache)
     }
 
     /// Authorizes and runs a call.
@@ -39,12 +39,12 @@ package struct Authorizer: Sendable {
 
     private func authorizeAndRun(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         if call.endpoint.operation.isSelfAuthorizing { return try task.perform(call) }
-        if call.principal.hasRootKey, call.endpoint.operation.isReadOnly, !call.state.isCurrent,
-            case .other = task.resource
+        if call.principal.isSignedWithRootKey, call.endpoint.operation.isReadOnly, !call.state.isCurrent,
+            case .capability = task.resource
         {
             // The read must wait for the barrier anyway, and only after the barrier is a denying resource policy
             // certain to be visible.
-            return try call.state.current().flatMap { state throws(APIError) in
+            return try call.state.afterReadBarrier().flatMap { state throws(APIError) in
                 var call = call
                 call.state = state
                 return try authorizeAndRun(task, call)
@@ -62,21 +62,21 @@ package struct Authorizer: Sendable {
     /// while this node lagged.
     private func performAsRoot(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         @Sendable func perform(_ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-            _ = try rights(of: call)
+            _ = try permissions(of: call)
             return try task.perform(call)
         }
-        guard !call.endpoint.operation.isReadOnly, call.endpoint.service.writes == .optimistic else {
-            return try call.current().flatMap(perform)
+        guard !call.endpoint.operation.isReadOnly, call.endpoint.service.writeMode == .optimistic else {
+            return try call.whenCurrent().flatMap(perform)
         }
         // The write skips the read barrier: `apply` rejects it if the account has changed since this node's revision.
-        var optimistic = call
-        optimistic.state.permit = Permit(accounts: [try rights(of: call).basis])
+        var optimisticCall = call
+        optimisticCall.state.permit = Permit(accountRevisions: [try permissions(of: call).basis])
         @Sendable func retry(after error: APIError) throws(APIError) -> Reply<ByteBuffer> {
             guard case .accessChanged = error else { throw error }
             return try call.retryingOnAccessChange(perform)
         }
         do throws(APIError) {
-            return try task.perform(optimistic).recover { try retry(after: APIError($0)) }
+            return try task.perform(optimisticCall).recover { try retry(after: APIError($0)) }
         } catch {
             return try retry(after: error)
         }
@@ -86,7 +86,7 @@ package struct Authorizer: Sendable {
     ///
     /// - Parameters:
     ///   - call: Its ``Call/resource`` must be the resource to read.
-    ///   - condition: See ``Operation/condition(_:of:)``.
+    ///   - condition: Returns the request's value for a policy condition key.
     package func read<Value: Sendable>(
         _ action: String, _ call: Call, condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil },
         _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Value>
@@ -100,7 +100,7 @@ package struct Authorizer: Sendable {
     package func check(_ resource: Resource, _ call: Call, condition: @escaping ConditionValues = { _ in nil })
         throws(APIError) -> AccessCheck
     {
-        try AccessCheck(call, try rights(of: call), on: resource, condition)
+        try AccessCheck(call, try permissions(of: call), on: resource, condition)
     }
 
     /// Whether the caller would be allowed `action` on the call's resource if that resource had `policy`.
@@ -112,28 +112,28 @@ package struct Authorizer: Sendable {
 
     /// Whether the caller is its account's root, and no resource policy could deny it anything.
     package func isUnrestrictedRoot(_ call: Call, on resource: Resource) -> Bool {
-        guard call.principal.hasRootKey else { return false }
-        guard case .other(let resource) = resource else { return true }
+        guard call.principal.isSignedWithRootKey else { return false }
+        guard case .capability(let resource) = resource else { return true }
         return !resource.canRestrictRoot(call)
     }
 
-    /// Returns the caller's rights if they were cached after the last change to any account. This is the usual case,
-    /// and costs one lookup.
-    func cachedRights(of call: Call) -> CallerRights? {
-        cache.rights(of: call.principal, through: applier.accountIndex).flatMap {
+    /// Returns the caller's permissions if they were cached after the last change to any account. This is the usual
+    /// case, and costs one lookup.
+    func cachedPermissions(of call: Call) -> CallerPermissions? {
+        cache.permissions(of: call.principal, asOf: applier.accountChangeIndex).flatMap {
             $0.basis.account == call.account ? $0 : nil
         }
     }
 
-    /// Returns the caller's rights, based on the current state of its account.
+    /// Returns the caller's permissions, based on the current state of its account.
     ///
     /// - Throws: UnrecognizedClientException if the caller no longer exists, or its credentials are no longer valid.
-    package func rights(of call: Call) throws(APIError) -> CallerRights {
-        if let known = cachedRights(of: call) { return known }
-        guard let account = try directory.current(call.account),
-            let rights = try cache.rights(
-                of: call.principal, in: account, sourceAccount: try directory.sourceAccount(of: call.principal))
+    package func permissions(of call: Call) throws(APIError) -> CallerPermissions {
+        if let cached = cachedPermissions(of: call) { return cached }
+        guard let account = try identityCache.currentAccount(call.account),
+            let permissions = try cache.permissions(
+                of: call.principal, in: account, sourceAccount: try identityCache.sourceAccount(of: call.principal))
         else { throw .unrecognizedClient }
-        return rights
+        return permissions
     }
 }

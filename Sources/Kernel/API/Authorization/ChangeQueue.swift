@@ -16,7 +16,7 @@ package final class ChangeQueue: Sendable {
     /// How long a call may wait for its turn. Matches the timeout of a write to the log.
     private static let queueTimeout = TimeAmount.seconds(15)
     /// After this many consecutive changes a node backs off, if another node's change has lost a conflict meanwhile.
-    private static let burstCount = 8
+    private static let burstCountMax = 8
     /// The upper bounds of the random backoff: in log round trips, and in absolute time.
     private static let backoffRoundTripsMax: Int64 = 12
     private static let backoffMax = TimeAmount.milliseconds(500)
@@ -33,7 +33,7 @@ package final class ChangeQueue: Sendable {
         var roundTrip = TimeAmount.zero
         var burstCount = 0
         /// The conflict counts that this node has already backed off for.
-        var conflicts = AccountJournal.Conflicts()
+        var handledConflicts = AccountJournal.Conflicts()
 
         var randomBackoff: TimeAmount {
             min(
@@ -61,7 +61,7 @@ package final class ChangeQueue: Sendable {
     ) throws(APIError) -> Reply<Value> {
         let deadline = NIODeadline.now() + Self.queueTimeout
         // Calls pass the read barrier before they queue, so that they can share one barrier.
-        return try call.current().flatMap { call throws(APIError) in
+        return try call.whenCurrent().flatMap { call throws(APIError) in
             try self.beginTurn(call).flatMap { _ throws(APIError) in
                 try Reply<Value>.result { () throws(APIError) in
                     guard NIODeadline.now() < deadline else { throw .queuedTooLong }
@@ -79,18 +79,18 @@ package final class ChangeQueue: Sendable {
         let start = NIODeadline.now()
         return call.state.propose(command, in: owner).flatMap { (outcome: Outcome) throws(Never) -> Reply<Outcome> in
             let conflicts = self.journal.conflicts(in: call.account)
-            let pause = self.update(call.account) { queue -> TimeAmount? in
+            let backoff = self.update(call.account) { queue -> TimeAmount? in
                 queue.roundTrip = NIODeadline.now() - start
                 guard outcome == .failed(.accessChanged) else {
                     queue.burstCount += 1
                     return nil
                 }
                 queue.burstCount = 0
-                queue.conflicts = conflicts
+                queue.handledConflicts = conflicts
                 return queue.randomBackoff
             }
-            guard let pause else { return .now(outcome) }
-            return .later(call.eventLoop.scheduleTask(in: pause) { outcome }.futureResult)
+            guard let backoff else { return .now(outcome) }
+            return .later(call.eventLoop.scheduleTask(in: backoff) { outcome }.futureResult)
         }
     }
 
@@ -116,17 +116,21 @@ package final class ChangeQueue: Sendable {
     private func endTurn(in account: AccountID) {
         let conflicts = journal.conflicts(in: account)
         let (next, resumeAt) = update(account) { queue -> (EventLoopPromise<Void>?, NIODeadline) in
-            var pause = TimeAmount.zero
+            var backoff = TimeAmount.zero
             // An optimistic write that lost to a change is retried immediately. Without a pause it would lose to the
             // next change too.
-            if conflicts.writeCount != queue.conflicts.writeCount { pause = min(queue.roundTrip * 2, Self.backoffMax) }
-            queue.conflicts.writeCount = conflicts.writeCount
-            if queue.burstCount >= Self.burstCount {
-                if conflicts.changeCount != queue.conflicts.changeCount { pause = max(pause, queue.randomBackoff) }
-                queue.burstCount = 0
-                queue.conflicts = conflicts
+            if conflicts.resourceWriteCount != queue.handledConflicts.resourceWriteCount {
+                backoff = min(queue.roundTrip * 2, Self.backoffMax)
             }
-            queue.resumeAt = .now() + pause
+            queue.handledConflicts.resourceWriteCount = conflicts.resourceWriteCount
+            if queue.burstCount >= Self.burstCountMax {
+                if conflicts.accountChangeCount != queue.handledConflicts.accountChangeCount {
+                    backoff = max(backoff, queue.randomBackoff)
+                }
+                queue.burstCount = 0
+                queue.handledConflicts = conflicts
+            }
+            queue.resumeAt = .now() + backoff
             let next = queue.takeNext()
             queue.isBusy = next != nil
             return (next, queue.resumeAt)
@@ -144,10 +148,10 @@ extension Services {
     /// Authorizes and runs a call, through the ``ChangeQueue`` if its service serializes writes.
     func perform(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         let endpoint = call.endpoint
-        guard !endpoint.operation.isReadOnly, endpoint.service.writes == .serialized else {
+        guard !endpoint.operation.isReadOnly, endpoint.service.writeMode == .serialized else {
             return try authorizer.perform(task, call)
         }
-        return try changes.inTurn(call) { [authorizer] call throws(APIError) in try authorizer.perform(task, call) }
+        return try changeQueue.inTurn(call) { [authorizer] call throws(APIError) in try authorizer.perform(task, call) }
     }
 }
 

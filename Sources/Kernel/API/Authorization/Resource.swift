@@ -7,17 +7,18 @@ package import State
 package enum Resource: Sendable {
     /// `*`: no specific resource.
     case any
-    /// A user, a role or another resource that is identified only by its ARN. `displayName` is its name in AWS's
+    /// A user, a role or another resource that is identified only by its ARN. `shown` is its name in AWS's
     /// access-denied messages.
     case identity(arn: String, shown: String)
     /// An identity under a new name or path. `arn` is its current ARN; a nil `name` or `path` stays unchanged.
     case renamed(arn: String, name: String?, path: String?)
     /// A resource that a capability manages, such as a secret or a key.
-    case other(any CapabilityResource)
+    case capability(any CapabilityResource)
 
     /// Returns the capability's resource if it is exactly of the final class `kind`.
     package func `as`<Kind: CapabilityResource>(_ kind: Kind.Type) -> Kind? {
-        guard case .other(let resource) = self, ObjectIdentifier(type(of: resource)) == ObjectIdentifier(kind) else {
+        guard case .capability(let resource) = self, ObjectIdentifier(type(of: resource)) == ObjectIdentifier(kind)
+        else {
             return nil
         }
         return unsafeDowncast(resource, to: kind)
@@ -37,14 +38,16 @@ package protocol CapabilityResource: AnyObject, Sendable {
     /// - Returns: The call, with the resolved resource as its ``Call/resource``, and with anything else that
     ///   authorization depended on added to its permit.
     /// - Throws: The refusal, worded so that an unauthorized caller cannot tell whether the resource exists.
-    func authorize(_ requirement: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<
-        Call
-    >
+    func authorize(_ requirement: AccessRequirement, _ permissions: CallerPermissions, _ call: Call) throws(APIError)
+        -> Reply<
+            Call
+        >
 
     /// Returns the resource's ARN, policy, tags and condition keys.
     ///
-    /// - Parameter input: See ``Operation/condition(_:of:)``.
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+    /// - Parameter inputConditions: Returns the values of the condition keys that come from the operation's input.
+    func describe(_ call: Call, _ permissions: CallerPermissions, inputConditions: @escaping ConditionValues)
+        throws(APIError)
         -> ResourceDescription
 
     /// Whether the caller may perform this action regardless of policies, so that a policy which denies everything can
@@ -59,7 +62,7 @@ package protocol CapabilityResource: AnyObject, Sendable {
     ///
     /// - Parameter store: Nil if the call was refused. The caller may be able to read the record, and must not learn
     ///   from it which resources exist.
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?)
+    func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?)
 }
 
 /// Returns the value of a policy condition key, or nil if the request does not have that key.
@@ -78,24 +81,24 @@ package struct ResourceDescription {
     let displayName: String?
     /// The resource-based policy.
     let policy: Policy?
-    let facts: (any ResourceAttributes)?
+    let attributes: (any ResourceAttributes)?
     /// The condition keys from the operation's input, plus those that the resource adds.
     let conditions: ConditionValues
     /// Custom evaluation for a resource that more than one policy governs, such as a key with grants. If set, it
-    /// replaces `policy`, `facts` and `conditions`.
-    let decide: ((Action) throws(APIError) -> Decision)?
+    /// replaces `policy`, `attributes` and `conditions`.
+    let customDecision: ((Action) throws(APIError) -> Decision)?
 
     package init(
-        name: ResourceName?, displayName: String?, policy: Policy? = nil, facts: (any ResourceAttributes)? = nil,
+        name: ResourceName?, displayName: String?, policy: Policy? = nil, attributes: (any ResourceAttributes)? = nil,
         conditions: @escaping ConditionValues,
-        decide: ((Action) throws(APIError) -> Decision)? = nil
+        customDecision: ((Action) throws(APIError) -> Decision)? = nil
     ) {
         self.name = name
         self.displayName = displayName
         self.policy = policy
-        self.facts = facts
+        self.attributes = attributes
         self.conditions = conditions
-        self.decide = decide
+        self.customDecision = customDecision
     }
 }
 

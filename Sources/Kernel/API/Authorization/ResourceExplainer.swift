@@ -4,7 +4,8 @@ package import State
 /// A component that describes what governs access to a service's resources, so that `conclave access explain` can
 /// evaluate hypothetical calls.
 package protocol ResourceExplainer: Component {
-    /// The ``Service/name``. This component is consulted for each action of that service on any resource except `*`.
+    /// The name of the service, as in ``Service/name``. This component is consulted for each action of that service on
+    /// any resource except `*`.
     var service: String { get }
 
     /// - Parameters:
@@ -17,18 +18,18 @@ package protocol ResourceExplainer: Component {
 /// Everything that affects access to a resource, apart from the caller's own policies.
 package struct ResourceAccessDetails {
     /// A KMS key that the service uses on the caller's behalf.
-    package struct Key {
+    package struct EncryptionKey {
         /// The key's name, in any form that `KeyId` accepts.
         package let name: String
         package let action: Action
-        package let context: [Tag]
+        package let encryptionContext: [Tag]
         /// How messages refer to the key, such as `the secret's key`.
         package let displayName: String
 
-        package init(name: String, action: Action, context: [Tag], displayName: String) {
+        package init(name: String, action: Action, encryptionContext: [Tag], displayName: String) {
             self.name = name
             self.action = action
-            self.context = context
+            self.encryptionContext = encryptionContext
             self.displayName = displayName
         }
     }
@@ -36,20 +37,20 @@ package struct ResourceAccessDetails {
     package let name: ResourceName
     package let arn: String
     /// The service's condition keys whose values vary from request to request.
-    package let requestKeys: Set<ConditionKey>
+    package let requestConditionKeys: Set<ConditionKey>
     /// The resource's tags and other condition keys.
     package var conditions: ConditionValues = { _ in nil }
-    package var key: Key?
+    package var encryptionKey: EncryptionKey?
     /// A permission that the same call needs on another resource.
-    package var dependency: (action: String, resource: String)?
+    package var dependentPermission: (action: String, resource: String)?
     /// A reason why the call fails regardless of policies, and the change that would fix it.
-    package var obstacle: (reason: String, change: String)?
+    package var blocker: (reason: String, change: String)?
     /// A caveat to show with the explanation.
-    package var note: String?
+    package var caveat: String?
 
-    package init(name: ResourceName, arn: String, requestKeys: Set<ConditionKey>) {
+    package init(name: ResourceName, arn: String, requestConditionKeys: Set<ConditionKey>) {
         self.name = name
         self.arn = arn
-        self.requestKeys = requestKeys
+        self.requestConditionKeys = requestConditionKeys
     }
 }

@@ -8,6 +8,6 @@ package protocol SignInRegistry: Component {
     /// Returns the signed-in person as of the state's last commit, or nil if the sign-in has ended.
     func person(behind signIn: Session.SignIn) throws -> SignedInPerson?
 
-    /// Whether the caller has signed out of a console session, which stands in for an access key.
+    /// Whether the caller has signed out of its console session, which the web console uses instead of an access key.
     func isRevoked(consoleSession caller: Principal) throws -> Bool
 }

@@ -21,10 +21,10 @@ package struct SignedInPerson: Sendable {
         self.secondFactorAt = secondFactorAt
     }
 
-    /// The value of a condition key that holds the session name, such as `aws:SourceIdentity`. A verified address is
-    /// stored in lower case, so it must match in any case.
+    /// The value of a condition key that holds the session name, such as `aws:SourceIdentity`. A verified email address
+    /// is stored in lower case, so it is matched case-insensitively.
     package func conditionValue(ofName name: String) -> ContextValue {
-        let address = ContextValue.address(name, isVerified: true)
+        let address = ContextValue.emailAddress(name, isVerified: true)
         return claims["email"] == address ? address : .text(name)
     }
 

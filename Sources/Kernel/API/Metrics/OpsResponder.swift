@@ -33,7 +33,7 @@ package final class OpsResponder: Responder {
         self.metrics = metrics
     }
 
-    package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer {
+    package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse {
         guard request.methodIs("GET") || request.methodIs("HEAD") else {
             // An OPTIONS gets no 200: HAProxy's plain `option httpchk` asks so, and would take every node for healthy that still talks.
             var refusal = Self.text(405, "only GET and HEAD are answered here\n")
@@ -50,7 +50,7 @@ package final class OpsResponder: Responder {
 
     package func takesUpload(at path: RawSpan) -> Bool { false }
 
-    package func response(to failure: HTTPFailure) -> HTTPResponse { ErrorBody.response(to: failure) }
+    package func response(to failure: HTTPFailure) -> HTTPResponse { ErrorResponses.response(to: failure) }
 
     private static func text(_ status: UInt16, _ text: String, type: String = "text/plain; charset=utf-8") -> HTTPResponse {
         HTTPResponse(status: status, contentType: type, body: ByteBuffer(string: text))

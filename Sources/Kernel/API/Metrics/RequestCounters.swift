@@ -2,40 +2,40 @@ package import Telemetry
 
 /// Counts client requests by service, operation and outcome, and records their latency. Thread-safe.
 package final class RequestCounters: Sendable {
-    private let all: [(labels: [(String, String)], counts: RequestCounts)]
+    private let series: [(labels: [(String, String)], counts: RequestCounts)]
     /// Counts requests that match no known operation.
-    let other: RequestCounts
+    let unknownOperation: RequestCounts
 
     package init(services: [Service]) {
         let names = services.flatMap { service in service.operations.map { (service.name, $0.name) } }.sorted {
             $0 < $1
         }
-        other = RequestCounts()
-        all =
+        unknownOperation = RequestCounts()
+        series =
             names.map { ([("service", $0), ("operation", $1)], RequestCounts()) } + [
-                ([("service", "other"), ("operation", "other")], other)
+                ([("service", "other"), ("operation", "other")], unknownOperation)
             ]
     }
 
     func counts(of operation: any Operation.Type, in service: Service) -> RequestCounts {
-        all.first { $0.labels[0].1 == service.name && $0.labels[1].1 == operation.name }?.counts ?? other
+        series.first { $0.labels[0].1 == service.name && $0.labels[1].1 == operation.name }?.counts ?? unknownOperation
     }
 
     /// All counters, including those at zero: Prometheus's `increase` only sees growth after a counter's first sample.
     package var requests: [(labels: [(String, String)], value: UInt64)] {
-        all.flatMap { labels, counts in
+        series.flatMap { labels, counts in
             RequestCounts.Outcome.allCases.map { (labels + [("outcome", $0.label)], counts.count(of: $0)) }
         }
     }
 
     /// Returns the number of calls to each operation of a service, regardless of outcome.
     package func calls(of service: Service) -> [(operation: String, count: UInt64)] {
-        all.filter { $0.labels[0].1 == service.name }.map { ($0.labels[1].1, $0.counts.durations.reading.count) }
+        series.filter { $0.labels[0].1 == service.name }.map { ($0.labels[1].1, $0.counts.durations.reading.count) }
     }
 
     /// The latency histogram of each operation.
     package var durations: [(labels: [(String, String)], reading: LatencyHistogram.Reading)] {
-        all.map { (labels: $0.labels, reading: $0.counts.durations.reading) }
+        series.map { (labels: $0.labels, reading: $0.counts.durations.reading) }
     }
 }
 
@@ -69,7 +69,7 @@ final class RequestCounts: Sendable {
     func count(of outcome: Outcome) -> UInt64 { counters[outcome.rawValue].value }
 
     /// - Parameter nanoseconds: The request's latency; nil for a poll, whose time is spent waiting.
-    func count(status: UInt16, error: String?, nanoseconds: UInt64?) {
+    func record(status: UInt16, error: String?, nanoseconds: UInt64?) {
         counters[Outcome(status: status, error: error).rawValue].add(1)
         if let nanoseconds { durations.record(nanoseconds: nanoseconds) }
     }

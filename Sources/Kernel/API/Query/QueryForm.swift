@@ -21,24 +21,24 @@ package enum QueryForm {
     static func value(of name: String, in body: RawSpan) -> String? {
         var value: String?
         forEachPair(in: body) { pair in
-            guard PercentDecoder(rest: pair.name).elementsEqual(name.utf8) else { return true }
-            value = text(PercentDecoder(rest: pair.value).prefix(valueByteCountMax))
+            guard PercentDecoder(remaining: pair.name).elementsEqual(name.utf8) else { return true }
+            value = text(PercentDecoder(remaining: pair.value).prefix(valueByteCountMax))
             return false
         }
         return value
     }
 
     /// Parses all parameters into a tree of objects and lists. Returns nil if there are too many parameters.
-    static func members(of body: RawSpan) -> JSONValue? {
+    static func parse(of body: RawSpan) -> JSONValue? {
         var parameters: [QueryParameter] = []
         var count = 0
         forEachPair(in: body) { pair in
             count += 1
             // Unknown parameters are ignored anyway. Drop overlong and non-ASCII names early, because comparing them is
             // slow.
-            let name = Array(PercentDecoder(rest: pair.name).prefix(nameByteCountMax + 1))
+            let name = Array(PercentDecoder(remaining: pair.name).prefix(nameByteCountMax + 1))
             if name.count <= nameByteCountMax, name.allSatisfy({ $0 < 0x80 }) {
-                parameters.append(QueryParameter(name: text(name), value: text(PercentDecoder(rest: pair.value))))
+                parameters.append(QueryParameter(name: text(name), value: text(PercentDecoder(remaining: pair.value))))
             }
             return count <= parametersMax
         }
@@ -49,14 +49,14 @@ package enum QueryForm {
     static func pairs(in query: RawSpan) -> [(name: String, value: String)] {
         var pairs: [(name: String, value: String)] = []
         forEachPair(in: query) { pair in
-            pairs.append((text(PercentDecoder(rest: pair.name)), text(PercentDecoder(rest: pair.value))))
+            pairs.append((text(PercentDecoder(remaining: pair.name)), text(PercentDecoder(remaining: pair.value))))
             return true
         }
         return pairs
     }
 
     static func decoded(_ encoded: Substring) -> String {
-        Array(encoded.utf8).withUnsafeBytes { text(PercentDecoder(rest: $0[...])) }
+        Array(encoded.utf8).withUnsafeBytes { text(PercentDecoder(remaining: $0[...])) }
     }
 
     private typealias Bytes = Slice<UnsafeRawBufferPointer>
@@ -64,10 +64,10 @@ package enum QueryForm {
     /// - Parameter visit: Returns false to stop the iteration.
     private static func forEachPair(in body: RawSpan, _ visit: ((name: Bytes, value: Bytes)) -> Bool) {
         body.withUnsafeBytes { bytes in
-            var rest = bytes[...]
-            while !rest.isEmpty {
-                let pair = rest.prefix { $0 != UInt8(ascii: "&") }
-                rest = rest[pair.endIndex...].dropFirst()
+            var remaining = bytes[...]
+            while !remaining.isEmpty {
+                let pair = remaining.prefix { $0 != UInt8(ascii: "&") }
+                remaining = remaining[pair.endIndex...].dropFirst()
                 let name = pair.prefix { $0 != UInt8(ascii: "=") }
                 guard pair.isEmpty || visit((name, pair[name.endIndex...].dropFirst())) else { return }
             }
@@ -80,16 +80,16 @@ package enum QueryForm {
     /// Percent-decodes bytes lazily. A `+` becomes a space. A `%` that is not followed by two hexadecimal digits is
     /// kept as is.
     private struct PercentDecoder: Sequence, IteratorProtocol {
-        var rest: Bytes
+        var remaining: Bytes
 
         mutating func next() -> UInt8? {
-            guard let byte = rest.popFirst() else { return nil }
+            guard let byte = remaining.popFirst() else { return nil }
             if byte == UInt8(ascii: "+") { return UInt8(ascii: " ") }
-            guard byte == HTTPCharacters.percent, rest.count >= 2,
-                let high = PercentEncoding.value(of: rest[rest.startIndex]),
-                let low = PercentEncoding.value(of: rest[rest.startIndex + 1])
+            guard byte == HTTPCharacters.percent, remaining.count >= 2,
+                let high = PercentEncoding.value(of: remaining[remaining.startIndex]),
+                let low = PercentEncoding.value(of: remaining[remaining.startIndex + 1])
             else { return byte }
-            rest = rest.dropFirst(2)
+            remaining = remaining.dropFirst(2)
             return high << 4 | low
         }
     }

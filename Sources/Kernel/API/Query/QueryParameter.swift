@@ -22,11 +22,11 @@ struct QueryParameter {
 
     /// Builds the value for parameters that share a path prefix. If a name occurs more than once, the first value wins.
     private static func value(of parameters: [QueryParameter]) -> JSONValue {
-        let inner = parameters.filter { !$0.path.isEmpty }
-        guard let first = inner.first else { return .string(parameters.first?.value ?? "") }
-        guard first.path.first == "member" else { return object(inner) }
+        let nestedParameters = parameters.filter { !$0.path.isEmpty }
+        guard let first = nestedParameters.first else { return .string(parameters.first?.value ?? "") }
+        guard first.path.first == "member" else { return object(nestedParameters) }
         // Clients number list elements from 1, but only their order matters here.
-        let elements = groups(groups(inner).first { $0.step == "member" }?.rest ?? []).compactMap { group in
+        let elements = groups(groups(nestedParameters).first { $0.step == "member" }?.rest ?? []).compactMap { group in
             Int(group.step).map { ($0, group.rest) }
         }
         return .array(elements.sorted { $0.0 < $1.0 }.map { value(of: $0.1) })

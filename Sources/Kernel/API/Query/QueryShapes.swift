@@ -18,13 +18,13 @@ package struct QueryInteger: Shape {
             problems.wrongType(TypeMismatch.scalar(value, as: "an Integer"))
             return nil
         }
-        let shown = isSensitive ? Problems.Shown.hidden : .text(text)
+        let displayedValue = isSensitive ? Problems.Shown.hidden : .text(text)
         if number > range.upperBound {
             problems.violation(
-                "Member must have value less than or equal to \(range.upperBound)", value: shown, at: path)
+                "Member must have value less than or equal to \(range.upperBound)", value: displayedValue, at: path)
         } else if number < range.lowerBound {
             problems.violation(
-                "Member must have value greater than or equal to \(range.lowerBound)", value: shown, at: path)
+                "Member must have value greater than or equal to \(range.lowerBound)", value: displayedValue, at: path)
         }
         return number
     }

@@ -21,13 +21,13 @@ package struct NoResult: XMLOutput {
     package func write(to xml: inout XMLWriter) {}
 }
 
-/// A large result that was rendered in advance, off the event loop.
+/// A large result that is rendered off the event loop, so that encoding the response only copies it.
 package struct PrerenderedXML: XMLOutput {
-    private var written = XMLWriter()
+    private var renderedXML = XMLWriter()
 
-    package init(_ output: some XMLOutput) { output.write(to: &written) }
+    package init(_ output: some XMLOutput) { output.write(to: &renderedXML) }
 
-    package func write(to xml: inout XMLWriter) { xml.append(written) }
+    package func write(to xml: inout XMLWriter) { xml.append(renderedXML) }
 }
 
 extension Operation where Output: XMLOutput {

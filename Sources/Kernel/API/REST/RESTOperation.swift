@@ -84,14 +84,15 @@ package struct RESTRoute: Sendable {
 
     /// - Returns: The value of each `{Name}` placeholder, or nil if the path does not match.
     func members(in path: String) -> [JSONMember]? {
-        let given = path.split(separator: "/")
-        guard given.count == segments.count else { return nil }
+        let pathSegments = path.split(separator: "/")
+        guard pathSegments.count == segments.count else { return nil }
         var members: [JSONMember] = []
-        for (wanted, found) in zip(segments, given) {
-            if wanted.hasPrefix("{") {
+        for (template, segment) in zip(segments, pathSegments) {
+            if template.hasPrefix("{") {
                 members.append(
-                    JSONMember(name: String(wanted.dropFirst().dropLast()), value: .string(QueryForm.decoded(found))))
-            } else if wanted != found {
+                    JSONMember(
+                        name: String(template.dropFirst().dropLast()), value: .string(QueryForm.decoded(segment))))
+            } else if template != segment {
                 return nil
             }
         }

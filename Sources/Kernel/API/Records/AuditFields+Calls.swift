@@ -5,7 +5,7 @@ internal import State
 /// Fills in the audit fields that describe an API call.
 extension AuditFields {
     init(_ operation: any Operation.Type, of service: Service) {
-        self.init(operation.isRecordedAsRead ? .read : .write, operation.name, of: service.name)
+        self.init(operation.isAuditedAsRead ? .read : .write, operation.name, of: service.name)
     }
 
     mutating func add(caller: Principal, in scope: ARNScope) {
@@ -25,8 +25,8 @@ extension AuditFields {
             add(.sessionStart, String(session.issuedAt))
             // The caller chooses the name of a derived session. Add the person's name so that a search for that person
             // still finds the record.
-            if let person = session.signIn?.person, person != session.name { add(.callerName, person) }
-            add(.sourceIdentity, session.signIn?.person ?? session.sourceIdentity)
+            if let person = session.signIn?.personName, person != session.name { add(.callerName, person) }
+            add(.sourceIdentity, session.signIn?.personName ?? session.sourceIdentity)
             if session.signIn?.hasSecondFactor == true { add(.secondFactor, "true") }
             add(.provider, session.webIdentity?.provider)
         }
@@ -39,7 +39,7 @@ extension AuditFields {
     /// Lets a search find a person's records by any name that the provider sent. Only the first `callerName` of a
     /// record is shown.
     package mutating func add(otherNames names: [String]) {
-        for name in names where !all(.callerName).contains(name) { add(.callerName, name) }
+        for name in names where !values(.callerName).contains(name) { add(.callerName, name) }
     }
 
     mutating func add(type: String, name: String) {
@@ -50,11 +50,11 @@ extension AuditFields {
     /// Adds the call's resource, revealing no more than the caller may know.
     ///
     /// - Parameter store: Nil if the call was refused.
-    mutating func add(_ resource: Resource, in scope: ARNScope, lookingInto store: StateStore?) {
+    mutating func add(_ resource: Resource, in scope: ARNScope, resolvingIn store: StateStore?) {
         switch resource {
         case .any: break
         case .identity(let arn, _), .renamed(let arn, _, _): add(.resource, arn)
-        case .other(let resource): resource.record(in: &self, scope: scope, lookingInto: store)
+        case .capability(let resource): resource.addToAuditRecord(in: &self, scope: scope, resolvingIn: store)
         }
     }
 

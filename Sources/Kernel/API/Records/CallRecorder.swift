@@ -12,52 +12,54 @@ package final class CallRecorder: Sendable {
     private struct UnauthenticatedRequests {
         static let addressesMax = 16
 
-        var errors: [String: Int] = [:]
+        var countByError: [String: Int] = [:]
         var addresses: Set<String> = []
     }
 
     private static let userAgentByteCountMax = 1_024
 
     package let trail: Trail
-    package let cluster: any ClusterTrails
+    package let clusterTrails: any ClusterTrails
     private let unauthenticated = Mutex(UnauthenticatedRequests())
-    private let quota: Mutex<RefusalAuditQuota>
+    private let refusalQuota: Mutex<RefusalAuditQuota>
     /// Caches the audit fields that describe each caller. The principal is retained so that no other principal can
     /// reuse its address, which is the cache key.
-    private let callers = SharedCache<ObjectIdentifier, (principal: Principal, fields: AuditFields)>(countMax: 4_096)
-    private let batchers = PerLoop<RecordBatcher>()
+    private let callerFieldsCache = SharedCache<ObjectIdentifier, (principal: Principal, fields: AuditFields)>(
+        countMax: 4_096)
+    private let batchers = PerEventLoop<RecordBatcher>()
 
-    package init(_ trail: Trail, keeping retention: Retention, cluster: any ClusterTrails) {
+    package init(_ trail: Trail, retention: Retention, clusterTrails: any ClusterTrails) {
         self.trail = trail
-        self.cluster = cluster
-        quota = Mutex(RefusalAuditQuota(of: retention))
+        self.clusterTrails = clusterTrails
+        refusalQuota = Mutex(RefusalAuditQuota(of: retention))
     }
 
     /// The number of calls since process start that exceeded their ``RefusalAuditQuota``, and were counted instead of
     /// recorded.
-    package var countedCallCount: Int { quota.withLock { $0.countedTotal } }
+    package var summarizedCallCount: Int { refusalQuota.withLock { $0.summarizedCallCount } }
 
     /// Starts a call's audit record with the operation, the caller, and the caller's address and user agent.
-    func begin(_ call: Call, _ request: borrowing HTTPRequest) -> AuditRecordBuilder {
+    func beginRecord(_ call: Call, _ request: borrowing HTTPRequest) -> AuditRecordBuilder {
         var fields = AuditFields(capacity: 960)
         fields.add(call.endpoint.auditFields)
         fields.add(self.fields(of: call.principal, in: call.services))
-        fields.add(.address, call.source?.addressText)
+        fields.add(.address, call.remoteAddress?.addressText)
         request.withHeader("user-agent") {
             fields.add(.userAgent, utf8: $0.extracting(first: Self.userAgentByteCountMax))
         }
         return AuditRecordBuilder(
-            AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)))
+            AuditRecord(
+                fields, at: call.epochMilliseconds, requestID: AuditID(high: request.id.high, low: request.id.low)))
     }
 
     private func fields(of caller: Principal, in services: Services) -> AuditFields {
-        if let known = callers.value(for: ObjectIdentifier(caller)) { return known.fields }
+        if let cached = callerFieldsCache.value(for: ObjectIdentifier(caller)) { return cached.fields }
         var fields = AuditFields()
         fields.add(caller: caller, in: services.scope)
         if let signIn = caller.session?.signIn, let person = try? services.identities.person(behind: signIn) {
             fields.add(otherNames: person.names)
         }
-        callers.insert((caller, fields), for: ObjectIdentifier(caller))
+        callerFieldsCache.insert((caller, fields), for: ObjectIdentifier(caller))
         return fields
     }
 
@@ -65,30 +67,30 @@ package final class CallRecorder: Sendable {
     /// longer available.
     ///
     /// - Returns: Nil if the operation or the caller is unknown.
-    func beginLate(_ exchange: Exchange, _ services: Services) -> AuditRecordBuilder? {
+    func beginRecordLate(_ exchange: Exchange, _ services: Services) -> AuditRecordBuilder? {
         guard let endpoint = exchange.endpoint, let caller = exchange.caller else { return nil }
         var fields = endpoint.auditFields
         fields.add(caller: caller, in: services.scope)
-        fields.add(.address, exchange.source?.addressText)
+        fields.add(.address, exchange.remoteAddress?.addressText)
         fields.add(.detail, "beganBeforeRecording=true")
         let request = AuditID(high: exchange.id.high, low: exchange.id.low)
-        return AuditRecordBuilder(AuditRecord(fields, at: services.now().millisecondsSince1970, request: request))
+        return AuditRecordBuilder(AuditRecord(fields, at: services.now().millisecondsSince1970, requestID: request))
     }
 
     /// Adds the call's outcome to its record, and appends the record to the trail.
     ///
     /// - Returns: A future that reports whether the record reached the disk. Nil if the request is only counted,
     ///   because it is unauthenticated or exceeds its ``RefusalAuditQuota``.
-    func end(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services, on eventLoop: any EventLoop)
+    func endRecord(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services, on eventLoop: any EventLoop)
         -> EventLoopFuture<Bool>?
     {
-        guard let open = exchange.audit, open.record.fields.has(.callerType) else {
-            countUnauthenticated(refusal?.type ?? "", from: exchange.source?.ipAddress)
+        guard let builder = exchange.audit, builder.record.fields.has(.callerType) else {
+            countUnauthenticated(refusal?.type ?? "", from: exchange.remoteAddress?.ipAddress)
             return nil
         }
-        open.add { fields in
+        builder.add { fields in
             // A refused caller may be able to read the record, and must not learn from it whether the resource exists.
-            fields.add(exchange.resource, in: services.scope, lookingInto: refusal == nil ? services.state.store : nil)
+            fields.add(exchange.resource, in: services.scope, resolvingIn: refusal == nil ? services.state.store : nil)
             if case .refused(let error) = refusal {
                 fields.add(error, in: exchange.format)
             } else {
@@ -96,10 +98,10 @@ package final class CallRecorder: Sendable {
             }
             exchange.endpoint?.operation.finalizeAuditRecord(&fields)
         }
-        var record = open.record
-        if !open.isPendingInState, Self.isUnprivilegedCall(exchange, refusal, record.fields) {
-            record.fields = record.fields.shortened(to: Self.byteCountMax)
-            guard quota.withLock({ $0.admits(record.fields) }) else { return nil }
+        var record = builder.record
+        if !builder.isPendingInState, Self.isUnprivilegedCall(exchange, refusal, record.fields) {
+            record.fields = record.fields.truncated(to: Self.byteCountMax)
+            guard refusalQuota.withLock({ $0.tryCharge(record.fields) }) else { return nil }
         }
         guard eventLoop.inEventLoop else { return trail.append(record, on: eventLoop) }
         return batchers.value(of: eventLoop) { RecordBatcher(for: trail, on: eventLoop) }.append(record)
@@ -109,16 +111,17 @@ package final class CallRecorder: Sendable {
     ///
     /// - Parameter error: Must come from a fixed set of names, which bounds the number of counters.
     package func countUnauthenticated(_ error: String, from address: @autoclosure () -> String?) {
-        unauthenticated.withLock { strangers in
-            strangers.errors[error, default: 0] += 1
-            if strangers.addresses.count < UnauthenticatedRequests.addressesMax, let address = address() {
-                strangers.addresses.insert(address)
+        unauthenticated.withLock { requests in
+            requests.countByError[error, default: 0] += 1
+            if requests.addresses.count < UnauthenticatedRequests.addressesMax, let address = address() {
+                requests.addresses.insert(address)
             }
         }
     }
 
-    /// Whether a refusal outside the API's request path gets its own audit record. If not, it is counted.
-    package func admits(refusal fields: AuditFields) -> Bool { quota.withLock { $0.admits(fields) } }
+    /// Charges a refusal outside the API's request path to its quota. Returns true if the refusal gets its own audit
+    /// record; otherwise it is only counted.
+    package func tryChargeQuota(refusal fields: AuditFields) -> Bool { refusalQuota.withLock { $0.tryCharge(fields) } }
 
     /// Whether a caller without any permission could have made this call with the same result. False after a server
     /// error, which may hide a write.
@@ -141,24 +144,24 @@ package final class CallRecorder: Sendable {
     }
 
     /// Adds a receipt for a successful write whose audit record is now on disk.
-    func didRecord(_ exchange: Exchange) { trail.receipts.add(AuditID(high: exchange.id.high, low: exchange.id.low)) }
+    func addReceipt(_ exchange: Exchange) { trail.receipts.add(AuditID(high: exchange.id.high, low: exchange.id.low)) }
 
     /// Returns summary records for the requests that were only counted since the previous call. Call it once a second.
     package func takeSummaries() -> [AuditFields] {
-        quota.withLock { $0.takeSummaries() } + [takeUnauthenticatedSummary()].compactMap { $0 }
+        refusalQuota.withLock { $0.takeSummaries() } + [takeUnauthenticatedSummary()].compactMap { $0 }
     }
 
     /// Returns one summary of all unauthenticated requests since the previous call, or nil if there were none.
     private func takeUnauthenticatedSummary() -> AuditFields? {
-        let seen = unauthenticated.withLock { exchange(&$0, with: UnauthenticatedRequests()) }
-        guard !seen.errors.isEmpty else { return nil }
+        let requests = unauthenticated.withLock { exchange(&$0, with: UnauthenticatedRequests()) }
+        guard !requests.countByError.isEmpty else { return nil }
         var fields = AuditFields(
             .read, "UnidentifiedRequests",
             [
-                "count": "\(seen.errors.values.reduce(0, +))",
-                "addresses": seen.addresses.sorted().joined(separator: " "),
+                "count": "\(requests.countByError.values.reduce(0, +))",
+                "addresses": requests.addresses.sorted().joined(separator: " "),
             ])
-        for (error, count) in seen.errors.sorted(by: <) { fields.add(.detail, "\(error)=\(count)") }
+        for (error, count) in requests.countByError.sorted(by: <) { fields.add(.detail, "\(error)=\(count)") }
         fields.add(.callerType, "Unknown")
         return fields.with(.failed)
     }

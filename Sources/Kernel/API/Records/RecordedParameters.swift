@@ -33,10 +33,10 @@ package struct RecordedParameters: Sendable {
         self.maps = Set(maps)
     }
 
-    init(joining all: [RecordedParameters]) {
+    init(joining lists: [RecordedParameters]) {
         self.init(
-            all.flatMap(\.spellings.keys).joined(separator: " "), policies: all.flatMap(\.policies),
-            maps: all.flatMap(\.maps))
+            lists.flatMap(\.spellings.keys).joined(separator: " "), policies: lists.flatMap(\.policies),
+            maps: lists.flatMap(\.maps))
     }
 
     func add(_ members: [JSONMember], to fields: inout AuditFields) {
@@ -80,17 +80,17 @@ package struct RecordedParameters: Sendable {
 
     /// Removes the whitespace between JSON tokens, and shortens runs of whitespace within strings to eight characters.
     private func withoutPadding(_ document: String) -> String {
-        var kept = [UInt8]()
+        var output = [UInt8]()
         var isInString = false
         var isEscaped = false
-        var blanks = 0
+        var whitespaceRunLength = 0
         for byte in document.utf8 {
-            blanks = byte <= UInt8(ascii: " ") ? blanks + 1 : 0
-            if blanks <= (isInString ? 8 : 0) { kept.append(byte) }
+            whitespaceRunLength = byte <= UInt8(ascii: " ") ? whitespaceRunLength + 1 : 0
+            if whitespaceRunLength <= (isInString ? 8 : 0) { output.append(byte) }
             if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
             isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
         }
-        return String(decoding: kept, as: UTF8.self)
+        return String(decoding: output, as: UTF8.self)
     }
 
     private func write(map pairs: [JSONMember], to json: inout JSONWriter) {

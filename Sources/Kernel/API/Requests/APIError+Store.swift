@@ -16,7 +16,7 @@ extension APIError {
             // keys.
             case .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .cluster: .internalFailure
             case .refusal(let refusal): (refusal as? any APIRefusal)?.apiError ?? .internalFailure
-            // Reaches the caller only after many retries; see ``APIResponder``.
+            // The call is retried on this failure, so it reaches the caller only if all attempts fail.
             case .accessChanged: .accessChanged
             // As with `outcomeUnknown` below, it is unknown whether the write was already applied.
             case .expired: .internalFailure

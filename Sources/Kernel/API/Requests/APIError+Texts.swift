@@ -18,7 +18,7 @@ extension APIError {
     /// Section 1.4.
     package static let throttled = APIError(.throttling, "Rate exceeded")
 
-    /// Reaches the caller only after many retries; see ``Authorizer``.
+    /// Reaches the caller only if permissions changed during each of ``Authorizer/attemptsMax`` attempts.
     package static let accessChanged = APIError(
         .accessChanged, "Permissions kept changing while this request was being authorized. Try again.")
 
@@ -32,10 +32,10 @@ extension APIError {
     )
 
     /// AWS has no equivalent error, because its IAM has one endpoint for all regions.
-    package static func accountIsReadOnly(home: String) -> APIError {
+    package static func accountIsReadOnly(homeRegion: String) -> APIError {
         APIError(
             .identity(.invalidInput),
-            "The identities of this account are read-only here. Call must be made in its home region, \(home).")
+            "The identities of this account are read-only here. Call must be made in its home region, \(homeRegion).")
     }
 
     /// The state is damaged. Clients retry, and reach another node, or this one after its repair.

@@ -1,6 +1,6 @@
 package import Identities
 
-/// The error that a call fails with. Any layer can throw one, but only ``ErrorBody`` serializes it.
+/// The error that a call fails with. Any layer can throw one, but only ``ErrorResponses`` serializes it.
 package struct APIError: Error, Equatable, Sendable {
     /// The AWS error codes that several services share, and those of AWS's front end. A new case needs an entry in
     /// ``wire``.
@@ -46,7 +46,7 @@ package struct APIError: Error, Equatable, Sendable {
 
 /// A service-specific error code. Its name is the same in JSON and in XML.
 package struct ServiceErrorCode: Equatable, Sendable {
-    /// The ``Service/name``. Two services may use the same name for different errors.
+    /// The name of the service that declares the error. Two services may use the same name for different errors.
     let service: String
     let name: String
     let status: UInt16

@@ -26,7 +26,7 @@ package final class APIResponder: Responder {
     private let services: Services
     private let store: StateStore
     private let counters: RequestCounters
-    private let mismatches: SignatureMismatchLogger
+    private let mismatchLogger: SignatureMismatchLogger
     private let droppedUploads = DroppedUploads()
     private let hiddenCauseLogLimiter = Mutex(RateLimiter())
     private let logger: Logger
@@ -41,18 +41,18 @@ package final class APIResponder: Responder {
         logger: Logger,
         verifier: (String) -> RequestVerifier
     ) {
-        let counters = counters ?? RequestCounters(services: services.offered)
+        let counters = counters ?? RequestCounters(services: services.offeredServices)
         router = Router(services, counters: counters, verifier: verifier)
         self.services = services
         store = services.state.store
         self.counters = counters
-        mismatches = SignatureMismatchLogger(knownHosts: knownHosts, logger: logger)
+        mismatchLogger = SignatureMismatchLogger(knownHosts: knownHosts, logger: logger)
         self.logger = logger
     }
 
     /// Answers one request. A read is answered immediately if the log allows it and no pending write touches its
     /// resource. A write is answered once it is durable.
-    package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer {
+    package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse {
         let exchange = Exchange(request)
         do throws(Refusal) {
             let endpoint = try router.route(request)
@@ -61,22 +61,22 @@ package final class APIResponder: Responder {
             exchange.caller = call.principal
             exchange.staleRead = call.staleRead
             if let recorder = services.recorder, recorder.trail.recording.isRecordingCalls {
-                exchange.audit = recorder.begin(call, request)
+                exchange.audit = recorder.beginRecord(call, request)
                 call.state.audit = exchange.audit
                 guard !recorder.trail.refusesCalls else { throw .refused(.auditUnavailable) }
             }
             let quota = endpoint.cost == .watch ? services.longPollQuota : services.quota
-            guard quota.admits(call.principal, at: call.now) else { throw .refused(.throttled) }
-            services.lastUses.record(call)
+            guard quota.tryAcquire(call.principal, at: call.now) else { throw .refused(.throttled) }
+            services.lastUseRecorder.record(call)
             if let upload = request.upload { return parseUpload(upload, of: request, &call, exchange) }
-            if let rest = endpoint.rest {
-                return prepare(&call, exchange) { service throws(APIError) in
+            if let rest = endpoint.restOperation {
+                return parseAndRun(&call, exchange) { service throws(APIError) in
                     rest.input(of: request, body: try rest.members(of: request, secretMembers: service.secretMembers))
                 }
             }
             return request.withBody { parseBody($0, &call, exchange) }
         } catch {
-            if case .unauthenticated(.signatureMismatch) = error { mismatches.report(request) }
+            if case .unauthenticated(.signatureMismatch) = error { mismatchLogger.logMismatch(request) }
             return finish(.failure(error), exchange, on: eventLoop)
         }
     }
@@ -90,14 +90,14 @@ package final class APIResponder: Responder {
             guard let caller = head.withBytes({ try? endpoint.verifier.verify(layout, in: $0, now: now) }) else {
                 continue
             }
-            return services.admission.turnWithoutWaiting(.upload, for: CallerShare(of: caller))
+            return services.admission.tryAcquireSlot(.upload, for: CallerShare(of: caller))
         }
         return nil
     }
 
     package func takesUpload(at path: RawSpan) -> Bool { router.takesUpload(at: path) }
 
-    package func response(to failure: HTTPFailure) -> HTTPResponse { ErrorBody.response(to: failure) }
+    package func response(to failure: HTTPFailure) -> HTTPResponse { ErrorResponses.response(to: failure) }
 
     // MARK: Request steps
 
@@ -128,9 +128,9 @@ package final class APIResponder: Responder {
         }
     }
 
-    /// Parses the body of a JSON or Query request, and continues with ``prepare(_:_:input:)``.
-    private func parseBody(_ body: RawSpan, _ call: inout Call, _ exchange: Exchange) -> Answer {
-        prepare(&call, exchange) { service throws(APIError) in
+    /// Parses the body of a JSON or Query request, and continues with ``parseInput(_:_:input:)``.
+    private func parseBody(_ body: RawSpan, _ call: inout Call, _ exchange: Exchange) -> PendingResponse {
+        parseAndRun(&call, exchange) { service throws(APIError) in
             try service.format.read(body, secretMembers: service.secretMembers)
         }
     }
@@ -140,13 +140,15 @@ package final class APIResponder: Responder {
     private func parseUpload(
         _ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange
     )
-        -> Answer
+        -> PendingResponse
     {
         do throws(APIError) {
-            guard let rest = call.endpoint.rest, let kind = rest.uploadedMember else { throw APIError.bodyTooLarge }
+            guard let rest = call.endpoint.restOperation, let kind = rest.uploadedMember else {
+                throw APIError.bodyTooLarge
+            }
             guard !upload.isDropped else {
                 // The retry gets priority only if the caller may upload to at least one function.
-                let rights = try services.authorizer.rights(of: call)
+                let rights = try services.authorizer.permissions(of: call)
                 if let hash = request.layout.bodyHash,
                     call.principal.isRoot
                         || !rights.policies.allowedResourcePrefixes(of: call.endpoint.policyAction).isEmpty
@@ -155,12 +157,13 @@ package final class APIResponder: Responder {
                 }
                 throw APIError.noMemoryForUpload
             }
-            let (member, others) = try kind.split(upload)
+            let (member, remainingBody) = try kind.split(upload)
             call.uploadedMember = member
-            return prepare(&call, exchange) { service throws(APIError) in
+            return parseAndRun(&call, exchange) { service throws(APIError) in
                 rest.input(
                     of: request,
-                    body: try ServiceProtocol.rest.members(of: others.bytes, secretMembers: service.secretMembers))
+                    body: try ServiceProtocol.rest.members(
+                        of: remainingBody.bytes, secretMembers: service.secretMembers))
             }
         } catch {
             return finish(.failure(error), exchange, on: call.eventLoop)
@@ -168,18 +171,18 @@ package final class APIResponder: Responder {
     }
 
     /// Validates the input, waits for the read barrier if the call is a read, and continues with ``run(_:_:_:)``.
-    private func prepare(_ call: inout Call, _ exchange: Exchange, input: (Service) throws(APIError) -> JSONValue)
-        -> Answer
+    private func parseAndRun(_ call: inout Call, _ exchange: Exchange, input: (Service) throws(APIError) -> JSONValue)
+        -> PendingResponse
     {
         do throws(APIError) {
-            let task = try call.endpoint.operation.prepare(try input(call.endpoint.service), call)
+            let task = try call.endpoint.operation.parseInput(try input(call.endpoint.service), call)
             call.resource = task.resource
             exchange.resource = task.resource
             guard call.endpoint.isSynchronousRead, !call.state.isCurrent else { return run(task, call, exchange) }
             // Nothing uses the call until the barrier has passed, so it can be marked current now. This saves each read
             // a future of its own.
             call.state.isCurrent = true
-            return .resumeAfter(services.state.barrier(on: call.eventLoop)) { [self, call] failure in
+            return .resumeAfter(services.state.readBarrier(on: call.eventLoop)) { [self, call] failure in
                 if let failure {
                     finish(.failure(failure), exchange, on: call.eventLoop)
                 } else {
@@ -192,7 +195,7 @@ package final class APIResponder: Responder {
     }
 
     /// Authorizes and runs the call, and continues with ``finish(_:_:on:)``.
-    private func run(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> Answer {
+    private func run(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> PendingResponse {
         do throws(APIError) {
             switch try services.perform(task, call) {
             case .now(let body): return finish(.success(body), exchange, on: call.eventLoop)
@@ -209,9 +212,9 @@ package final class APIResponder: Responder {
 
     /// Completes a request; every path ends here. The audit record reaches the disk before the response is sent.
     private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop)
-        -> Answer
+        -> PendingResponse
     {
-        let result = store.isTrusted ? result : withheld(result)
+        let result = store.isTrusted ? result : replacedWithDamageError(result)
         if case .success(let body) = result, exchange.endpoint?.operation.isEmptyPoll(body) == true {
             // An empty poll may still have changed the state, by ending work that cannot be run.
             exchange.isEmptyPoll = exchange.audit?.isPendingInState != true
@@ -219,26 +222,27 @@ package final class APIResponder: Responder {
         guard let recorder = services.recorder, !exchange.isEmptyPoll else { return .now(response(result, exchange)) }
         if exchange.audit == nil {
             guard recorder.trail.recording.isRecordingCalls else { return .now(response(result, exchange)) }
-            exchange.audit = recorder.beginLate(exchange, services)
+            exchange.audit = recorder.beginRecordLate(exchange, services)
         }
         let refusal: Refusal? = if case .failure(let error) = result { Refusal(error) } else { nil }
-        guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else {
+        guard let auditWrite = recorder.endRecord(exchange, refusal, services, on: eventLoop) else {
             return .now(response(result, exchange))
         }
         let hasPendingRecord = refusal == nil && exchange.audit?.isPendingInState == true
         // Release the record's memory for the next call while this one waits for the disk.
         exchange.audit = nil
         exchange.resource = .any
-        return .after(written) { [self] isWritten in
-            if isWritten, hasPendingRecord { recorder.didRecord(exchange) }
+        return .after(auditWrite) { [self] isWritten in
+            if isWritten, hasPendingRecord { recorder.addReceipt(exchange) }
             if isWritten || !recorder.trail.isStrict { return response(result, exchange) }
             if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
             return response(.failure(APIError.auditUnavailable), exchange)
         }
     }
 
-    /// Replaces every answer with a 503 while the state is not trusted, since a step may have ignored a failed read.
-    private func withheld(_ result: Result<ByteBuffer, any Error>) -> Result<ByteBuffer, any Error> {
+    /// Wipes a result and replaces it with a 503. Used while the state is not trusted, since the operation may have
+    /// ignored a failed read.
+    private func replacedWithDamageError(_ result: Result<ByteBuffer, any Error>) -> Result<ByteBuffer, any Error> {
         if case .success(let body) = result { HTTPResponse(status: 200, body: body).wipe() }
         return .failure(APIError.stateDamaged)
     }
@@ -249,11 +253,11 @@ package final class APIResponder: Responder {
         switch result {
         case .success(let body):
             response =
-                exchange.endpoint?.rest?.response(body)
+                exchange.endpoint?.restOperation?.response(body)
                 ?? HTTPResponse(status: 200, contentType: exchange.format.contentType, body: body)
         case .failure(let failure):
             let refusal = Refusal(failure)
-            response = ErrorBody.response(to: refusal, in: exchange.format, id: exchange.id)
+            response = ErrorResponses.response(to: refusal, in: exchange.format, id: exchange.id)
             error = refusal.type
             // Failed unsigned calls count toward the connection's throttle delay.
             if exchange.caller == .anonymous, response.status < 500 { response.isUnauthenticated = true }
@@ -266,7 +270,7 @@ package final class APIResponder: Responder {
             }
         }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
-        record(exchange, status: response.status, error: error)
+        recordMetricsAndLog(exchange, status: response.status, error: error)
         return response
     }
 
@@ -275,7 +279,7 @@ package final class APIResponder: Responder {
         guard let suppressed = hiddenCauseLogLimiter.withLock({ $0.admit("") }) else { return }
         var metadata: Logger.Metadata = [
             "operation": "\(exchange.endpoint?.operation.name ?? "-")", "cause": "\(cause)",
-            "from": "\(exchange.source?.ipAddress ?? "")",
+            "from": "\(exchange.remoteAddress?.ipAddress ?? "")",
         ]
         if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
         logger.warning("a call was refused; the cause is withheld from the caller", metadata: metadata)
@@ -283,10 +287,10 @@ package final class APIResponder: Responder {
 
     /// Updates the metrics, and logs the request at debug level. All logged values are server-generated, so callers
     /// cannot inject text into the log.
-    private func record(_ exchange: Exchange, status: UInt16, error: String?) {
-        let elapsed = (NIODeadline.now() - exchange.started).nanoseconds
+    private func recordMetricsAndLog(_ exchange: Exchange, status: UInt16, error: String?) {
+        let elapsed = (NIODeadline.now() - exchange.startedAt).nanoseconds
         let isPoll = exchange.isEmptyPoll || exchange.endpoint?.cost == .watch
-        (exchange.endpoint?.counts ?? counters.other).count(
+        (exchange.endpoint?.counts ?? counters.unknownOperation).record(
             status: status, error: error, nanoseconds: isPoll ? nil : UInt64(elapsed))
         guard logger.logLevel <= .debug else { return }
         var metadata: Logger.Metadata = [
@@ -296,18 +300,18 @@ package final class APIResponder: Responder {
         ]
         if let endpoint = exchange.endpoint { metadata["service"] = "\(endpoint.service.name)" }
         if let caller = exchange.caller { metadata["caller"] = "\(caller.arn)" }
-        if let address = exchange.source?.ipAddress { metadata["from"] = "\(address)" }
+        if let address = exchange.remoteAddress?.ipAddress { metadata["from"] = "\(address)" }
         if let error { metadata["error"] = "\(error)" }
         logger.debug("request answered", metadata: metadata)
     }
 }
 
 extension EventLoopPromise<HTTPResponse> {
-    func succeed(with answer: Answer) {
+    func succeed(with answer: PendingResponse) {
         switch answer {
         case .now(let response): succeed(response)
         case .later(let future): future.cascade(to: self)
-        case .after(let event, let make): event.whenComplete { succeed(make((try? $0.get()) ?? false)) }
+        case .after(let event, let makeResponse): event.whenComplete { succeed(makeResponse((try? $0.get()) ?? false)) }
         case .resumeAfter(let event, let next): event.whenComplete { succeed(with: next($0.failure)) }
         }
     }

@@ -4,17 +4,19 @@ internal import State
 /// Lets a call wait until this node's state is up to date.
 extension Call {
     /// Returns the call once this node's state includes every earlier acknowledged change that affects the caller's
-    /// rights.
-    package func current() throws(APIError) -> Reply<Call> {
-        if state.isCurrent, services.authorizer.cachedRights(of: self) != nil { return .now(self) }
-        return try state.current().flatMap { state throws(APIError) in
+    /// permissions.
+    package func whenCurrent() throws(APIError) -> Reply<Call> {
+        if state.isCurrent, services.authorizer.cachedPermissions(of: self) != nil { return .now(self) }
+        return try state.afterReadBarrier().flatMap { state throws(APIError) in
             var call = self
             call.state = state
-            if services.authorizer.cachedRights(of: call) != nil { return .now(call) }
-            let directory = services.identities
-            let own = try directory.current(account)
-            let lender = try directory.sourceAccount(of: principal)
-            if own.map(directory.isCurrent) ?? true, lender.map(directory.isCurrent) ?? true { return .now(call) }
+            if services.authorizer.cachedPermissions(of: call) != nil { return .now(call) }
+            let identityCache = services.identities
+            let callerAccount = try identityCache.currentAccount(account)
+            let sourceAccount = try identityCache.sourceAccount(of: principal)
+            if callerAccount.map(identityCache.isCurrent) ?? true, sourceAccount.map(identityCache.isCurrent) ?? true {
+                return .now(call)
+            }
             // The account change is applied but not yet visible, so wait for the state's next commit.
             return try waitUntilVisible().map { [call] _ in
                 call
@@ -22,12 +24,12 @@ extension Call {
         }
     }
 
-    /// Runs `body` after ``current()``, and retries if one of its writes is rejected because the authorization became
+    /// Runs `body` after ``afterReadBarrier()``, and retries if one of its writes is rejected because the authorization became
     /// stale.
     func retryingOnAccessChange<Output: Sendable>(
         attemptsLeft: Int = Authorizer.attemptsMax, _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Output>
     ) throws(APIError) -> Reply<Output> {
-        try current().flatMap { call throws(APIError) in
+        try whenCurrent().flatMap { call throws(APIError) in
             try Reply<Output>.result { () throws(APIError) in try body(call) }.flatMap { result throws(APIError) in
                 if case .failure(.accessChanged) = result, attemptsLeft > 1 {
                     return try call.retryingOnAccessChange(attemptsLeft: attemptsLeft - 1, body)

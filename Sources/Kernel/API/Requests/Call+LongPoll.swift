@@ -6,10 +6,10 @@ internal import State
 /// A call that may wait for minutes. Its connection does not count against the limit for other calls, and its caller is
 /// checked again before the response. It is excluded from latency metrics, and has a separate ``RequestQuota``.
 package struct LongPoll: Sendable {
-    private let client: ClientPresence
+    private let client: DisconnectNotifier
     private let admission: AdmissionControl
     private let share: CallerShare
-    private let number: UInt64
+    private let entryID: UInt64
 
     /// Registers a long poll. Call ``end()`` once the call is answered.
     ///
@@ -32,29 +32,29 @@ package struct LongPoll: Sendable {
         client = call.client
         admission = call.services.admission
         share = CallerShare(of: call.principal)
-        guard let number = admission.enqueue(.watch, for: share, byteCount: byteCount, { _ in evict() }) else {
+        guard let entryID = admission.enqueue(.watch, for: share, byteCount: byteCount, { _ in evict() }) else {
             throw .tooManyWatchers
         }
-        self.number = number
+        self.entryID = entryID
         guard client.beginLongPoll(interrupt) else {
-            admission.cancel(number, .watch, of: share)
+            admission.cancel(entryID, .watch, of: share)
             throw .tooManyWatchers
         }
     }
 
     package func end() {
         client.endLongPoll()
-        admission.cancel(number, .watch, of: share)
+        admission.cancel(entryID, .watch, of: share)
     }
 
-    /// Checks that the caller's session is still valid. ``Authorizer/rights(of:)`` checks its access key, user or role.
+    /// Checks that the caller's session is still valid. ``Authorizer/permissions(of:)`` checks its access key, user or role.
     ///
-    /// - Parameter call: The result of ``Call/resumed()``.
+    /// - Parameter call: The result of ``Call/withCurrentTime()``.
     /// - Throws: UnrecognizedClientException.
     package func revalidateSession(_ call: Call) throws(APIError) -> Reply<Void> {
         guard let session = call.principal.session else { return .now(()) }
         let tokens = try call.store.runQuery { _ in try call.services.sessionKeys.tokens() }
-        guard call.second < session.expiresAt, let token = call.sessionToken,
+        guard call.epochSeconds < session.expiresAt, let token = call.sessionToken,
             tokens.open(token, of: call.principal.accessKeyID) != nil
         else {
             throw .unrecognizedClient
@@ -74,16 +74,18 @@ extension APIError {
 
 extension Call {
     /// Returns the call with its time updated after a wait, so that policies and the audit record use the current time.
-    package func resumed() -> Call {
+    package func withCurrentTime() -> Call {
         var call = self
         var view = services.state.account(account, at: services.now(), on: eventLoop)
         view.isCurrent = state.isCurrent
         view.audit = state.audit
-        view.audit?.moveTime(to: view.now.millisecondsSince1970)
+        view.audit?.setTime(to: view.now.millisecondsSince1970)
         call.state = view
         return call
     }
 
     /// The milliseconds until the caller's session expires; nil if the caller has no session.
-    package var sessionMillisecondsLeft: Int64? { principal.session.map { max(0, $0.expiresAt * 1_000 - millisecond) } }
+    package var sessionMillisecondsLeft: Int64? {
+        principal.session.map { max(0, $0.expiresAt * 1_000 - epochMilliseconds) }
+    }
 }

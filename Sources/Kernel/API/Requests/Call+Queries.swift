@@ -18,7 +18,7 @@ extension Call {
     }
 
     /// Returns the identities of all accounts, once they reflect everything acknowledged before this call.
-    package func upToDateDirectory() throws(APIError) -> Reply<IdentityDirectory> {
+    package func upToDateIdentities() throws(APIError) -> Reply<IdentityCache> {
         try waitUntilVisible().map { _ in services.identities }
     }
 

@@ -5,23 +5,23 @@ package import State
 extension Call {
     /// Runs a query on this node's state now, and again after state changes, until it returns a value.
     ///
-    /// - Parameter endsWithClient: Whether to stop waiting when the client disconnects.
+    /// - Parameter cancelsOnDisconnect: Whether to stop waiting when the client disconnects.
     /// - Returns: The query's value, or nil if the deadline passes or the client disconnects.
     package func wait<Value: Sendable>(
-        until deadline: NIODeadline, endsWithClient: Bool = true,
+        until deadline: NIODeadline, cancelsOnDisconnect: Bool = true,
         for query: @escaping @Sendable (StateStore) throws -> Value?
     ) throws(APIError) -> Reply<Value?> {
         let eventLoop = eventLoop
         let state = services.state
-        let client = endsWithClient ? client : nil
+        let client = cancelsOnDisconnect ? client : nil
         let promise = eventLoop.makePromise(of: Value?.self)
-        eventLoop.execute { Waiter(for: query, of: state, promise).start(until: deadline, orEndOf: client) }
+        eventLoop.execute { Waiter(for: query, of: state, promise).start(until: deadline, orDisconnectOf: client) }
         return .later(promise.futureResult)
     }
 }
 
-/// The state of one ``Call/wait(until:endsWithClient:for:)``. Sendable because it is only used on its promise's event
-/// loop.
+/// The state of one ``Call/wait(until:cancelsOnDisconnect:for:)``. Sendable because it is only used on its promise's
+/// event loop.
 private final class Waiter<Value: Sendable>: @unchecked Sendable {
     /// The minimum time between two queries. Without it, under a stream of writes every commit would rerun the query of
     /// every waiting call.
@@ -34,7 +34,7 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
     private var promise: EventLoopPromise<Value?>?
     private var timeout: Scheduled<Void>?
     private var intervalTimer: Scheduled<Void>?
-    private var clientWatch: ClientPresence.Watch?
+    private var clientWatch: DisconnectNotifier.Registration?
     private var commitWatch: Applier.Watch?
 
     init(
@@ -47,11 +47,11 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
         eventLoop = promise.futureResult.eventLoop
     }
 
-    func start(until deadline: NIODeadline, orEndOf client: ClientPresence?) {
+    func start(until deadline: NIODeadline, orDisconnectOf client: DisconnectNotifier?) {
         timeout = eventLoop.scheduleTask(deadline: deadline) { self.runQuery(isLast: true) }
         // An event loop that shuts down fails its scheduled tasks.
-        timeout?.futureResult.whenFailure { _ in self.end(.success(nil)) }
-        clientWatch = client?.onDisconnect { self.eventLoop.execute { self.end(.success(nil)) } }
+        timeout?.futureResult.whenFailure { _ in self.complete(.success(nil)) }
+        clientWatch = client?.onDisconnect { self.eventLoop.execute { self.complete(.success(nil)) } }
         runQuery(isLast: false)
     }
 
@@ -59,18 +59,20 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
         guard promise != nil else { return }
         // Read the index before the query, so that a commit during the query or the following pause fires the watch
         // immediately.
-        let seen = state.applier.visibleIndex
-        let found = Result { try query(state.store) }
-        guard case .success(nil) = found, !isLast else { return end(found) }
-        intervalTimer = eventLoop.scheduleTask(in: Self.queryIntervalMin) { self.watch(beyond: seen) }
+        let queriedIndex = state.applier.visibleIndex
+        let result = Result { try query(state.store) }
+        guard case .success(nil) = result, !isLast else { return complete(result) }
+        intervalTimer = eventLoop.scheduleTask(in: Self.queryIntervalMin) { self.waitForCommit(beyond: queriedIndex) }
     }
 
-    private func watch(beyond seen: UInt64) {
+    private func waitForCommit(beyond queriedIndex: UInt64) {
         guard promise != nil else { return }
-        commitWatch = state.applier.watch(beyond: seen) { self.eventLoop.execute { self.runQuery(isLast: false) } }
+        commitWatch = state.applier.watch(beyond: queriedIndex) {
+            self.eventLoop.execute { self.runQuery(isLast: false) }
+        }
     }
 
-    private func end(_ result: Result<Value?, any Error>) {
+    private func complete(_ result: Result<Value?, any Error>) {
         guard let promise = exchange(&promise, with: nil) else { return }
         timeout?.cancel()
         intervalTimer?.cancel()

@@ -24,17 +24,18 @@ package struct Call: Sendable {
     /// Set if the caller accepts an answer from stale state.
     package var staleRead: StaleRead? { storage.staleRead }
     /// The client's address. Policy conditions can use it, as they can `userAgent` and `referer`.
-    var source: SocketAddress? { storage.source }
+    var remoteAddress: SocketAddress? { storage.remoteAddress }
     package var userAgent: String? { storage.userAgent }
     package var referer: String? { storage.referer }
-    var client: ClientPresence { storage.client }
+    var client: DisconnectNotifier { storage.client }
     /// Kept only for a ``LongPoll``, which checks the token again before it answers.
     var sessionToken: String? { storage.sessionToken }
     var bodyByteCount: Int { storage.body.byteCount }
     /// 0 unless the body is an `Upload`.
     var uploadByteCount: Int { storage.body.uploadByteCount }
-    /// Whether the upload got its admission turn before its body arrived; see ``DroppedUploads``.
-    var hasUploadTurn: Bool { storage.body.hasUploadTurn }
+    /// Whether the upload got its ``AdmissionControl`` slot before its body arrived, as the retry of a dropped upload
+    /// can.
+    var hasUploadSlot: Bool { storage.body.hasUploadTurn }
 
     package var principal: Principal {
         get { storage.principal }
@@ -63,7 +64,8 @@ package struct Call: Sendable {
     package var account: AccountID { storage.state.account }
     /// The node's wall-clock time when the call arrived.
     package var now: Timestamp { storage.state.now }
-    package var millisecond: Int64 { now.millisecondsSince1970 }
+    /// The call's arrival time, in milliseconds since 1970.
+    package var epochMilliseconds: Int64 { now.millisecondsSince1970 }
     /// The event loop on which the call and its continuations run.
     package var eventLoop: any EventLoop { storage.state.eventLoop }
 
@@ -80,10 +82,10 @@ private final class CallStorage: @unchecked Sendable {
     let requestID: RequestID
     let services: Services
     let staleRead: StaleRead?
-    let source: SocketAddress?
+    let remoteAddress: SocketAddress?
     let userAgent: String?
     let referer: String?
-    let client: ClientPresence
+    let client: DisconnectNotifier
     let sessionToken: String?
     let body: (byteCount: Int, uploadByteCount: Int, hasUploadTurn: Bool)
     // These properties skip run-time exclusivity checks, since they are only read or replaced as a whole.
@@ -104,7 +106,7 @@ private final class CallStorage: @unchecked Sendable {
         self.endpoint = endpoint
         self.services = services
         requestID = request.id
-        source = request.remoteAddress
+        remoteAddress = request.remoteAddress
         client = request.client
         body = (request.bodyByteCount, request.upload?.byteCount ?? 0, request.upload?.reservation != nil)
         sessionToken = endpoint.cost == .watch ? request.header("x-amz-security-token") : nil
@@ -121,7 +123,7 @@ private final class CallStorage: @unchecked Sendable {
         services = other.services
         client = other.client
         staleRead = other.staleRead
-        source = other.source
+        remoteAddress = other.remoteAddress
         userAgent = other.userAgent
         referer = other.referer
         sessionToken = other.sessionToken

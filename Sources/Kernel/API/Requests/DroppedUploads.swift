@@ -4,8 +4,8 @@ internal import Synchronization
 /// Remembers the body hashes of recent signed ``Upload``s that were dropped for lack of memory. Thread-safe.
 ///
 /// A signature covers the body's hash, which clients do not send. A retry has the same body, however, so its signature
-/// can be verified as soon as its headers arrive. If its caller gets a turn, the retry then takes memory from uploads
-/// that are not yet authenticated.
+/// can be verified as soon as its headers arrive. If its caller gets an ``AdmissionControl`` slot, the retry then takes
+/// memory from uploads that are not yet authenticated.
 final class DroppedUploads: Sendable {
     private static let countMax = 64
 

@@ -9,9 +9,9 @@ internal import NIOCore
 /// skip exclusivity checks.
 final class Exchange: @unchecked Sendable {
     let id: RequestID
-    let started = NIODeadline.now()
+    let startedAt = NIODeadline.now()
     /// The client's address.
-    let source: SocketAddress?
+    let remoteAddress: SocketAddress?
     /// The requested operation. Set by routing.
     @exclusivity(unchecked) var endpoint: Endpoint?
     /// Set once the request is authenticated.
@@ -22,12 +22,12 @@ final class Exchange: @unchecked Sendable {
     @exclusivity(unchecked) var staleRead: StaleRead?
     /// The audit record. Set once the caller is known, if the node audits calls.
     @exclusivity(unchecked) var audit: AuditRecordBuilder?
-    /// Whether the response only says that there is no work. See ``Operation/isEmptyPoll(_:)``.
+    /// Whether the call is a poll that found no work. Such a call is counted, but neither timed nor audited.
     @exclusivity(unchecked) var isEmptyPoll = false
 
     init(_ request: borrowing HTTPRequest) {
         id = request.id
-        source = request.remoteAddress
+        remoteAddress = request.remoteAddress
     }
 
     /// The protocol of the response. A request that matches no service is answered in AWS JSON.

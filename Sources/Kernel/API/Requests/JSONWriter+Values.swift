@@ -30,10 +30,10 @@ extension JSONWriter {
 }
 
 /// An output that a closure writes, for results too small to need their own type.
-package struct PlainOutput: OutputStructure {
-    private let members: @Sendable (inout JSONWriter) -> Void
+package struct ClosureOutput: OutputStructure {
+    private let writeMembers: @Sendable (inout JSONWriter) -> Void
 
-    package init(members: @escaping @Sendable (inout JSONWriter) -> Void) { self.members = members }
+    package init(writeMembers: @escaping @Sendable (inout JSONWriter) -> Void) { self.writeMembers = writeMembers }
 
-    package func write(to json: inout JSONWriter) { members(&json) }
+    package func write(to json: inout JSONWriter) { writeMembers(&json) }
 }

@@ -3,7 +3,7 @@ package import JSON
 /// Reads the members of one JSON object into an operation's input, checking each against its shape.
 ///
 /// Reading never stops: a member that is wrong or missing reads as its shape's placeholder and is noted in ``problems``, so that all
-/// faults are found. No operation sees a placeholder, because ``Operation/prepare(_:_:)`` refuses an input with problems.
+/// faults are found. No operation sees a placeholder, because ``Operation/parseInput(_:_:)`` refuses an input with problems.
 package struct Members {
     private let object: JSONValue
     private let prefix: String

@@ -9,8 +9,8 @@ package enum Shapes {
     package static let nextToken = StringShape(1...4096)
     package static let roleARN = StringShape(20...2048)
 
-    // Tags. AWS's model bounds neither list. The limit on the number of keys is ours: ten times what a resource can
-    // have.
+    // Tags. AWS's model limits neither the list of tags nor the list of keys. The limit on the number of keys is
+    // Conclave's own: ten times what a resource can have.
     package static let tagKey = StringShape(1...128)
     package static let tagValue = StringShape(0...256)
     package static let tagKeys = StringListShape(count: 0...500, element: tagKey)

@@ -31,8 +31,8 @@ package protocol Operation: SendableMetatype {
     static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission]
 
     /// Runs the operation for an authorized caller. The input already satisfies its shapes' constraints. The operation
-    /// checks the rules that the model does not express, in the order of behaviour section 4: token, existence, state,
-    /// semantics.
+    /// checks the rules that the model does not express, in the order of `secretsmanager-behaviour.md` section 4:
+    /// token, existence, state, semantics.
     ///
     /// Runs on the event loop of `call` and must not block.
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output>
@@ -41,7 +41,7 @@ package protocol Operation: SendableMetatype {
     static func encode(_ output: Output, _ call: Call) -> ByteBuffer
 
     /// Runs the operation and encodes its output. Only ``ReadOperation`` replaces the default.
-    static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer>
+    static func runAndEncode(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer>
 
     /// Whether the operation does its own authorization, for example by a role's trust policy, or because it needs no
     /// permission.
@@ -64,7 +64,7 @@ package protocol Operation: SendableMetatype {
     static var canBePresigned: Bool { get }
 
     /// Whether calls are audited as reads. By default this follows from the verb in the name, as in CloudTrail.
-    static var isRecordedAsRead: Bool { get }
+    static var isAuditedAsRead: Bool { get }
 
     /// Makes final adjustments to the audit record of a finished call.
     static func finalizeAuditRecord(_ record: inout AuditFields)
@@ -87,7 +87,7 @@ extension Operation {
     package static var isReadOnly: Bool { false }
     package static var isOneProposal: Bool { false }
     package static var canBePresigned: Bool { false }
-    package static var isRecordedAsRead: Bool {
+    package static var isAuditedAsRead: Bool {
         ["Get", "BatchGet", "Simulate", "List", "Describe", "Validate", "Lookup"].contains(where: name.hasPrefix)
     }
     package static func finalizeAuditRecord(_ record: inout AuditFields) {}
@@ -96,7 +96,7 @@ extension Operation {
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { nil }
     package static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { [] }
 
-    package static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+    package static func runAndEncode(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try run(input, call).map { output in encode(output, call) }
     }
 }
@@ -114,7 +114,7 @@ struct PreparedCall: Sendable {
 
 extension Operation {
     /// Parses a request's members and validates them against their shapes.
-    static func prepare(_ body: JSONValue, _ call: Call) throws(APIError) -> PreparedCall {
+    static func parseInput(_ body: JSONValue, _ call: Call) throws(APIError) -> PreparedCall {
         var members = Members(body)
         if call.endpoint.service.quotesWholeValues { members.adopt(Problems(quotesWholeValues: true)) }
         if call.state.audit != nil { members.keepTaken() }
@@ -127,8 +127,8 @@ extension Operation {
             additionalPermissions: additionalPermissions(input, call)
         ) {
             call throws(APIError) in
-            guard call.needsTurn else { return try answer(input, call) }
-            return try call.inTurn { () throws(APIError) in try answer(input, call) }
+            guard call.needsSlot else { return try runAndEncode(input, call) }
+            return try call.runInSlot { () throws(APIError) in try runAndEncode(input, call) }
         }
     }
 }

@@ -9,11 +9,11 @@ package import State
 package protocol ReadOperation: Operation where Output == ByteBuffer {
     /// Returns the resource whose pending changes the read waits for, or nil to wait for all changes. The call's
     /// ``Call/resource`` is already set.
-    static func key(of input: Input, _ call: Call) -> ResourceKey?
+    static func resourceKey(of input: Input, _ call: Call) -> ResourceKey?
 
-    /// Runs as the body of ``Authorizer/read(_:_:discarding:_:)``. It must check `rights` before it reveals anything,
-    /// even that the resource is missing.
-    static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer
+    /// Runs as the body of ``Authorizer/read(_:_:discarding:_:)``. It must check `permissions` before it reveals
+    /// anything, even that the resource is missing.
+    static func read(_ input: Input, _ call: Call, _ permissions: CallerPermissions) throws(APIError) -> ByteBuffer
 }
 
 extension ReadOperation {
@@ -23,19 +23,19 @@ extension ReadOperation {
 
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         let authorizer = call.services.authorizer
-        let key = key(of: input, call)
-        let answer = try authorizer.readWithoutWaiting(key, call, discarding: JSONWriter.wipe) {
-            call, rights throws(APIError) in
-            try read(input, call, rights)
+        let key = resourceKey(of: input, call)
+        let responseBody = try authorizer.readWithoutWaiting(key, call, discarding: JSONWriter.wipe) {
+            call, permissions throws(APIError) in
+            try read(input, call, permissions)
         }
-        if let answer { return .now(answer) }
-        return try authorizer.read(key, call, discarding: JSONWriter.wipe) { call, rights throws(APIError) in
-            try read(input, call, rights)
+        if let responseBody { return .now(responseBody) }
+        return try authorizer.read(key, call, discarding: JSONWriter.wipe) { call, permissions throws(APIError) in
+            try read(input, call, permissions)
         }
     }
 
     package static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
-    package static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+    package static func runAndEncode(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try run(input, call)
     }
 }

@@ -22,7 +22,7 @@ enum Refusal: Error {
         case unknownTarget
         /// No service has the form's `Action` in that `Version`.
         case unknownAction(String?, version: String?)
-        /// One of the above, where an AWS client calls something that AWS has and Conclave does not.
+        /// An AWS client calls an operation or service that AWS has and Conclave does not.
         case unsupported(UnsupportedCall)
     }
 

@@ -10,36 +10,36 @@ internal import Threads
 /// because they would use up each other's quota; failed attempts throttle their connections instead. Thread-safe.
 package final class RequestQuota: Sendable {
     /// The request counter of one user or role. All sessions of a role share it.
-    private final class Count: Sendable {
+    private final class RateCounter: Sendable {
         /// The upper 32 bits hold the current second, and the lower 32 bits its request count.
         private let state = Atomic<UInt64>(0)
 
         /// - Returns: The number of requests in that second, including this one.
-        func add(in second: UInt32) -> Int {
+        func increment(in second: UInt32) -> Int {
             var old = state.load(ordering: .relaxed)
             while true {
                 let new = UInt32(old >> 32) == second ? old + 1 : UInt64(second) << 32 | 1
-                let (isExchanged, found) = state.compareExchange(expected: old, desired: new, ordering: .relaxed)
+                let (isExchanged, actual) = state.compareExchange(expected: old, desired: new, ordering: .relaxed)
                 if isExchanged { return Int(UInt32(truncatingIfNeeded: new)) }
-                old = found
+                old = actual
             }
         }
     }
 
     /// 0 means no limit.
     private let perSecondMax: Int
-    private let counts = SharedCache<String, Count>(countMax: 16_384)
+    private let counters = SharedCache<String, RateCounter>(countMax: 16_384)
 
     init(perSecondMax: Int) { self.perSecondMax = perSecondMax }
 
     /// Counts a request, and returns whether the caller is within its limit.
-    package func admits(_ caller: Principal, at now: Timestamp) -> Bool {
+    package func tryAcquire(_ caller: Principal, at now: Timestamp) -> Bool {
         guard perSecondMax > 0 else { return true }
         switch caller.kind {
         case .root, .anonymous: return true
         case .user, .session:
             let second = UInt32(truncatingIfNeeded: now.millisecondsSince1970 / 1_000)
-            return counts.value(for: caller.ownerID, orMake: { Count() }).add(in: second) <= perSecondMax
+            return counters.value(for: caller.ownerID, orMake: { RateCounter() }).increment(in: second) <= perSecondMax
         }
     }
 }

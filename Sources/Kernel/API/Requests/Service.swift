@@ -23,29 +23,29 @@ package struct Service: Sendable {
     package let name: String
     let format: ServiceProtocol
     package let operations: [any Operation.Type]
-    let writes: WriteMode
-    let recorded: RecordedParameters
+    let writeMode: WriteMode
+    let recordedParameters: RecordedParameters
     /// The members that are parsed into memory that gets wiped, at any nesting depth.
     let secretMembers: [String]
     /// The components that the operations use, from any capability. A node does not start if one is missing.
-    let components: [any Component.Type]
+    let requiredComponents: [any Component.Type]
     /// An alternative `X-Amz-Target` prefix that some SDKs send.
     let alternateTargetPrefix: String?
     /// Whether validation errors quote long values in full; see ``Problems/wholeCharactersMax``.
     let quotesWholeValues: Bool
 
     package init(
-        name: String, format: ServiceProtocol, operations: [any Operation.Type], writes: WriteMode,
-        recorded: RecordedParameters, secretMembers: [String],
-        components: [any Component.Type], alternateTargetPrefix: String? = nil, quotesWholeValues: Bool = false
+        name: String, format: ServiceProtocol, operations: [any Operation.Type], writeMode: WriteMode,
+        recordedParameters: RecordedParameters, secretMembers: [String],
+        requiredComponents: [any Component.Type], alternateTargetPrefix: String? = nil, quotesWholeValues: Bool = false
     ) {
         self.name = name
         self.format = format
         self.operations = operations
-        self.writes = writes
-        self.recorded = recorded
+        self.writeMode = writeMode
+        self.recordedParameters = recordedParameters
         self.secretMembers = secretMembers
-        self.components = components
+        self.requiredComponents = requiredComponents
         self.alternateTargetPrefix = alternateTargetPrefix
         self.quotesWholeValues = quotesWholeValues
     }
@@ -57,7 +57,7 @@ package enum ServiceProtocol: Sendable {
     case json(targetPrefix: String)
     /// AWS Query: the request is a form with `Action` and `Version`, and the response is XML in the given namespace.
     case query(version: String, namespace: String)
-    /// REST JSON: see ``RESTOperation``.
+    /// REST JSON: the HTTP method and path select a ``RESTOperation``.
     case rest
 
     package var contentType: String {
@@ -79,7 +79,7 @@ package enum ServiceProtocol: Sendable {
                 throw APIError(.serialization, JSONLimits().sentence(for: error))
             }
         case .query:
-            guard let members = QueryForm.members(of: body) else {
+            guard let members = QueryForm.parse(of: body) else {
                 throw APIError(.serialization, "The request has more than \(QueryForm.parametersMax) parameters.")
             }
             return members

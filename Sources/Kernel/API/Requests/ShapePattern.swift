@@ -11,7 +11,7 @@ package struct ShapePattern: Sendable {
     }
 
     /// Matches one or more characters from `set`, or also the empty string if `allowsEmpty`.
-    package init(_ text: String, of set: CharacterSet128, allowsEmpty: Bool = false) {
+    package init(_ text: String, of set: ASCIICharacterSet, allowsEmpty: Bool = false) {
         self.init(text) { bytes in (allowsEmpty || !bytes.isEmpty) && bytes.allSatisfy(set.contains) }
     }
 
@@ -25,7 +25,7 @@ package struct ShapePattern: Sendable {
 }
 
 /// A set of ASCII characters, stored as a bitmap. It never contains a byte of a multi-byte UTF-8 sequence.
-package struct CharacterSet128: Sendable {
+package struct ASCIICharacterSet: Sendable {
     private var low: UInt64 = 0
     private var high: UInt64 = 0
 

@@ -20,7 +20,7 @@ final class SignatureMismatchLogger: Sendable {
     }
 
     /// Logs at most one line per second.
-    func report(_ request: borrowing HTTPRequest) {
+    func logMismatch(_ request: borrowing HTTPRequest) {
         guard let suppressed = logLimiter.withLock({ $0.admit("") }) else { return }
         // The host is safe to log: the HTTP parser only allows the characters of a name, an address or a port.
         var metadata: Logger.Metadata = [

@@ -9,7 +9,8 @@ package protocol Site: Component {
     /// Handles a request. It is called on `eventLoop`, and must not block. It is never called for `POST /`.
     ///
     /// - Returns: Nil if this site does not handle the request.
-    func answer(_ request: borrowing HTTPRequest, in context: SiteContext, on eventLoop: any EventLoop) -> Answer?
+    func answer(_ request: borrowing HTTPRequest, in context: SiteContext, on eventLoop: any EventLoop)
+        -> PendingResponse?
 }
 
 /// The parts of the node that a ``Site`` can use.
@@ -25,13 +26,13 @@ package final class SiteResponder: Responder {
     private let context: SiteContext
     private let sites: [any Site]
 
-    package init(before api: APIResponder, _ services: Services, knownHosts: @escaping @Sendable () -> [String]) {
+    package init(fallback api: APIResponder, _ services: Services, knownHosts: @escaping @Sendable () -> [String]) {
         context = SiteContext(services: services, knownHosts: knownHosts)
         self.api = api
         sites = services.state.components(of: (any Site).self)
     }
 
-    package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer {
+    package func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse {
         if request.pathIs("/"), request.methodIs("POST") { return api.respond(to: request, on: eventLoop) }
         for site in sites {
             if let answer = site.answer(request, in: context, on: eventLoop) { return answer }

@@ -24,11 +24,12 @@ struct UnsupportedCall: Sendable {
     /// - Parameter routingFailure: Why the router found no operation.
     /// - Returns: Nil for a request that no AWS client would send. Such a request gets the same error as from AWS's
     ///   front end.
-    init?(_ request: borrowing HTTPRequest, _ routingFailure: Refusal.RoutingFailure, among offered: [Service]) {
+    init?(_ request: borrowing HTTPRequest, _ routingFailure: Refusal.RoutingFailure, among offeredServices: [Service])
+    {
         guard let service = request.withHeader("authorization", { Self.service(inAuthorization: $0) }) ?? nil else {
             return nil
         }
-        let known = offered.first { $0.name == service }
+        let offeredService = offeredServices.first { $0.name == service }
         var operation: String? = nil
         var awsMessage: String = ""
         switch routingFailure {
@@ -39,20 +40,20 @@ struct UnsupportedCall: Sendable {
         case .unknownTarget, .otherProtocol:
             // For a service that Conclave offers, another protocol is a client error. Many other services use AWS JSON
             // 1.0.
-            if case .otherProtocol = routingFailure, known != nil { return nil }
+            if case .otherProtocol = routingFailure, offeredService != nil { return nil }
             guard let target = request.header("x-amz-target") else { return nil }
             format = .json
             operation = target.split(separator: ".").last.map(String.init)
         case .noOperation:
             // Among Conclave's services, only those that use REST select an operation by its path.
-            guard case .rest = known?.format ?? .rest else { return nil }
+            guard case .rest = offeredService?.format ?? .rest else { return nil }
             let isCBOR = request.headerEquals("smithy-protocol", "rpc-v2-cbor")
             format = isCBOR ? .cbor : service == "s3" ? .s3 : Self.restXMLServices.contains(service) ? .xml : .restJSON
         case .unknownAction, .plainJSON, .notJSONObject, .unsupported: return nil
         }
         message =
             awsMessage
-            + (known == nil ? Self.sentence(forService: service) : Self.sentence(for: operation, of: service))
+            + (offeredService == nil ? Self.sentence(forService: service) : Self.sentence(for: operation, of: service))
     }
 
     private static func sentence(for operation: String?, of service: String) -> String {
@@ -73,7 +74,7 @@ struct UnsupportedCall: Sendable {
         }
     }
 
-    private static let nameCharacters = CharacterSet128(CharacterSet128.alphanumerics + "-")
+    private static let nameCharacters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "-")
 
     /// Whether the bytes are a plain name that is safe to echo in a response.
     private static func isSafeName(_ bytes: some Collection<UInt8>) -> Bool {

@@ -5,9 +5,9 @@ package import State
 extension AccountView {
     /// Returns this view once the node has applied everything acknowledged before this call. Further reads through the
     /// returned view skip the barrier.
-    package func current() -> Reply<AccountView> {
+    package func afterReadBarrier() -> Reply<AccountView> {
         if isCurrent { return .now(self) }
-        return .later(cluster.barrier(on: eventLoop).map { markedCurrent })
+        return .later(replicatedState.readBarrier(on: eventLoop).map { markedCurrent })
     }
 
     private var markedCurrent: AccountView {
@@ -25,17 +25,18 @@ extension AccountView {
     package func read<Value: Sendable>(
         _ resource: ResourceKey?, _ body: @escaping @Sendable (StateStore) throws -> Value
     ) throws(StateFailure) -> Reply<Value> {
-        let cluster = cluster
-        return try current().flatMap { _ throws(StateFailure) in
+        let cluster = replicatedState
+        return try afterReadBarrier().flatMap { _ throws(StateFailure) in
             try waitUntilVisible(resource).map { _ throws(StateFailure) in try cluster.query(body) }
         }
     }
 
     private func waitUntilVisible(_ resource: ResourceKey?) -> Reply<Void> {
-        let isVisible = resource.map { cluster.applier.isVisible($0) } ?? cluster.applier.isEverythingVisible
+        let isVisible =
+            resource.map { replicatedState.applier.isVisible($0) } ?? replicatedState.applier.isEverythingVisible
         if isVisible { return .now(()) }
         let promise = eventLoop.makePromise(of: Void.self)
-        cluster.applier.whenVisibleOrStalled(resource) { isVisible in
+        replicatedState.applier.whenVisibleOrStalled(resource) { isVisible in
             isVisible ? promise.succeed() : promise.fail(StateFailure.storageFull)
         }
         return .later(promise.futureResult)

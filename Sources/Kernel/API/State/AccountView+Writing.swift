@@ -10,14 +10,14 @@ extension AccountView {
     /// - Parameter owner: The account that owns the affected resource, if it is not the caller's.
     package func propose(_ command: Command, in owner: AccountID? = nil) -> Reply<Outcome> {
         var mutation = Mutation(
-            account: owner ?? account, at: now, keyTerm: cluster.store.keyring.currentTerm, permit: permit,
+            account: owner ?? account, at: now, keyTerm: replicatedState.store.keyring.currentTerm, permit: permit,
             command: command)
-        mutation.origin = audit.map(Origin.init)
+        mutation.origin = audit.map(MutationOrigin.init)
         let write = ProposedWrite(mutation: mutation, audit: audit, promise: eventLoop.makePromise())
         if eventLoop.inEventLoop {
-            cluster.batchers(of: eventLoop).writes.enqueue(write)
+            replicatedState.batchers(of: eventLoop).writes.enqueue(write)
         } else {
-            cluster.log.propose(mutation, completion: write.complete)
+            replicatedState.log.propose(mutation, completion: write.complete)
         }
         return .later(write.promise.futureResult)
     }

@@ -6,7 +6,7 @@ package import State
 ///
 /// Capabilities add their own queries and changes in extensions.
 package struct AccountView: Sendable {
-    package let cluster: ReplicatedState
+    package let replicatedState: ReplicatedState
     package let account: AccountID
     /// The node's wall-clock time when this view was created. Every mutation carries it.
     package let now: Timestamp

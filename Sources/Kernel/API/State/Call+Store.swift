@@ -5,7 +5,7 @@ extension Call {
     package var store: StateStore { services.state.store }
 
     /// The call's arrival time, in seconds since 1970.
-    package var second: Int64 { now.millisecondsSince1970 / 1000 }
+    package var epochSeconds: Int64 { now.millisecondsSince1970 / 1000 }
 }
 
 extension StateStore {

@@ -22,7 +22,7 @@ package final class ReplicatedState: Sendable {
     let components: [any Component]
     /// In the order of ``components``.
     private let componentTypes: [ObjectIdentifier]
-    private let batchers = PerLoop<Batchers>()
+    private let batchers = PerEventLoop<Batchers>()
 
     typealias Batchers = (reads: ReadBatcher, writes: WriteBatcher)
 
@@ -42,9 +42,9 @@ package final class ReplicatedState: Sendable {
         precondition(Set(componentTypes).count == components.count, "a component is listed twice")
     }
 
-    func has(_ kind: any Component.Type) -> Bool { componentTypes.contains(ObjectIdentifier(kind)) }
+    func hasComponent(_ kind: any Component.Type) -> Bool { componentTypes.contains(ObjectIdentifier(kind)) }
 
-    /// Returns the component of that class. A service lists the components that it uses in ``Service/components``, so
+    /// Returns the component of that class. A service lists the components that it uses in ``Service/requiredComponents``, so
     /// that a missing one is detected at startup.
     package func component<Kind: Component>(_ kind: Kind.Type) -> Kind {
         guard let index = componentTypes.firstIndex(of: ObjectIdentifier(kind)) else {
@@ -62,14 +62,15 @@ package final class ReplicatedState: Sendable {
     ///   - now: The node's wall-clock time.
     ///   - eventLoop: The caller's event loop, on which asynchronous results are delivered.
     package func account(_ account: AccountID, at now: Timestamp, on eventLoop: any EventLoop) -> AccountView {
-        AccountView(cluster: self, account: account, now: now, eventLoop: eventLoop, isCurrent: log.isReadableNow)
+        AccountView(
+            replicatedState: self, account: account, now: now, eventLoop: eventLoop, isCurrent: log.isReadableNow)
     }
 
     /// The read barrier. Completes once a new read would see everything acknowledged before this call, or fails with a
     /// ``StateFailure``.
     ///
     /// - Parameter eventLoop: The caller's event loop.
-    func barrier(on eventLoop: any EventLoop) -> EventLoopFuture<Void> { batchers(of: eventLoop).reads.pass() }
+    func readBarrier(on eventLoop: any EventLoop) -> EventLoopFuture<Void> { batchers(of: eventLoop).reads.pass() }
 
     /// Must be called on `eventLoop`.
     func batchers(of eventLoop: any EventLoop) -> Batchers {

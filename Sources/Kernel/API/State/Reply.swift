@@ -1,7 +1,7 @@
 public import NIOCore
 
-/// A result that is available either immediately or asynchronously. `Package.swift` explains under `ByteCodec` why this
-/// type is public.
+/// A result that is available either immediately or asynchronously. It is `public` rather than `package` so that its
+/// `@inlinable` methods can be specialized in other modules.
 public enum Reply<Value: Sendable>: Sendable {
     case now(Value)
     /// Completes on the requester's event loop. Fails with the error that any step threw.

@@ -52,12 +52,12 @@ final class WriteBatcher {
     private func send() {
         guard !batch.isEmpty else { return }
         let writes = exchange(&batch, with: [])
-        let outcomes = BatchOutcomes(awaiting: writes.count)
+        let outcomes = BatchOutcomes(expectedCount: writes.count)
         log.propose(together: writes.map(\.mutation)) { [eventLoop] index, result in
             if case .failure = result { writes[index].complete(result) }
-            guard let all = outcomes.add(try? result.get(), at: index) else { return }
+            guard let batchResults = outcomes.add(try? result.get(), at: index) else { return }
             eventLoop.execute {
-                for (index, outcome) in all { writes[index].complete(.success(outcome)) }
+                for (index, outcome) in batchResults { writes[index].complete(.success(outcome)) }
             }
         }
     }
@@ -72,10 +72,10 @@ private final class BatchOutcomes: Sendable {
 
     private let state: Mutex<(awaitedCount: Int, known: Results)>
 
-    init(awaiting count: Int) {
-        var known = Results()
-        known.reserveCapacity(count)
-        state = Mutex((count, known))
+    init(expectedCount count: Int) {
+        var results = Results()
+        results.reserveCapacity(count)
+        state = Mutex((count, results))
     }
 
     /// - Parameter outcome: Nil if the write failed.

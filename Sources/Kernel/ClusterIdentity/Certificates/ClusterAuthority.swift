@@ -25,7 +25,7 @@ package struct ClusterAuthority: Sendable {
     /// - Parameters:
     ///   - now: Seconds since 1970.
     ///   - isSuccessor: It gets a name of its own: some clients try only the first authority of a name in their bundle.
-    /// - Returns: Its certificate, and its key sealed by the keyring: for ``CreateCluster`` or ``AuthorityCommand``.
+    /// - Returns: Its certificate, and its key sealed by the keyring: for ``CreateCluster`` or ``CACommand``.
     package static func make(keyring: Keyring, now: Int64, isSuccessor: Bool = false) throws -> (authorityPEM: String, sealedKey: [UInt8]) {
         let name = "Conclave \(keyring.clusterID.prefix(8))" + (isSuccessor ? " \(Keyring.randomIdentifier().prefix(8))" : "")
         let made = try CertificateAuthority.make(commonName: name, validityDays: validityDays, now: now)

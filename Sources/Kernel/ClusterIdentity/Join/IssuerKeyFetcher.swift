@@ -3,8 +3,8 @@ internal import Synchronization
 
 /// Fetches a token issuer's signing keys when the operator has not configured them. Thread-safe.
 ///
-/// The kernel never contacts identity providers. A capability does, and it registers its source later, because it
-/// starts after the cluster member.
+/// The kernel never contacts identity providers. A capability does, and it calls ``setSource(_:)`` once it has started,
+/// which is after the node's ``ClusterMember`` starts.
 package final class IssuerKeyFetcher: Sendable {
     /// Returns the keys of the token's issuer, fetching them first if the token's key is not among them. Its errors are
     /// messages for the operator.

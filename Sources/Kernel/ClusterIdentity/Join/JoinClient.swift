@@ -33,7 +33,7 @@ package enum JoinPass: Sendable {
 
     fileprivate var authorities: Set<Digest> {
         switch self {
-        case .token(let token): [token.authority]
+        case .token(let token): [token.caDigest]
         case .pod(_, let authorities): authorities
         }
     }

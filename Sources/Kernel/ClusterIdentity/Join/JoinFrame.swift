@@ -24,11 +24,11 @@ extension JoinFrame {
 
 /// Assembles a single frame, and wipes its body on deinit. The join handlers only borrow that body.
 struct JoinFrameAssembler: ~Copyable {
-    private var frames: WipedFrameAssembler<JoinFrameKind>
+    private var assembler: WipedFrameAssembler<JoinFrameKind>
     private var frame: JoinFrame?
 
     /// - Parameter byteCountMax: The maximum frame size in bytes, excluding the length prefix.
-    init(byteCountMax: Int) { frames = WipedFrameAssembler(byteCountMax: byteCountMax) }
+    init(byteCountMax: Int) { assembler = WipedFrameAssembler(byteCountMax: byteCountMax) }
 
     deinit { frame?.body.wipe() }
 
@@ -38,7 +38,7 @@ struct JoinFrameAssembler: ~Copyable {
             part.wipe()
             throw .trailingBytes
         }
-        frame = try frames.append(part)
+        frame = try assembler.append(part)
         return frame
     }
 }

@@ -64,7 +64,7 @@ package struct ClusterJoinService: JoinService {
             throw .malformed
         }
         // Let in, it would end at the first entry that it does not know. The first release says this refusal in the right words.
-        guard level().isKnown(to: request.version) else { throw .malformed }
+        guard level().isSupported(to: request.version) else { throw .malformed }
         let now = now()
         // Neither time can be so far from 1970 that the difference overflows.
         guard abs(now.millisecondsSince1970 - request.sentAt.millisecondsSince1970) <= JoinProtocol.clockDifferenceMax else { throw .clocksDiffer }
@@ -72,7 +72,7 @@ package struct ClusterJoinService: JoinService {
             name: request.name, peerAddress: request.peerAddress, apiAddress: request.apiAddress, publicKey: verified.publicKeySHA256,
             version: request.version)
         let command: Command =
-            if request.isOfPod { .pods(.admit(try await pods.check(node, token: request.secret, now: now))) } else {
+            if request.isOfPod { .pods(.admit(try await pods.authenticate(node, token: request.secret, now: now))) } else {
                 .cluster(.admitNode(tokenHash: SHA256.hash(request.secret.bytes), node))
             }
         let outcome: Outcome

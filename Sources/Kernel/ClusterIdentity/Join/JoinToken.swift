@@ -5,35 +5,35 @@ package import Crypto
 ///
 /// The cluster stores only ``secretHash``.
 package struct JoinToken: Sendable, CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
-    private static let text = TokenText(prefix: "conclave-join-v1.")
+    private static let textFormat = TokenTextFormat(prefix: "conclave-join-v1.")
     /// Length of the secret, in bytes.
-    package static let secretByteCount = TokenText.secretByteCount
+    package static let secretByteCount = TokenTextFormat.secretByteCount
 
     package let secret: SecretBytes
     /// The SHA-256 hash of the CA certificate in DER.
-    package let authority: Digest
+    package let caDigest: Digest
 
     /// Creates a token for the cluster with this CA certificate.
-    package static func make(authority: Certificate) -> JoinToken {
-        JoinToken(secret: .random(count: secretByteCount), authority: authority.sha256)
+    package static func make(caCertificate: Certificate) -> JoinToken {
+        JoinToken(secret: .random(count: secretByteCount), caDigest: caCertificate.sha256)
     }
 
-    init(secret: SecretBytes, authority: Digest) {
+    init(secret: SecretBytes, caDigest: Digest) {
         precondition(secret.count == Self.secretByteCount, "a token's secret has 32 bytes")
         self.secret = secret
-        self.authority = authority
+        self.caDigest = caDigest
     }
 
     /// Parses the text form, ignoring surrounding whitespace.
     ///
-    /// - Returns: Nil unless the input is exactly in the form that ``text()`` produces.
-    package init?(text: SecretBytes) {
-        guard let (secret, authority) = Self.text.read(text) else { return nil }
-        self.init(secret: secret, authority: authority)
+    /// - Returns: Nil unless the input is exactly in the form that ``textFormat()`` produces.
+    package init?(textFormat: SecretBytes) {
+        guard let (secret, caDigest) = Self.textFormat.parse(textFormat) else { return nil }
+        self.init(secret: secret, caDigest: caDigest)
     }
 
     /// The text form, to be shown once.
-    package func text() -> SecretBytes { Self.text.write(secret, authority) }
+    package func text() -> SecretBytes { Self.textFormat.format(secret, caDigest) }
 
     /// The SHA-256 hash of the secret, which the cluster replicates and looks up. The secret has 256 random bits, so
     /// the timing of the lookup reveals nothing.

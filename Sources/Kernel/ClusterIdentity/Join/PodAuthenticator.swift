@@ -32,18 +32,18 @@ final class PodAuthenticator: Sendable {
     /// - Parameters:
     ///   - node: The joining node's description of itself.
     ///   - token: The service account token that the node presented.
-    func check(_ node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> AdmitPod {
+    func authenticate(_ node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> AdmitPod {
         let (trust, nodes): (PodTrust?, [NodeRecord])
         do {
             trust = try store.podTrust()
             nodes = try store.nodes()
         } catch { throw .unavailable }
-        guard let trust else { throw refusal("no pod may join by its token; see 'conclave cluster pods trust'") }
-        let pod = try await pod(of: token, by: trust, now: now)
+        guard let trust else { throw logAndRefuse("no pod may join by its token; see 'conclave cluster pods trust'") }
+        let pod = try await verifiedPod(of: token, by: trust, now: now)
         guard node.peerAddress.firstLabel == pod.name else { throw .podNameWrong }
-        var admission = AdmitPod(node: node, trust: trust.digest)
+        var command = AdmitPod(node: node, trustDigest: trust.digest)
         let name = "\(pod.name)/\(pod.uid)"
-        admission.node.name = name
+        command.node.name = name
         // Compare the full host name, because a node with the same pod name at another site is not a predecessor.
         let predecessor = nodes.first {
             $0.state == .active && $0.peerAddress.host == node.peerAddress.host
@@ -52,27 +52,31 @@ final class PodAuthenticator: Sendable {
         if let predecessor, await isLost(predecessor.id) {
             logger.notice(
                 "a joining pod replaces a lost node", metadata: ["pod": "\(name)", "node": "\(predecessor.id)"])
-            admission.lost = predecessor.id
+            command.replacedNode = predecessor.id
         }
-        return admission
+        return command
     }
 
-    private func pod(of text: SecretBytes, by trust: PodTrust, now: Timestamp) async throws(JoinRefusal)
+    private func verifiedPod(of text: SecretBytes, by trust: PodTrust, now: Timestamp) async throws(JoinRefusal)
         -> WebIdentity.Pod
     {
         let (token, identity): (WebIdentityToken, WebIdentity)
-        do { token = try WebIdentityToken(text.revealed, now: now.millisecondsSince1970 / 1_000) } catch {
-            throw refusal(error.message)
+        do { token = try WebIdentityToken(text.unwipedString, now: now.millisecondsSince1970 / 1_000) } catch {
+            throw logAndRefuse(error.message)
         }
         let keys = try await keys(for: token, by: trust)
-        do { identity = try token.verify(by: keys, audiences: [trust.audience]) } catch { throw refusal(error.message) }
-        guard identity.issuer == trust.issuer else { throw refusal("token issuer does not match the trusted issuer") }
-        guard identity.subject == trust.subject else {
-            throw refusal("token subject does not match the trusted service account")
+        do { identity = try token.verify(by: keys, audiences: [trust.audience]) } catch {
+            throw logAndRefuse(error.message)
         }
-        guard let pod = identity.pod else { throw refusal("token is not bound to a pod") }
+        guard identity.issuer == trust.issuer else {
+            throw logAndRefuse("token issuer does not match the trusted issuer")
+        }
+        guard identity.subject == trust.subject else {
+            throw logAndRefuse("token subject does not match the trusted service account")
+        }
+        guard let pod = identity.pod else { throw logAndRefuse("token is not bound to a pod") }
         guard pod.name.utf8.count + pod.uid.utf8.count < StateLimits.nodeNameBytesMax else {
-            throw refusal("the pod's name is too long")
+            throw logAndRefuse("the pod's name is too long")
         }
         return pod
     }
@@ -83,14 +87,14 @@ final class PodAuthenticator: Sendable {
             return keys
         }
         // Check the issuer first, so that a token from another issuer cannot trigger a fetch.
-        guard token.issuer == trust.issuer else { throw refusal("token issuer does not match the trusted issuer") }
+        guard token.issuer == trust.issuer else { throw logAndRefuse("token issuer does not match the trusted issuer") }
         do { return try await keyFetcher.keys(for: token) } catch {
-            throw refusal("token signing key cannot be fetched: \(error)")
+            throw logAndRefuse("token signing key cannot be fetched: \(error)")
         }
     }
 
     /// Logs the reason, and returns a generic refusal that does not reveal it.
-    private func refusal(_ reason: String) -> JoinRefusal {
+    private func logAndRefuse(_ reason: String) -> JoinRefusal {
         // Rate-limit by the reason's first 16 characters, which distinguish the kinds of failure and never come from
         // the token.
         if let suppressed = logLimiter.withLock({ $0.admit(String(reason.prefix(16))) }) {

@@ -41,17 +41,17 @@ package struct WipedFrameAssembler<Kind: RawRepresentable<UInt8> & Sendable>: ~C
 
     deinit { body?.wipe() }
 
-    /// Consumes `part` and wipes it, even when throwing.
+    /// Consumes `chunk` and wipes it, even when throwing.
     ///
     /// - Returns: The frame, once it is complete. The caller then owns its body.
     /// - Throws: For an invalid length or kind, and for bytes after the end of a frame, since a peer must wait for the
     ///   response before it sends more.
-    package mutating func append(_ part: ByteBuffer) throws(DecodingFailure) -> WipedFrame<Kind>? {
-        defer { part.wipe() }
-        var rest = part.readableBytesView
-        let wanted = min(WipedFrame<Kind>.headerByteCount - header.count, rest.count)
-        header += rest.prefix(wanted)
-        rest = rest.dropFirst(wanted)
+    package mutating func append(_ chunk: ByteBuffer) throws(DecodingFailure) -> WipedFrame<Kind>? {
+        defer { chunk.wipe() }
+        var remaining = chunk.readableBytesView
+        let headerChunkLength = min(WipedFrame<Kind>.headerByteCount - header.count, remaining.count)
+        header += remaining.prefix(headerChunkLength)
+        remaining = remaining.dropFirst(headerChunkLength)
         guard header.count == WipedFrame<Kind>.headerByteCount else { return nil }
         if body == nil {
             let count = header.prefix(4).reduce(0) { $0 << 8 | Int($1) }
@@ -60,12 +60,12 @@ package struct WipedFrameAssembler<Kind: RawRepresentable<UInt8> & Sendable>: ~C
             body = ByteBufferAllocator().buffer(capacity: remainingByteCount)
         }
         guard let kind = Kind(rawValue: header[4]) else { throw .unknownValue }
-        guard rest.count <= remainingByteCount else { throw .trailingBytes }
-        remainingByteCount -= rest.count
-        body?.writeBytes(rest)
-        guard remainingByteCount == 0, let whole = body else { return nil }
+        guard remaining.count <= remainingByteCount else { throw .trailingBytes }
+        remainingByteCount -= remaining.count
+        body?.writeBytes(remaining)
+        guard remainingByteCount == 0, let completeBody = body else { return nil }
         header = []
         body = nil
-        return WipedFrame(kind: kind, body: whole)
+        return WipedFrame(kind: kind, body: completeBody)
     }
 }

@@ -6,11 +6,11 @@ internal import PeerLinks
 internal import Raft
 internal import State
 
-/// Each member's part in an ``AuthorityRotation``: it trusts the CAs that the state lists, presents a certificate from
-/// the signing CA, and does the same toward its clients. Every step follows from the state and the identity file, so a
-/// restarted node resumes where it stopped.
+/// Each member's part in a CA rotation: it trusts the CAs that the state lists, presents a certificate from the signing
+/// CA to its peers, and updates the trust bundle and certificate that its clients see. Every step follows from the
+/// state and the identity file, so a restarted node resumes where it stopped.
 extension PeerDesk {
-    struct AuthorityProgress {
+    struct CARotationState {
         /// The log index at which the CA rotation phase began, once this node has done its part of that phase.
         var completedPhaseIndex: UInt64?
         var isUpdatingClients = false
@@ -19,15 +19,15 @@ extension PeerDesk {
     /// The cluster record during a rotation. Nil while a crash could still revert the state to the previous phase, and
     /// on a new node that replays rotations from before it joined. In both cases the node would return to CAs that the
     /// other nodes have dropped.
-    private var rotatingCluster: ClusterRecord? {
+    private var recordDuringCARotation: ClusterRecord? {
         guard (try? store.node(node.id)) != nil, let record = try? store.clusterRecord(), let rotation = record.rotation
         else { return nil }
-        return rotation.since <= node.applier.removableIndex ? record : nil
+        return rotation.phaseStartIndex <= node.applier.removableIndex ? record : nil
     }
 
     /// Whether the certificate was issued by a CA that is no longer the signer.
     func isSuperseded(_ certificate: Certificate) -> Bool {
-        guard let record = rotatingCluster, let signer = try? Certificate(pem: record.authorityPEM) else {
+        guard let record = recordDuringCARotation, let signer = try? Certificate(pem: record.authorityPEM) else {
             return false
         }
         return !certificate.isIssued(by: signer)
@@ -35,23 +35,25 @@ extension PeerDesk {
 
     /// Advances this node's part of the rotation. Called once a second. Replacing the certificate is left to
     /// ``renewIfDue()``.
-    func advanceAuthorityRotation() {
-        guard !isRenewing, let record = rotatingCluster, let rotation = record.rotation,
-            rotation.since != authority.completedPhaseIndex
+    func advanceCARotation() {
+        guard !isRenewing, let record = recordDuringCARotation, let rotation = record.rotation,
+            rotation.phaseStartIndex != authority.completedPhaseIndex
         else { return }
         guard identity.authorityPEM == record.trustedPEM else {
-            return trust(record.trustedPEM, closingLinks: rotation.phase == .dropping)
+            return setTrustedCAs(record.trustedPEM, closingLinks: rotation.phase == .dropping)
         }
-        if let waiting = renewal.flatMap({ try? Certificate(pem: $0.identity.certificatePEM) }), isSuperseded(waiting) {
+        if let pendingCertificate = renewal.flatMap({ try? Certificate(pem: $0.identity.certificatePEM) }),
+            isSuperseded(pendingCertificate)
+        {
             renewal = nil
         }
-        if let certificate, !isSuperseded(certificate) { updateClients(record, since: rotation.since) }
+        if let certificate, !isSuperseded(certificate) { updateClients(record, phaseIndex: rotation.phaseStartIndex) }
     }
 
-    private func trust(_ authoritiesPEM: String, closingLinks: Bool) {
-        var next = identity
-        next.authorityPEM = authoritiesPEM
-        adopt(next) { [self] in
+    private func setTrustedCAs(_ caPEM: String, closingLinks: Bool) {
+        var newIdentity = identity
+        newIdentity.authorityPEM = caPEM
+        adopt(newIdentity) { [self] in
             if closingLinks { transport.closeConnections() }
             logger.notice(
                 closingLinks
@@ -59,14 +61,14 @@ extension PeerDesk {
         }
     }
 
-    private func updateClients(_ record: ClusterRecord, since: UInt64) {
+    private func updateClients(_ record: ClusterRecord, phaseIndex: UInt64) {
         guard !authority.isUpdatingClients else { return }
         authority.isUpdatingClients = true
-        let update = configuration.updateClients
+        let update = configuration.updateClientTrust
         node.eventLoop.makeFutureWithTask { try await update(record) }.assumeIsolated().whenComplete { [self] result in
             authority.isUpdatingClients = false
             do {
-                if try result.get() { authority.completedPhaseIndex = since }
+                if try result.get() { authority.completedPhaseIndex = phaseIndex }
             } catch {
                 logger.warning(
                     "this node cannot do its part of the authority rotation; retrying", metadata: ["error": "\(error)"])

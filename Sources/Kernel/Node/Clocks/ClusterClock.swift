@@ -47,14 +47,14 @@ package final class ClusterClock: Sendable {
     private static let noOffset = Int64.min
 
     private let id: NodeID
-    private let read: @Sendable () -> Reading
+    private let readClocks: @Sendable () -> Reading
     private let state = Mutex(State())
     /// The offset that a majority last confirmed. Kept outside the lock, since every client request reads it.
     private let trustedOffset = Atomic<Int64>(ClusterClock.noOffset)
 
-    init(of id: NodeID, read: @escaping @Sendable () -> Reading = { .now }) {
+    init(of id: NodeID, readClocks: @escaping @Sendable () -> Reading = { .now }) {
         self.id = id
-        self.read = read
+        self.readClocks = readClocks
     }
 
     // MARK: Current time
@@ -62,9 +62,9 @@ package final class ClusterClock: Sendable {
     /// The wall-clock time while it is confirmed; otherwise the majority's last known time. Nil until a majority has
     /// agreed on a time.
     package var trustedNow: Timestamp? {
-        let reading = read()
-        let known = trustedOffset.load(ordering: .relaxed)
-        if known != Self.noOffset, abs(reading.offset - known) <= Self.jitterMax {
+        let reading = readClocks()
+        let lastTrustedOffset = trustedOffset.load(ordering: .relaxed)
+        if lastTrustedOffset != Self.noOffset, abs(reading.offset - lastTrustedOffset) <= Self.jitterMax {
             return Timestamp(millisecondsSince1970: reading.wall)
         }
         let offset = state.withLock { updateTrustedOffset(&$0, reading) }
@@ -72,7 +72,7 @@ package final class ClusterClock: Sendable {
     }
 
     /// The trusted time if there is one; otherwise the local wall-clock time.
-    package var now: Timestamp { trustedNow ?? Timestamp(millisecondsSince1970: read().wall) }
+    package var now: Timestamp { trustedNow ?? Timestamp(millisecondsSince1970: readClocks().wall) }
 
     // MARK: Verdicts
 
@@ -83,7 +83,7 @@ package final class ClusterClock: Sendable {
     ///
     /// - Parameter time: The time that an action is about to use as the current time.
     package func verdict(on time: Timestamp?) -> ClockVerdict {
-        let reading = read()
+        let reading = readClocks()
         return state.withLock { computeVerdict(time, &$0, reading) }
     }
 
@@ -91,7 +91,7 @@ package final class ClusterClock: Sendable {
     /// between two clocks, this identifies the one that has not jumped. That suffices for serving reads, but not for
     /// anything irreversible.
     package var isPlausible: Bool {
-        let reading = read()
+        let reading = readClocks()
         return state.withLock { state in
             guard let trusted = updateTrustedOffset(&state, reading) else { return false }
             return computeVerdict(nil, &state, reading) != .wrong && ClockTally.agree(trusted, reading.offset)
@@ -100,7 +100,7 @@ package final class ClusterClock: Sendable {
 
     /// A report on each known clock, including this node's.
     var reports: [NodeID: ClockReport] {
-        let reading = read()
+        let reading = readClocks()
         var tally = state.withLock { $0.tally }
         tally.offsets[id] = reading.offset
         return tally.offsets.mapValues {
@@ -112,7 +112,7 @@ package final class ClusterClock: Sendable {
     /// deadline.
     func whenDecided(on time: Timestamp?, until deadline: Instant, _ resume: @escaping @Sendable (ClockVerdict) -> Void)
     {
-        let reading = read()
+        let reading = readClocks()
         let verdict: ClockVerdict? = state.withLock { state in
             let verdict = computeVerdict(time, &state, reading)
             if verdict == .confirmed || verdict == .wrong || state.isClosed { return verdict }
@@ -130,8 +130,8 @@ package final class ClusterClock: Sendable {
     private func computeVerdict(_ time: Timestamp?, _ state: inout State, _ reading: Reading) -> ClockVerdict {
         guard state.hasPeers else { return .confirmed }
         state.tally.offsets[id] = reading.offset
-        let own = state.tally.verdict(on: reading.offset)
-        guard own == .confirmed, let time else { return own }
+        let localVerdict = state.tally.verdict(on: reading.offset)
+        guard localVerdict == .confirmed, let time else { return localVerdict }
         return state.tally.verdict(on: time.millisecondsSince1970 - reading.monotonic) == .confirmed
             ? .confirmed : .wrong
     }
@@ -155,7 +155,7 @@ package final class ClusterClock: Sendable {
         update { state, reading in
             state.hasPeers = true
             state.tally.membership = membership
-            for (peer, heardAt) in state.reportedAt where reading.monotonic - heardAt > Self.reportAgeMax {
+            for (peer, reportedAt) in state.reportedAt where reading.monotonic - reportedAt > Self.reportAgeMax {
                 state.tally.offsets[peer] = nil
                 state.reportedAt[peer] = nil
             }
@@ -174,23 +174,23 @@ package final class ClusterClock: Sendable {
     func close() { update { state, _ in state.isClosed = true } }
 
     private func update(_ change: (inout State, Reading) -> Void) {
-        let reading = read()
+        let reading = readClocks()
         let now = Instant(nanoseconds: UInt64(reading.monotonic) * 1_000_000)
-        let decided: [(Waiter, ClockVerdict)] = state.withLock { state in
+        let resolvedWaiters: [(Waiter, ClockVerdict)] = state.withLock { state in
             change(&state, reading)
             _ = updateTrustedOffset(&state, reading)
-            var decided: [(Waiter, ClockVerdict)] = []
+            var resolvedWaiters: [(Waiter, ClockVerdict)] = []
             for waiter in exchange(&state.waiters, with: []) {
                 let verdict = computeVerdict(waiter.time, &state, reading)
                 if verdict == .confirmed || verdict == .wrong || state.isClosed || waiter.deadline <= now {
-                    decided.append((waiter, verdict))
+                    resolvedWaiters.append((waiter, verdict))
                 } else {
                     state.waiters.append(waiter)
                 }
             }
-            return decided
+            return resolvedWaiters
         }
-        for (waiter, verdict) in decided { waiter.resume(verdict) }
+        for (waiter, verdict) in resolvedWaiters { waiter.resume(verdict) }
     }
 }
 
@@ -202,7 +202,7 @@ package struct ClockReport: Sendable {
 }
 
 extension Mutation {
-    /// The time that the mutation presents as the current time. Nil for a command that concludes long-running work and
-    /// carries its start time.
-    var claimedCurrentTime: Timestamp? { command.value.requiresConfirmedTime ? at : nil }
+    /// The mutation's time, which a majority of the clocks must confirm. Nil for a command that concludes long-running
+    /// work and carries its start time.
+    var timeToConfirm: Timestamp? { command.value.requiresConfirmedTime ? at : nil }
 }

@@ -42,7 +42,7 @@ extension PeerDesk {
     /// Updates the clock's membership, and logs a change of verdict. Called on every tick.
     func checkClock() {
         node.clock.updateMembership(node.board.facts.membership.membership)
-        log(node.clock.verdict)
+        logVerdictChange(node.clock.verdict)
     }
 
     /// Whether this sent or received message would make this node campaign although its clock is wrong. Such a message
@@ -56,7 +56,7 @@ extension PeerDesk {
         }
     }
 
-    private func log(_ verdict: ClockVerdict) {
+    private func logVerdictChange(_ verdict: ClockVerdict) {
         guard verdict != clocks.loggedVerdict else { return }
         switch verdict {
         // Loss of quorum is reported elsewhere.
@@ -65,10 +65,10 @@ extension PeerDesk {
         case .disputed:
             logger.error("no majority of the nodes agrees on the time; writes are refused until the clocks are set")
         case .wrong:
-            let ahead = WallClock.seconds - node.clock.now.millisecondsSince1970 / 1_000
+            let secondsAhead = WallClock.seconds - node.clock.now.millisecondsSince1970 / 1_000
             logger.error(
                 "this node's clock is wrong, by the majority's; until it is set, the node does not lead, takes no writes and deletes nothing",
-                metadata: ["seconds_ahead": "\(ahead)"])
+                metadata: ["seconds_ahead": "\(secondsAhead)"])
         }
         clocks.loggedVerdict = verdict
     }

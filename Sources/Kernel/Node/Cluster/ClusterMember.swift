@@ -29,7 +29,8 @@ package final class ClusterMember: Sendable {
         package var upgradeHoldFile: String
         /// The file that stores a ``LogConflict`` across restarts.
         package var logConflictFile: String?
-        /// A marker file that exists while ``NodeStatus/Integrity/isOutvoted`` is true.
+        /// A marker file that exists while this node's state differs from the majority's
+        /// (``NodeStatus/Integrity/isOutvoted``).
         package var outvotedFile: String?
         package var verificationInterval = Duration.seconds(86_400)
         /// Called when the state must be replaced and no longer serves clients. `source` is the node whose state the
@@ -49,10 +50,10 @@ package final class ClusterMember: Sendable {
         package var crossClusterProtocol: ExternalPeerProtocol?
         /// Closes this node for the close request with that number, so that it stays sealed until an operator opens it.
         /// Returns whether that was persisted.
-        package var close: @Sendable (UInt64) -> Bool = { _ in false }
-        /// Updates what clients see for the current phase of an ``AuthorityRotation``. Returns whether the update is
-        /// complete.
-        package var updateClients: @Sendable (ClusterRecord) async throws -> Bool = { _ in true }
+        package var closeNode: @Sendable (UInt64) -> Bool = { _ in false }
+        /// Updates the trust bundle and the API certificate for the current phase of a ``CARotation``. Returns whether
+        /// the update is complete.
+        package var updateClientTrust: @Sendable (ClusterRecord) async throws -> Bool = { _ in true }
         /// Handles another node's ``ClusterMember/queryAudit(of:_:)``.
         package var auditQueryHandler: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
         /// Handles another node's ``ClusterMember/queryFindings()``. Called off the event loop.
@@ -85,19 +86,19 @@ package final class ClusterMember: Sendable {
     let transport: PeerTransport
     let verifier: StateVerifier
     let store: StateStore
-    private let latest: LatestView
-    private let stopDiskWatch: @Sendable () -> Void
+    private let latestView: LatestView
+    private let stopDiskWatchdog: @Sendable () -> Void
 
     private init(
         node: Node, address: SocketAddress, peerService: NIOLoopBound<PeerDesk>, transport: PeerTransport,
-        latest: LatestView, store: StateStore,
+        latestView: LatestView, store: StateStore,
         verifier: StateVerifier, keyFetcher: IssuerKeyFetcher, logger: Logger
     ) {
         self.verifier = verifier
         self.keyFetcher = keyFetcher
-        self.latest = latest
+        self.latestView = latestView
         self.node = node
-        stopDiskWatch = DiskWatch.start(watching: node, into: latest, logger)
+        stopDiskWatchdog = DiskWatchdog.start(watching: node, into: latestView, logger)
         self.address = address
         self.peerService = peerService
         self.transport = transport
@@ -118,7 +119,7 @@ package final class ClusterMember: Sendable {
         fatal: @escaping @Sendable (String) -> Void, ended: @escaping @Sendable (String) -> Void
     ) async throws -> ClusterMember {
         let hashes = StateHashes()
-        let box = NIOLoopBoundBox.makeEmptyBox(valueType: PeerDesk.self, eventLoop: eventLoop)
+        let peerServiceBox = NIOLoopBoundBox.makeEmptyBox(valueType: PeerDesk.self, eventLoop: eventLoop)
         let verifier = StateVerifier(store: store, interval: configuration.verificationInterval, logger: logger) {
             configuration.onDamage($0, nil)
         }
@@ -133,12 +134,13 @@ package final class ClusterMember: Sendable {
             case .storage(let fault):
                 fatal("the log cannot be written (\(fault)); check the disk, then start the node again")
             case .violation(.unsupportedFeatureLevel): fatal(OpenedLog.newerLevel)
-            case .violation(.committedEntryRewritten(let index)): box.value?.record(LogConflict(index: index.raw))
+            case .violation(.committedEntryRewritten(let index)):
+                peerServiceBox.value?.record(LogConflict(index: index.raw))
             case .violation(let violation):
                 fatal("the node found that its data contradicts the cluster's (\(violation)); replace this node")
             }
         }
-        listener.handleApplyFailure = { verifier.handle(applyFailure: $0) }
+        listener.handleApplyFailure = { verifier.checkForDamage(applyFailure: $0) }
         let node = try await Node.start(
             configuration.node, store: store, eventLoop: eventLoop, logger: logger, listener: listener, hashes: hashes,
             fatal: fatal
@@ -146,29 +148,30 @@ package final class ClusterMember: Sendable {
             let desk = try PeerDesk(
                 configuration, node: node, store: store, hashes: hashes, verifier: verifier, logger: logger,
                 fatal: fatal, ended: ended)
-            box.value = desk
+            peerServiceBox.value = desk
             return desk
         }
         let (desk, transport, latest) = try await eventLoop.submit {
-            guard let desk = box.value else { preconditionFailure("the node made it a moment ago") }
+            guard let desk = peerServiceBox.value else { preconditionFailure("the node made it a moment ago") }
             return (NIOLoopBound(desk, eventLoop: eventLoop), desk.transport, desk.latest)
         }.get()
         let address = try await transport.start()
         try await eventLoop.submit { desk.value.begin(listeningAt: address) }.get()
         isStarted = true
         return ClusterMember(
-            node: node, address: address, peerService: desk, transport: transport, latest: latest, store: store,
+            node: node, address: address, peerService: desk, transport: transport, latestView: latest, store: store,
             verifier: verifier,
             keyFetcher: configuration.keyFetcher, logger: logger)
     }
 
     /// Gives access to the state for work that the cluster does on its own behalf, timed by the wall clock.
-    package var handle: StateHandle { node.handle }
+    package var stateHandle: StateHandle { node.handle }
 
     // MARK: The registry
 
-    /// Changes the node registry. Returns once the change is applied and visible on this node.
-    package func change(_ command: State.Command) async throws -> Outcome {
+    /// Proposes a cluster-wide command, such as a change of the node registry. Returns once it is applied and visible
+    /// on this node.
+    package func proposeAndWait(_ command: State.Command) async throws -> Outcome {
         try await node.handle.proposeAndWait(command)
     }
 
@@ -205,10 +208,13 @@ package final class ClusterMember: Sendable {
         }.get()
     }
 
-    /// Asks a peer to close, which needs no quorum; see ``Configuration/close``.
-    package func close(_ peer: NodeID, closing number: UInt64) async -> Bool {
+    /// Asks a peer to stay sealed until an operator opens it. This needs no quorum.
+    ///
+    /// - Parameter closeNumber: Identifies the operator's close request.
+    /// - Returns: Whether the peer has persisted the request.
+    package func closePeer(_ peer: NodeID, closing closeNumber: UInt64) async -> Bool {
         let answer = try? await node.eventLoop.flatSubmit { [peerService] in
-            peerService.value.sendRequest(peer, .close, ByteBuffer(integer: number))
+            peerService.value.sendRequest(peer, .close, ByteBuffer(integer: closeNumber))
         }.get()
         return answer?.readableBytes == 1
     }
@@ -226,23 +232,24 @@ package final class ClusterMember: Sendable {
         try await node.eventLoop.flatSubmit { [peerService] in peerService.value.queryFindings() }.get()
     }
 
-    /// The latest observation of ``DiskWatch``.
-    package var isDiskHanging: Bool { latest.isDiskHanging.load(ordering: .relaxed) }
-    package var isDiskSlow: Bool { latest.isDiskSlow.load(ordering: .relaxed) }
+    /// Whether the disk was hung at the latest sample of ``DiskWatchdog``.
+    package var isDiskHanging: Bool { latestView.isDiskHanging.load(ordering: .relaxed) }
+    package var isDiskSlow: Bool { latestView.isDiskSlow.load(ordering: .relaxed) }
 
     /// Queries the audit trail copies that a peer holds. The request is sent as bulk traffic, apart from Raft messages.
-    package func queryAuditCopies(_ peer: NodeID, _ query: ByteBuffer, seconds: Int64) async throws -> ByteBuffer {
+    package func queryAuditCopies(_ peer: NodeID, _ query: ByteBuffer, timeoutSeconds: Int64) async throws -> ByteBuffer
+    {
         try await node.eventLoop.flatSubmit { [transport] in
             transport.request(
-                to: peer, kind: PeerRequestKind.auditCopies.rawValue, body: query, timeout: .seconds(seconds),
+                to: peer, kind: PeerRequestKind.auditCopies.rawValue, body: query, timeout: .seconds(timeoutSeconds),
                 isBulk: true
             ).map(\.body)
         }.get()
     }
 
     /// Sets the handler for other nodes' ``queryAuditCopies(_:_:seconds:)``.
-    package func handleAuditCopyQueries(with answer: @escaping @Sendable (ByteBuffer) async -> ByteBuffer) {
-        node.eventLoop.execute { [peerService] in peerService.value.answerCopyQuestion = answer }
+    package func handleAuditCopyQueries(with handler: @escaping @Sendable (ByteBuffer) async -> ByteBuffer) {
+        node.eventLoop.execute { [peerService] in peerService.value.answerCopyQuestion = handler }
     }
 
     /// Queries all peers about the clients that poll them for work. A nil element stands for a peer that did not
@@ -252,12 +259,12 @@ package final class ClusterMember: Sendable {
     }
 
     /// Sets the handler for other nodes' ``queryWorkers(_:)``.
-    package func handleWorkerQueries(with answer: @escaping @Sendable (ByteBuffer) -> ByteBuffer) {
-        node.eventLoop.execute { [peerService] in peerService.value.answerWorkerQuestion = answer }
+    package func handleWorkerQueries(with handler: @escaping @Sendable (ByteBuffer) -> ByteBuffer) {
+        node.eventLoop.execute { [peerService] in peerService.value.answerWorkerQuestion = handler }
     }
 
     /// The cached view of the cluster, at most a second old. Nil during the first second.
-    package var lastView: ClusterView? { latest.withLock { $0 } }
+    package var lastView: ClusterView? { latestView.withLock { $0 } }
 
     /// Transfers the leadership, from whichever node currently leads.
     ///
@@ -272,13 +279,13 @@ package final class ClusterMember: Sendable {
     /// - Returns: Nil on success; otherwise an error message.
     package func holdUpgrade(_ isHeld: Bool) async throws -> String? {
         let hold = try await node.eventLoop.submit { [peerService] in
-            try peerService.value.setHold(isHeld)
+            try peerService.value.setUpgradeHold(isHeld)
             return peerService.value.hold.latest
         }.get()
         // Peers pick up the change with their status request, once a second.
         for _ in 0..<25 {
             try await Task.sleep(for: .milliseconds(200))
-            if try await refreshView().others.allSatisfy({ $0.upgradeHold ?? hold == hold }) { return nil }
+            if try await refreshView().peerStatuses.allSatisfy({ $0.upgradeHold ?? hold == hold }) { return nil }
         }
         return "this node has noted it, but not every other node has heard of it yet; run the command again"
     }
@@ -291,7 +298,7 @@ package final class ClusterMember: Sendable {
         else {
             throw NodeProblem(description: "this node has no keyring file")
         }
-        try store.keyring.makeKeys(term: term, at: path)
+        try store.keyring.generateKeys(term: term, at: path)
     }
 
     /// Transfers the leadership away before this node stops, if it leads and another voter exists.
@@ -302,7 +309,7 @@ package final class ClusterMember: Sendable {
     }
 
     package func close() async {
-        stopDiskWatch()
+        stopDiskWatchdog()
         verifier.close()
         try? await node.eventLoop.submit { [peerService] in peerService.value.end() }.get()
         await transport.shutdown()
@@ -313,13 +320,13 @@ package final class ClusterMember: Sendable {
 extension Node {
     /// How many seconds a node must be silent before another node may replace it without an operator. This is longer
     /// than a restart takes.
-    private static let silenceSeconds = 10
+    private static let lostNodeTimeoutSeconds = 10
 
-    /// Watches for ``silenceSeconds``, and returns whether the peer stayed unreachable from all nodes.
-    func isLost(_ peer: NodeID, by latest: LatestView) async -> Bool {
-        for _ in 0..<Self.silenceSeconds {
+    /// Watches for ``lostNodeTimeoutSeconds``, and returns whether the peer stayed unreachable from all nodes.
+    func isLost(_ peer: NodeID, by latestView: LatestView) async -> Bool {
+        for _ in 0..<Self.lostNodeTimeoutSeconds {
             let voters = board.facts.membership.membership.allVoters
-            guard let view = latest.withLock({ $0 }), view.isSilent(peer, for: voters) else { return false }
+            guard let view = latestView.withLock({ $0 }), view.isUnreachable(peer, for: voters) else { return false }
             guard (try? await Task.sleep(for: .seconds(1))) != nil else { return false }
         }
         return true

@@ -3,22 +3,22 @@ package import Raft
 
 /// What a node knows of the cluster at one moment.
 package struct ClusterView: Sendable {
-    package var own: NodeStatus
+    package var localStatus: NodeStatus
     /// The statuses that peers have reported in the last few seconds.
-    package var others: [NodeStatus]
+    package var peerStatuses: [NodeStatus]
     package var links: [NodeID: PeerStatistics] = [:]
     /// The number of queued reads from this node's clients.
     package var waitingReadCount = 0
     /// The clocks of this node and of the peers that respond.
     package var clocks: [NodeID: ClockReport] = [:]
 
-    package var all: [NodeStatus] { [own] + others }
+    package var allStatuses: [NodeStatus] { [localStatus] + peerStatuses }
 
     /// The node that reports itself as leader in the newest known term. A deposed leader that has not yet noticed does
     /// not count.
     package var leader: NodeStatus? {
-        let newest = all.map(\.term).max()
-        return all.first { $0.isLeader && $0.term == newest }
+        let newestTerm = allStatuses.map(\.term).max()
+        return allStatuses.first { $0.isLeader && $0.term == newestTerm }
     }
 
     /// Returns a node's role. A deposed leader that still claims to lead is shown as a follower.
@@ -37,26 +37,28 @@ package struct ClusterView: Sendable {
     package func hasCaughtUp(_ status: NodeStatus) -> Bool { (lag(of: status) ?? 0) <= Limits().catchUpEntriesMax }
 
     /// Returns how many more responding voters can fail without losing quorum; nil if quorum is already lost.
-    package func toleratedLosses(of voters: [NodeID]) -> Int? {
-        let spare = voters.count(where: isInConsensus) - (voters.count / 2 + 1)
-        return spare < 0 ? nil : spare
+    package func failureTolerance(of voters: [NodeID]) -> Int? {
+        let spareVoterCount = voters.count(where: isInConsensus) - (voters.count / 2 + 1)
+        return spareVoterCount < 0 ? nil : spareVoterCount
     }
 
     /// Returns the failed nodes if removing `node` would leave no majority of working voters. Empty if the removal is
     /// safe.
     ///
-    /// - Parameter active: The nodes that no operator has removed. Non-voters count only if they work, since only then
-    ///   are they promoted.
-    package func failedNodes(blockingRemovalOf node: NodeID, active: [NodeID], voters: [NodeID]) -> [NodeID] {
-        let isReachableFromOthers = status(of: node) == nil && others.contains { $0.heard?.contains(node.raw) == true }
+    /// - Parameter activeNodes: The nodes that no operator has removed. Non-voters count only if they work, since only
+    ///   then are they promoted.
+    package func failedNodes(blockingRemovalOf node: NodeID, activeNodes: [NodeID], voters: [NodeID]) -> [NodeID] {
+        let isReachableFromOthers =
+            status(of: node) == nil && peerStatuses.contains { $0.heard?.contains(node.raw) == true }
         // Removing a dead node never costs a vote.
-        guard isInConsensus(node) || isReachableFromOthers, active.contains(node) else { return [] }
-        let remaining = active.filter { $0 != node }
-        let futureVoters = remaining.filter { voters.contains($0) || isWorking($0) }
-        return futureVoters.count(where: isWorking) > futureVoters.count / 2 ? [] : remaining.filter { !isWorking($0) }
+        guard isInConsensus(node) || isReachableFromOthers, activeNodes.contains(node) else { return [] }
+        let remainingNodes = activeNodes.filter { $0 != node }
+        let futureVoters = remainingNodes.filter { voters.contains($0) || isWorking($0) }
+        return futureVoters.count(where: isWorking) > futureVoters.count / 2
+            ? [] : remainingNodes.filter { !isWorking($0) }
     }
 
-    private func status(of node: NodeID) -> NodeStatus? { all.first { $0.id == node.raw } }
+    private func status(of node: NodeID) -> NodeStatus? { allStatuses.first { $0.id == node.raw } }
 
     private func isInConsensus(_ node: NodeID) -> Bool { status(of: node)?.isInConsensus == true }
 
@@ -64,12 +66,13 @@ package struct ClusterView: Sendable {
 
     /// Whether a majority of the voters responds, and no responding node has had recent contact with `node`. A node
     /// that does not report its contacts is assumed to have had contact.
-    package func isSilent(_ node: NodeID, for voters: [NodeID]) -> Bool {
-        hasMajority(of: voters) && all.allSatisfy { $0.id != node.raw && !($0.heard ?? [node.raw]).contains(node.raw) }
+    package func isUnreachable(_ node: NodeID, for voters: [NodeID]) -> Bool {
+        hasMajority(of: voters)
+            && allStatuses.allSatisfy { $0.id != node.raw && !($0.heard ?? [node.raw]).contains(node.raw) }
     }
 
     /// Whether more than half of the voters respond.
-    package func hasMajority(of voters: [NodeID]) -> Bool { toleratedLosses(of: voters) != nil }
+    package func hasMajority(of voters: [NodeID]) -> Bool { failureTolerance(of: voters) != nil }
 }
 
 extension NodeStatus {

@@ -21,17 +21,18 @@ final class LeaderTasks {
 
     /// Starts or cancels the tasks to match the node's current role and term.
     func reconcile(_ node: Node) {
-        let facts = node.board.facts
-        let term = facts.role == .leader ? facts.term : nil
+        let raftStatus = node.board.facts
+        let term = raftStatus.role == .leader ? raftStatus.term : nil
         guard term != leadership?.term else { return }
         cancelWork()
         guard let term, !tasks.isEmpty else { return }
         let log = TermScopedLog(node: node, term: term)
-        let state = node.handle.forLeadership(on: log) { [eventLoop = node.eventLoop] in await eventLoop.rest($0) }
+        let stateHandle = node.handle.forLeadership(on: log) { [eventLoop = node.eventLoop] in await eventLoop.sleep($0)
+        }
         let work = Task { [tasks, previousWork] in
             await previousWork?.value
             await withDiscardingTaskGroup { group in
-                for task in tasks { group.addTask { await task.run(with: state) } }
+                for task in tasks { group.addTask { await task.run(with: stateHandle) } }
             }
         }
         leadership = (term, work)
@@ -47,15 +48,15 @@ final class LeaderTasks {
 
 extension EventLoop {
     /// Sleeps for `duration`, or until the task is cancelled.
-    fileprivate func rest(_ duration: Duration) async {
-        let end = makePromise(of: Void.self)
-        let timer = scheduleTask(in: TimeAmount(duration)) { end.succeed() }
+    fileprivate func sleep(_ duration: Duration) async {
+        let wakeUp = makePromise(of: Void.self)
+        let timer = scheduleTask(in: TimeAmount(duration)) { wakeUp.succeed() }
         await withTaskCancellationHandler {
             // This future never fails.
-            try? await end.futureResult.get()
+            try? await wakeUp.futureResult.get()
         } onCancel: {
             timer.cancel()
-            end.succeed()
+            wakeUp.succeed()
         }
     }
 }

@@ -4,11 +4,11 @@ internal import Keyring
 internal import Logging
 internal import Raft
 
-/// The leader's log contradicts an entry that this node had committed, so this node may hold the only copy of
-/// acknowledged writes.
+/// Records that the leader's log contradicts an entry that this node had committed. This node may then hold the only
+/// copy of acknowledged writes.
 ///
-/// The node then stays out of consensus. A file preserves this across restarts: once the leader has compacted its log
-/// it would send a snapshot, which reveals no conflict and would overwrite those writes.
+/// The node stays out of consensus. A file preserves this across restarts: once the leader has compacted its log it
+/// would send a snapshot, which reveals no conflict and would overwrite those writes.
 struct LogConflict: Equatable {
     /// The first entry that is known to differ. 0 if the file is unreadable.
     let index: UInt64
@@ -31,11 +31,11 @@ struct LogConflict: Equatable {
 extension PeerDesk {
     /// Restores a recorded conflict. Called at startup.
     func restoreConflict() {
-        guard let path = configuration.logConflictFile, let known = LogConflict(file: path) else { return }
+        guard let path = configuration.logConflictFile, let savedConflict = LogConflict(file: path) else { return }
         // If this node is the only voter, `cluster recover` has made its log authoritative, and the conflict is
         // resolved.
         if node.board.facts.membership.membership.allVoters == [node.id], unlink(path) == 0 { return }
-        leaveConsensus(known)
+        leaveConsensus(savedConflict)
     }
 
     /// Called when the Raft core has halted on a conflict.

@@ -54,13 +54,13 @@ package struct NodeStatus: Codable, Sendable {
     package var upgradeHold: UpgradeHold?
     /// The nodes that it has heard of within the last seconds; releases before 0.5.0 do not tell.
     package var heard: [UInt64]?
-    /// ``Rekeying/since`` of the phase in which the node is, once it has done its part of it.
+    /// ``Rekeying/phaseStartIndex`` of the phase in which the node is, once it has done its part of it.
     package var rekeyedThrough: UInt64?
-    /// The same of ``AuthorityRotation/since``.
+    /// The same of ``CARotation/phaseStartIndex``.
     package var authorityThrough: UInt64?
     /// Of its audit trail: `off`, `on` or `failing`. Older programs do not tell.
     package var audit: String?
-    /// The ``AuditSwitch/index`` that the node follows, or 0. Nil if its own setting decides, as on every node before release 0.9.0.
+    /// The ``AuditSwitch/changedAtIndex`` that the node follows, or 0. Nil if its own setting decides, as on every node before release 0.9.0.
     package var auditSwitchIndex: UInt64?
     /// True while a write to the log or the state hangs, else nil.
     package var isDiskHanging: Bool?

@@ -35,8 +35,8 @@ extension PeerDesk {
         return candidates.max { $0.applied < $1.applied }.map { NodeID($0.id) }
     }
 
-    /// Called on every tick. A node whose state hangs may still campaign and then hand over, because its log may be the
-    /// only one that can win an election.
+    /// Transfers the leadership away if this node's clock, disk or state is faulty. Called on every tick. A node whose
+    /// state hangs may still campaign and then hand over, because its log may be the only one that can win an election.
     func handOverIfUnfit() {
         guard node.board.facts.role == .leader, !isHandingOver else { return }
         let isUnfit = node.clock.verdict == .wrong || latest.isDiskHanging.load(ordering: .relaxed) || !store.isTrusted
@@ -57,9 +57,9 @@ extension PeerDesk {
     }
 
     func handOver(to target: NodeID?) -> EventLoopFuture<String?> {
-        let unfit = unfitNodes
-        if let target, let reason = unfit[target] { return node.eventLoop.makeSucceededFuture(reason) }
-        return node.transferLeadership(to: target ?? (unfit.isEmpty ? nil : bestSuccessor)).map { outcome in
+        let unfitReasons = unfitNodes
+        if let target, let reason = unfitReasons[target] { return node.eventLoop.makeSucceededFuture(reason) }
+        return node.transferLeadership(to: target ?? (unfitReasons.isEmpty ? nil : bestSuccessor)).map { outcome in
             switch outcome {
             case .done: nil
             case .notLeader: "the leader has just changed; try again"

@@ -7,28 +7,29 @@ internal import State
 extension PeerDesk {
     /// The level to which the leader should raise the cluster.
     var targetLevel: FeatureLevel {
-        let known = freshStatuses().map {
+        let peerLevels = freshStatuses().map {
             (NodeID($0.id), FeatureLevel(rawValue: $0.levelMax ?? FeatureLevel.v0_1.rawValue))
         }
-        let own = (node.id, FeatureLevel(rawValue: configuration.node.raft.featureLevelMax))
+        let localLevel = (node.id, FeatureLevel(rawValue: configuration.node.raft.featureLevelMax))
         return MembershipPlan.level(
-            node.board.facts.membership.membership, known: Dictionary(known + [own]) { _, own in own },
+            node.board.facts.membership.membership,
+            known: Dictionary(peerLevels + [localLevel]) { _, localLevel in localLevel },
             isHeld: hold.latest.isHeld)
     }
 
     /// Sets or releases the hold at the operator's request.
     ///
     /// - Throws: If the hold cannot be persisted. In that case nothing changes.
-    func setHold(_ isHeld: Bool) throws { try changeHold { try $0.setHeld(isHeld) } }
+    func setUpgradeHold(_ isHeld: Bool) throws { try changeHold { try $0.setHeld(isHeld) } }
 
-    /// Merges the upgrade hold that a peer reports. `other` is nil if the peer runs release 0.1.0.
-    func mergeHold(_ other: UpgradeHold?) {
-        guard let other else { return }
-        let former = hold.latest
+    /// Merges the upgrade hold that a peer reports. `peerHold` is nil if the peer runs release 0.1.0.
+    func mergeUpgradeHold(_ peerHold: UpgradeHold?) {
+        guard let peerHold else { return }
+        let previousHold = hold.latest
         do {
-            try changeHold { try $0.merge(other) }
+            try changeHold { try $0.merge(peerHold) }
         } catch {
-            guard hold.latest != former else { return }
+            guard hold.latest != previousHold else { return }
             logger.error("the hold of the upgrade cannot be saved", metadata: ["error": "\(error)"])
         }
     }

@@ -23,7 +23,7 @@ extension PeerDesk {
 
     /// Once a second.
     func renewIfDue() {
-        advanceAuthorityRotation()
+        advanceCARotation()
         guard !isRenewing, let certificate, CertificateRenewal.isDue(certificate, now: WallClock.seconds) || isSuperseded(certificate) else { return }
         guard let renewal else { return publishNextKey(after: certificate) }
         let unaware = activeNodes(before: renewal.published)

@@ -29,14 +29,14 @@ extension PeerDesk {
         return EventLoopFuture.whenAllComplete(answers, on: node.eventLoop).map { $0.map { try? $0.get().body } }
     }
 
-    func answer(_ kind: UInt16, _ body: ByteBuffer, from peer: NodeID) -> EventLoopFuture<PeerReply> {
+    func handleRequest(_ kind: UInt16, _ body: ByteBuffer, from peer: NodeID) -> EventLoopFuture<PeerReply> {
         switch PeerRequestKind(rawValue: kind) {
         case .status: return node.eventLoop.makeSucceededFuture(answerStatus(body, from: peer))
         case .close:
-            let isClosed = body.getInteger(at: body.readerIndex, as: UInt64.self).map(configuration.close) ?? false
+            let isClosed = body.getInteger(at: body.readerIndex, as: UInt64.self).map(configuration.closeNode) ?? false
             return node.eventLoop.makeSucceededFuture(
                 PeerReply(status: 0, body: ByteBuffer(repeating: 1, count: isClosed ? 1 : 0)))
-        case .newKeys: return node.eventLoop.makeSucceededFuture(answerNewKeys(for: peer))
+        case .newKeys: return node.eventLoop.makeSucceededFuture(handleNewKeysRequest(for: peer))
         case .findings:
             return node.eventLoop.makeFutureWithTask { [answer = configuration.findingsQueryHandler] in
                 PeerReply(status: 0, body: answer())
@@ -58,8 +58,8 @@ extension PeerDesk {
             }
         case .verify:
             return node.eventLoop.makeFutureWithTask { [verifier] in PeerReply(json: await verifier.verify()) }
-        case .repairImage: return answerRepairImage(body, from: peer)
-        case .repairChunk: return answerRepairChunk(body, from: peer)
+        case .repairSnapshot: return handleRepairSnapshot(body, from: peer)
+        case .repairChunk: return handleRepairChunk(body, from: peer)
         case .replaceState:
             guard let source = body.getInteger(at: body.readerIndex, as: UInt64.self), isActive(peer) else {
                 fallthrough

@@ -10,15 +10,16 @@ internal import Raft
 extension PeerDesk {
     /// Called every few seconds. It does not search while there is a leader, since the registry then learns every
     /// address.
-    func searchPeers() {
+    func discoverPeers() {
         guard !isSearching else { return }
         let links = transport.statistics()
-        let missing = linked.filter { links[$0.key]?.isUp != true }
-        for peer in missing.keys { moves.setDiscoveredAddress(nil, for: peer) }
+        let disconnectedPeers = linked.filter { links[$0.key]?.isUp != true }
+        for peer in disconnectedPeers.keys { moves.setDiscoveredAddress(nil, for: peer) }
         guard node.board.facts.leader == nil, conflict == nil else { return }
-        let taken = linked.filter { missing[$0.key] == nil }.values
-        let candidates = configuration.joinAddresses.filter { $0 != peerAddress && !taken.contains($0) }
-        let probes = candidates.map { address in probe(address, for: missing.filter { $0.value != address }.map(\.key))
+        let connectedAddresses = linked.filter { disconnectedPeers[$0.key] == nil }.values
+        let candidates = configuration.joinAddresses.filter { $0 != peerAddress && !connectedAddresses.contains($0) }
+        let probes = candidates.map { address in
+            probe(address, for: disconnectedPeers.filter { $0.value != address }.map(\.key))
         }
         isSearching = true
         EventLoopFuture.andAllComplete(probes, on: node.eventLoop).assumeIsolated().whenComplete { [self] _ in
@@ -29,14 +30,15 @@ extension PeerDesk {
     /// Determines which of `peers` is at `address`. The next search retries a failed probe.
     private func probe(_ address: NodeAddress, for peers: [NodeID]) -> EventLoopFuture<Void> {
         // At most one of the attempts can succeed, so suppress warnings about the others.
-        var quiet = logger
-        quiet.logLevel = .error
-        let found = node.eventLoop.makeFutureWithTask { [identity, quiet, version = configuration.version] in
+        var quietLogger = logger
+        quietLogger.logLevel = .error
+        let probeResult = node.eventLoop.makeFutureWithTask {
+            [identity, quietLogger, version = configuration.version] in
             try await PeerProbe.answering(
-                at: peers.map { ($0, address) }, identity: identity, version: version, logger: quiet)
+                at: peers.map { ($0, address) }, identity: identity, version: version, logger: quietLogger)
         }
-        return found.assumeIsolated().map { [self] answering in
-            for peer in answering where transport.statistics()[peer]?.isUp != true {
+        return probeResult.assumeIsolated().map { [self] respondingPeers in
+            for peer in respondingPeers where transport.statistics()[peer]?.isUp != true {
                 logger.notice(
                     "a peer is found at an address of the setting join",
                     metadata: ["peer": "\(peer)", "address": "\(address)"])

@@ -27,19 +27,19 @@ extension PeerDesk {
         status.visible = node.applier.visibleIndex
         status.levelMax = configuration.node.raft.featureLevelMax
         status.upgradeHold = hold.latest
-        status.rekeyedThrough = rekeyedThrough
+        status.rekeyedThrough = completedRekeyPhaseIndex
         status.authorityThrough = authority.completedPhaseIndex
         status.heard = freshStatuses().map(\.id)
         let trail = configuration.node.trail
         // In this order: the index says that the rest follows already.
-        status.auditSwitchIndex = trail.flatMap { $0.recording.isForcedOn ? nil : $0.recording.followedIndex }
+        status.auditSwitchIndex = trail.flatMap { $0.recording.isForcedOn ? nil : $0.recording.appliedSwitchIndex }
         status.audit = trail?.recording.isOn != true ? "off" : trail?.isFailing == true ? "failing" : "on"
         return status
     }
 
     func view() -> ClusterView {
         ClusterView(
-            own: status(), others: freshStatuses(), links: transport.statistics().filter { linked[$0.key] != nil },
+            localStatus: status(), peerStatuses: freshStatuses(), links: transport.statistics().filter { linked[$0.key] != nil },
             waitingReadCount: node.waitingReadCount, clocks: node.clock.reports)
     }
 
@@ -59,7 +59,7 @@ extension PeerDesk {
         askStatuses()
         updateOutvoted()
         let view = view()
-        node.setClusterDiskLow(view.others.contains { $0.isDiskLow })
+        node.setClusterDiskLow(view.peerStatuses.contains { $0.isDiskLow })
         latest.withLock { $0 = view }
     }
 
@@ -82,7 +82,7 @@ extension PeerDesk {
         confirmation?.accepted(by: peer)
         guard let status = NodeStatus(decoding: Array(reply.body.readableBytesView)), status.id == peer.raw else { return }
         statuses[peer] = (status, NIODeadline.now())
-        mergeHold(status.upgradeHold)
+        mergeUpgradeHold(status.upgradeHold)
         recordPeerClock(status.clock, of: peer, requestedAt: askedAt)
         compareState(with: status)
     }
@@ -103,7 +103,7 @@ extension PeerDesk {
             statuses[peer] = nil
             node.clock.recordPeerTime(nil, of: peer)
             claims.release(peer)
-            discardRepairImage(for: peer)
+            discardRepairSnapshot(for: peer)
         }
         node.connectionChanged(to: peer, isUp: isUp)
     }

@@ -62,11 +62,11 @@ final class PeerDesk: PeerSender {
     var isBeingReplaced = false
     /// The peers for whose repair an image is being made.
     var pendingImagePeers: Set<NodeID> = []
-    /// Changed by ``setHold(_:)`` and ``mergeHold(_:)`` only.
+    /// Changed by ``setUpgradeHold(_:)`` and ``mergeUpgradeHold(_:)`` only.
     var hold: UpgradeHoldStore
     var isRenewing = false
     var renewal: Renewal?
-    var authority = AuthorityProgress()
+    var authority = CARotationState()
     /// Gives an empty answer until the node has started to copy.
     var answerCopyQuestion: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
     var answerWorkerQuestion: @Sendable (ByteBuffer) -> ByteBuffer = { _ in ByteBuffer() }
@@ -100,7 +100,7 @@ final class PeerDesk: PeerSender {
         if let registry = try store.clusterRegistry(), admission.refresh(from: registry) {
             nodes = registry.nodes
         } else {
-            nodes = try KnownNodes.read(configuration.knownNodesFile)
+            nodes = try KnownNodesFile.read(configuration.knownNodesFile)
         }
         handler = PeerHandler()
         guard let name = PeerIdentity(cluster: identity.clusterID, node: identity.node) else {
@@ -180,7 +180,7 @@ final class PeerDesk: PeerSender {
         guard beats % Self.beatsPerSecond == 0 else { return }
         exchangeStatuses()
         extendCertificateIfDue()
-        if beats % Self.beatsPerSearch == Self.beatsPerSecond { searchPeers() }
+        if beats % Self.beatsPerSearch == Self.beatsPerSecond { discoverPeers() }
         guard conflict == nil else { return }
         announce()
         if node.clock.isPlausible { renewIfDue() }
@@ -194,7 +194,7 @@ final class PeerDesk: PeerSender {
                 admission.refresh(from: registry)
             else { return }
             nodes = registry.nodes
-            try KnownNodes.write(nodes, to: configuration.knownNodesFile)
+            try KnownNodesFile.write(nodes, to: configuration.knownNodesFile)
         } catch {
             logger.error("the registry of nodes cannot be read or kept", metadata: ["error": "\(error)"])
         }
@@ -303,6 +303,6 @@ private final class PeerHandler: PeerTransportHandler {
 
     func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply> {
         guard let desk else { preconditionFailure("the transport is shut down before the desk goes") }
-        return desk.answer(kind, body, from: node)
+        return desk.handleRequest(kind, body, from: node)
     }
 }

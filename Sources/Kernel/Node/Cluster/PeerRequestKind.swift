@@ -1,12 +1,12 @@
 /// The kinds of request that nodes exchange over their links, apart from Raft messages.
 enum PeerRequestKind: UInt16 {
     /// Requests the node's status. The body is a ``StatusQuestion``. The response is a ``NodeStatus``, or a status code
-    /// if the sender's identity claim is refused.
+    /// if the receiver takes the sender for a duplicate or an outdated copy of a node.
     case status = 1
     /// Transfers the leadership. The body is the target's node ID (8 bytes), or empty. The response is an error
     /// message, or empty on success.
     case transferLeadership = 2
-    /// Queries the node's audit trail; see ``ClusterMember/Configuration/auditQueryHandler``.
+    /// Queries the node's audit trail. ``ClusterMember/Configuration/auditQueryHandler`` produces the response.
     case audit = 3
     /// Closes the node, which stays closed across restarts. The body is the number of the close request (8 bytes). The
     /// response is one byte once that is on disk.
@@ -25,10 +25,11 @@ enum PeerRequestKind: UInt16 {
     /// Verifies the state now. The body is empty; the response is a ``VerificationResult``. This and the following
     /// kinds require release 0.10.0.
     case verify = 11
-    /// Requests a state image for the sender's repair. The body is a ``RepairImageRequest``; the response is a
-    /// ``RepairImageOffer``.
-    case repairImage = 12
-    /// Requests a chunk of that image. The body is the offset (8 bytes); the response holds the bytes from that offset.
+    /// Requests a snapshot of the state for the sender's repair. The body is a ``RepairSnapshotRequest``; the response
+    /// is a ``RepairSnapshotResponse``.
+    case repairSnapshot = 12
+    /// Requests a chunk of the repair snapshot. The body is the offset (8 bytes); the response holds the bytes from
+    /// that offset.
     case repairChunk = 13
     /// Makes the receiver replace its state with another node's. The body is that node's ID (8 bytes).
     case replaceState = 14

@@ -1,7 +1,7 @@
 /// Counts the writes in the last minute that took more than a second. A single long write, such as a hang, does not
 /// mark a disk as slow.
 struct SlowWriteTracker {
-    private static let secondsMax = 1.0
+    private static let slowThresholdSeconds = 1.0
     private static let slowCountMin = 5
     private static let sampleCountMax = 60
 
@@ -15,8 +15,8 @@ struct SlowWriteTracker {
     ///
     /// - Parameter seconds: How long the current write has taken so far; 0 if there is none.
     mutating func sample(_ seconds: Double) {
-        let isCounted = previousSeconds > Self.secondsMax && seconds > previousSeconds
-        samples.append(seconds > Self.secondsMax && !isCounted)
+        let isAlreadyCounted = previousSeconds > Self.slowThresholdSeconds && seconds > previousSeconds
+        samples.append(seconds > Self.slowThresholdSeconds && !isAlreadyCounted)
         if samples.count > Self.sampleCountMax { samples.removeFirst() }
         previousSeconds = seconds
     }

@@ -35,7 +35,7 @@ final class StateHashes: Sendable {
     /// The apply thread has passed an entry whose index all nodes mark.
     func add(_ hash: Digest, at index: UInt64) { marks.withLock { Self.append(Mark(index: index, hash: hash.hex), to: &$0.changes) } }
 
-    /// See `Applier.Listener.checksummed`.
+    /// See `Applier.Listener.onChecksum`.
     func add(checksum: UInt64, at index: UInt64, isPeriodic: Bool) {
         let mark = Mark(index: index, hash: String(checksum, radix: 16))
         marks.withLock { if isPeriodic { Self.append(mark, to: &$0.periodic) } else { Self.append(mark, to: &$0.commits) } }

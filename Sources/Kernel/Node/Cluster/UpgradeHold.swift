@@ -53,12 +53,12 @@ package struct UpgradeHold: Codable, Equatable, Sendable {
 struct UpgradeHoldStore {
     private(set) var latest: UpgradeHold
     /// The value in the file. It is older than `latest` if a write failed, for example on a full disk.
-    private var written: UpgradeHold
+    private var persistedHold: UpgradeHold
     private let path: String
 
     init(path: String) throws {
         latest = try UpgradeHold.read(path)
-        written = latest
+        persistedHold = latest
         self.path = path
     }
 
@@ -66,10 +66,10 @@ struct UpgradeHoldStore {
     ///
     /// - Throws: If the file cannot be written. In that case nothing changes.
     mutating func setHeld(_ isHeld: Bool) throws {
-        var next = latest
-        next.setHeld(isHeld)
-        try write(next)
-        latest = next
+        var newHold = latest
+        newHold.setHeld(isHeld)
+        try write(newHold)
+        latest = newHold
     }
 
     /// Merges the hold that a peer reports. Each call also retries an earlier failed write.
@@ -80,9 +80,9 @@ struct UpgradeHoldStore {
         try write(latest)
     }
 
-    private mutating func write(_ next: UpgradeHold) throws {
-        guard next != written else { return }
-        try next.write(to: path)
-        written = next
+    private mutating func write(_ newHold: UpgradeHold) throws {
+        guard newHold != persistedHold else { return }
+        try newHold.write(to: path)
+        persistedHold = newHold
     }
 }

@@ -9,7 +9,7 @@ extension RaftDriver {
     func drainInbox() {
         let batch = intake.take()
         guard !isStopped else {
-            for (id, _) in batch.proposals { book.giveUp(id, .stopping) }
+            for (id, _) in batch.proposals { book.fail(id, .stopping) }
             for read in batch.reads { read.client(.failure(.stopping)) }
             return
         }
@@ -20,7 +20,7 @@ extension RaftDriver {
 
     /// Proposes the queued writes, unless too many are already in flight.
     func proposeQueued() {
-        let proposals = attempts.next(ticket: nextTicket, command: book.command(of:))
+        let proposals = attempts.nextBatch(ticket: nextTicket, command: book.command(of:))
         if !proposals.isEmpty { step(.propose(proposals)) }
     }
 
@@ -33,36 +33,36 @@ extension RaftDriver {
 
     // MARK: Results
 
-    func conclude(_ result: ProposalResult) {
-        switch attempts.conclude(result, applied: appliedIndex) {
-        case .mayBeInLog(let id)?: book.mayBeInLog(id)
-        case .refused(let id, let failure)?: book.giveUp(id, failure)
+    func handleResult(_ result: ProposalResult) {
+        switch attempts.handleResult(result, applied: appliedIndex) {
+        case .mayBeInLog(let id)?: book.markMayBeInLog(id)
+        case .refused(let id, let failure)?: book.fail(id, failure)
         case nil: break
         }
     }
 
-    func conclude(_ result: ReadResult) {
-        reads.conclude(result)
+    func handleResult(_ result: ReadResult) {
+        reads.handleResult(result)
         completeReads()
     }
 
     // MARK: Retries and timeouts
 
     /// Retries the refused requests, if a leader is known.
-    func retryParked() {
+    func retryRefusedRequests() {
         guard core.leader != nil else { return }
-        attempts.retryParked()
+        attempts.requeueRetries()
         proposeQueued()
-        submitReads(reads.takeParked())
+        submitReads(reads.takeRetries())
     }
 
     /// Called periodically. Retries waiting requests, and fails those that are past their deadline.
-    func sweepRequests() {
+    func retryAndExpireRequests() {
         let now = BootClock.now
-        for (id, isInFlight) in attempts.takeOverdue(at: now) { book.giveUp(id, .unavailable, isInFlight: isInFlight) }
-        for read in reads.takeOverdue(at: now) { read.client(.failure(.unavailable)) }
-        attempts.release()
-        retryParked()
+        for (id, isInFlight) in attempts.takeExpired(at: now) { book.fail(id, .unavailable, isInFlight: isInFlight) }
+        for read in reads.takeExpired(at: now) { read.client(.failure(.unavailable)) }
+        attempts.unblockNextBatch()
+        retryRefusedRequests()
         proposeQueued()
     }
 
@@ -70,24 +70,24 @@ extension RaftDriver {
 
     /// - Returns: The outcome; ``CommandResult/Outcome/unknown`` if the node stops.
     func change(_ change: MembershipChange) -> EventLoopFuture<CommandResult.Outcome> {
-        command { .changeMembership(change, $0) }
+        submitCommand { .changeMembership(change, $0) }
     }
 
     func transferLeadership(to target: NodeID?) -> EventLoopFuture<CommandResult.Outcome> {
-        command { .transferLeadership(to: target, $0) }
+        submitCommand { .transferLeadership(to: target, $0) }
     }
 
-    private func command(_ input: (Ticket) -> Input) -> EventLoopFuture<CommandResult.Outcome> {
+    private func submitCommand(_ input: (Ticket) -> Input) -> EventLoopFuture<CommandResult.Outcome> {
         let promise = eventLoop.makePromise(of: CommandResult.Outcome.self)
         let ticket = nextTicket()
         let input = input(ticket)
-        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        let driver = NIOLoopBound(self, eventLoop: eventLoop)
         // Defer to a later event loop iteration: the caller may be another command's completion handler, running inside
         // a core step.
         eventLoop.execute {
-            guard !bound.value.isStopped else { return promise.succeed(.unknown) }
-            bound.value.commands[ticket] = promise
-            bound.value.step(input)
+            guard !driver.value.isStopped else { return promise.succeed(.unknown) }
+            driver.value.commands[ticket] = promise
+            driver.value.step(input)
         }
         return promise.futureResult
     }

@@ -84,7 +84,7 @@ final class RaftDriver {
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
         sweep = eventLoop.scheduleRepeatedTask(
             initialDelay: .milliseconds(Self.sweepMilliseconds), delay: .milliseconds(Self.sweepMilliseconds)
-        ) { _ in bound.value.sweepRequests() }
+        ) { _ in bound.value.retryAndExpireRequests() }
     }
 
     /// No input is taken from now on; what waits is told so.
@@ -96,7 +96,7 @@ final class RaftDriver {
         for read in reads.takeAll() { read.client(.failure(.stopping)) }
         for promise in commands.values { promise.succeed(.unknown) }
         commands = [:]
-        book.giveUpAll(.stopping, inFlight: attempts.inFlight)
+        book.failAll(.stopping, inFlight: attempts.inFlight)
     }
 
     func nextTicket() -> Ticket {
@@ -128,8 +128,8 @@ final class RaftDriver {
             applyQueue.append(range)
             feedApplier()
         }
-        for result in effects.proposals { conclude(result) }
-        for result in effects.reads { conclude(result) }
+        for result in effects.proposals { handleResult(result) }
+        for result in effects.reads { handleResult(result) }
         for result in effects.commands { commands.removeValue(forKey: result.ticket)?.succeed(result.outcome) }
         for action in effects.snapshots { perform(action) }
         if let index = effects.compactBefore { log.compact(before: index) }
@@ -151,7 +151,7 @@ final class RaftDriver {
         guard standing.leader != nil else { return }
         // Not within a step.
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        eventLoop.execute { bound.value.retryParked() }
+        eventLoop.execute { bound.value.retryRefusedRequests() }
     }
 
     private func planTimer() {
@@ -216,12 +216,12 @@ final class RaftDriver {
 
     /// The apply thread got on: see ``Applier/appliedIndex``.
     func applierAdvanced() {
-        applier.acknowledge()
+        applier.acknowledgeProgress()
         let applied = LogIndex(applier.appliedIndex)
         let durable = LogIndex(applier.removableIndex)
         if applied > appliedIndex {
             appliedIndex = applied
-            attempts.applied(applied)
+            attempts.recordApplied(applied)
             feedApplier()
             step(.applied(applied))
             completeReads()
@@ -236,10 +236,10 @@ final class RaftDriver {
     // MARK: Reads
 
     func completeReads() {
-        var ready = reads.take(through: LogIndex(applier.appliedIndex))
+        var ready = reads.takeServable(through: LogIndex(applier.appliedIndex))
         let isWaiting = reads.areWaitingForState
-        if isWaiting != applier.isAwaited { applier.isAwaited = isWaiting }
-        if isWaiting { ready += reads.take(through: LogIndex(applier.appliedIndex)) }
+        if isWaiting != applier.hasWaiter { applier.hasWaiter = isWaiting }
+        if isWaiting { ready += reads.takeServable(through: LogIndex(applier.appliedIndex)) }
         guard !ready.isEmpty else { return }
         board.currentAsOf = reads.currentAsOf
         for read in ready { read.client(.success(())) }
@@ -269,7 +269,7 @@ final class RaftDriver {
         appliedIndex = image.last.index
         handedToApplier = image.last.index
         stateDurable = image.last.index
-        attempts.applied(image.last.index)
+        attempts.recordApplied(image.last.index)
         step(.snapshotInstalled(image))
         snapshots.perform(.discard(image))
         completeReads()

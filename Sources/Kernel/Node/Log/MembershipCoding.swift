@@ -3,7 +3,8 @@ package import Raft
 
 /// The binary encoding of a membership, used for the state machine's row and for snapshots:
 ///
-///     format (1) | generation (8) | feature level (2) | three times: number of nodes (2) | node (8) ...
+///     format (1) | generation (8) | feature level (2) | voters | outgoing voters | learners
+/// Each of the three lists is `number of nodes (2) | node ID (8) ...`.
 extension Membership {
     private static let format: UInt8 = 1
 

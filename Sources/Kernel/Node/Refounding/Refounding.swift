@@ -104,10 +104,10 @@ package struct Refounding: Sendable {
             account: .nobody, at: time, keyTerm: store.keyring.currentTerm, level: FeatureLevel(rawValue: alone.featureLevel),
             command: .cluster(.refound(by: founder)))
         // It goes on record as soon as the node runs with a trail.
-        mutation.origin = Origin(node: settings.id, recordCount: 0, call: nil)
+        mutation.origin = MutationOrigin(node: settings.id, trailLength: 0, callRecord: nil)
         // The log may retire the keys that the state is still at.
         let keyring = store.keyring.copy()
-        keyring.use(term: keyring.terms.upperBound)
+        keyring.activate(term: keyring.terms.upperBound)
         let command = Raft.Command(keyring.sealLogEntry(mutation.encode().span.bytes), featureLevel: alone.featureLevel)
         let membership = EntryID(term: term, index: last.index.next)
         let refounding = EntryID(term: term, index: membership.index.next)

@@ -7,24 +7,24 @@ extension Salvage {
     /// treated as committed.
     package func replayLog(_ settings: NodeSettings) throws {
         let (log, recovered) = try OpenedLog.open(settings)
-        if recovered.isDamaged { report("the latest writes", "may be lost, because the log is damaged too") }
-        guard let last = lastEntry, last.index >= recovered.compactedThrough.index.raw else {
-            return report("the latest writes", "may be lost, because the state has no log position")
+        if recovered.isDamaged { reportLoss("the latest writes", "may be lost, because the log is damaged too") }
+        guard let lastApplied = lastEntry, lastApplied.index >= recovered.compactedThrough.index.raw else {
+            return reportLoss("the latest writes", "may be lost, because the state has no log position")
         }
-        var next = LogIndex(last.index).next
-        while next <= recovered.lastIndex {
-            try log.prefetch(from: next)
-            guard let entries = log.entries(from: next, through: recovered.lastIndex, byteCountMax: 1 << 20),
-                let end = entries.last
+        var nextIndex = LogIndex(lastApplied.index).next
+        while nextIndex <= recovered.lastIndex {
+            try log.prefetch(from: nextIndex)
+            guard let entries = log.entries(from: nextIndex, through: recovered.lastIndex, byteCountMax: 1 << 20),
+                let lastInBatch = entries.last
             else {
-                throw NodeProblem(description: "entry \(next) of the log cannot be read")
+                throw NodeProblem(description: "entry \(nextIndex) of the log cannot be read")
             }
             for entry in entries {
                 if case .command(let command) = entry.body {
-                    replay(sealed: command.payload, at: entry.index.raw, term: max(entry.term.raw, last.term))
+                    replay(sealed: command.payload, at: entry.index.raw, term: max(entry.term.raw, lastApplied.term))
                 }
             }
-            next = end.index.next
+            nextIndex = lastInBatch.index.next
         }
     }
 }

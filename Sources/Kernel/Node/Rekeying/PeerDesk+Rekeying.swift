@@ -12,54 +12,57 @@ extension PeerDesk {
     /// The key rotation's state. Nil if it cannot be read, or while a crash could still revert it to the previous
     /// phase. The node then takes no action and reports no progress.
     private var durableRekeying: Rekeying? {
-        (try? store.rekeying()).flatMap { $0.since <= node.applier.removableIndex ? $0 : nil }
+        (try? store.rekeying()).flatMap { $0.phaseStartIndex <= node.applier.removableIndex ? $0 : nil }
     }
 
     /// The log index at which the current rekeying phase began; nil until this node has done its part of the phase.
-    var rekeyedThrough: UInt64? {
-        guard let state = durableRekeying else { return nil }
+    var completedRekeyPhaseIndex: UInt64? {
+        guard let rekeying = durableRekeying else { return nil }
         let isPhaseComplete =
-            switch state.phase {
+            switch rekeying.phase {
             case .idle, .asked: false
-            case .spreading: store.keyring.terms.upperBound == state.newestTerm
-            case .rewrapping: !node.hasProposals(underKeysBefore: state.newestTerm)
+            case .spreading: store.keyring.terms.upperBound == rekeying.newestTerm
+            case .rewrapping: !node.hasProposals(underKeysBefore: rekeying.newestTerm)
             case .retiring: true
-            case .cutting: node.firstIndex > state.logCompactionIndex
-            case .forgetting: store.keyring.terms.lowerBound == state.oldestTerm
+            case .cutting: node.firstIndex > rekeying.logCompactionIndex
+            case .forgetting: store.keyring.terms.lowerBound == rekeying.oldestTerm
             }
-        return isPhaseComplete ? state.since : nil
+        return isPhaseComplete ? rekeying.phaseStartIndex : nil
     }
 
     /// Advances this node's part of the key rotation. Called on every tick.
     func advanceRekeying() {
-        guard let state = durableRekeying else { return }
-        node.cutLog(through: state.logCompactionIndex)
+        guard let rekeying = durableRekeying else { return }
+        node.cutLog(through: rekeying.logCompactionIndex)
         guard !isRenewing, let path = configuration.keyringFile else { return }
         let keyring = store.keyring
         let identity = identity
         let identityFile = identityFile
-        if state.canDestroyOldKeys, keyring.terms.lowerBound < state.oldestTerm {
+        if rekeying.canDestroyOldKeys, keyring.terms.lowerBound < rekeying.oldestTerm {
             changeKeys("this node has destroyed its old keys") {
                 try identity.write(to: identityFile, keyring: keyring)
-                try keyring.destroyKeys(before: state.oldestTerm, at: path)
+                try keyring.destroyKeys(before: rekeying.oldestTerm, at: path)
             }
-        } else if state.phase == .spreading, keyring.terms.upperBound < state.newestTerm {
-            let holders = freshStatuses().filter { $0.rekeyedThrough == state.since }.map { NodeID($0.id) }.filter(
+        } else if rekeying.phase == .spreading, keyring.terms.upperBound < rekeying.newestTerm {
+            let peersWithKeys = freshStatuses().filter { $0.rekeyedThrough == rekeying.phaseStartIndex }.map {
+                NodeID($0.id)
+            }.filter(
                 isActive)
-            guard let holder = holders.randomElement() else { return }
-            let answer = sendRequest(holder, .newKeys, ByteBuffer())
+            guard let sourcePeer = peersWithKeys.randomElement() else { return }
+            let answer = sendRequest(sourcePeer, .newKeys, ByteBuffer())
             changeKeys("this node has the new keys") {
                 try keyring.importKeys(
-                    Array(try await answer.get().readableBytesView), term: state.newestTerm, at: path)
+                    Array(try await answer.get().readableBytesView), term: rekeying.newestTerm, at: path)
             }
         }
     }
 
     /// Sends the new keys to a peer, but only while the local state shows that exactly these keys are being
     /// distributed. The state then includes every node removal from before the keys were created.
-    func answerNewKeys(for peer: NodeID) -> PeerReply {
+    func handleNewKeysRequest(for peer: NodeID) -> PeerReply {
         let keyring = store.keyring.copy()
-        guard let state = durableRekeying, state.phase == .spreading, keyring.terms.upperBound == state.newestTerm,
+        guard let rekeying = durableRekeying, rekeying.phase == .spreading,
+            keyring.terms.upperBound == rekeying.newestTerm,
             isActive(peer)
         else {
             return PeerReply(status: PeerReply.noAnswer, body: ByteBuffer())

@@ -6,28 +6,31 @@ internal import State
 /// Each step is derived afresh from the state and the members' reports, so a new leader resumes where the previous one
 /// stopped.
 enum RekeyPlan {
-    /// - Parameters:
-    ///   - ownTerm: The newest key term for which the leader has keys.
-    ///   - pendingNodes: See ``pendingNodes(in:members:through:)``.
-    ///   - nextNode: The next node ID of the registry from which the members were taken.
+    /// - Parameter localKeyTerm: The newest key term for which the leader has keys.
+    /// - Parameter pendingNodes: The members that have not reported completing the current phase.
+    /// - Parameter nextNodeID: The next node ID of the registry from which the members were taken.
     /// - Returns: The next command, or nil if the leader can only wait.
-    static func next(_ state: Rekeying, ownTerm: UInt32, pendingNodes: [NodeID], nextNode: NodeID) -> RekeyCommand? {
-        guard state.phase != .idle, state.obstacle == nil else { return nil }
+    static func nextCommand(_ rekeying: Rekeying, localKeyTerm: UInt32, pendingNodes: [NodeID], nextNodeID: NodeID)
+        -> RekeyCommand?
+    {
+        guard rekeying.phase != .idle, rekeying.undecryptableRow == nil else { return nil }
         // Keys that this leader does not have may have been lost with the leader that created them. Nothing is
         // encrypted under them yet, so reserve a new term.
-        if state.phase == .asked || state.phase == .spreading && ownTerm != state.newestTerm {
-            return .reserve(term: max(state.newestTerm, ownTerm) + 1)
+        if rekeying.phase == .asked || rekeying.phase == .spreading && localKeyTerm != rekeying.newestTerm {
+            return .reserveKeyTerm(term: max(rekeying.newestTerm, localKeyTerm) + 1)
         }
-        if let cursor = state.sweep { return .sweep(cursor.table) }
-        return pendingNodes.isEmpty ? .advance(from: state.since, nextNode: nextNode) : nil
+        if let cursor = rekeying.sweepCursor { return .sweep(cursor.table) }
+        return pendingNodes.isEmpty ? .advancePhase(from: rekeying.phaseStartIndex, nextNode: nextNodeID) : nil
     }
 
     /// Returns the members that have not reported completing the phase. This includes unreachable members, which may
     /// come back and need the old keys.
     ///
-    /// - Parameter through: See ``NodeStatus/rekeyedThrough``.
-    static func pendingNodes(in state: Rekeying, members: [NodeID], through: [NodeID: UInt64]) -> [NodeID] {
-        guard state.phase != .idle, state.phase != .asked else { return [] }
-        return Set(members).filter { through[$0] != state.since }.sorted()
+    /// - Parameter completedPhaseIndexes: For each node, the log index at which the last phase that it completed began.
+    static func pendingNodes(in rekeying: Rekeying, members: [NodeID], completedPhaseIndexes: [NodeID: UInt64])
+        -> [NodeID]
+    {
+        guard rekeying.phase != .idle, rekeying.phase != .asked else { return [] }
+        return Set(members).filter { completedPhaseIndexes[$0] != rekeying.phaseStartIndex }.sorted()
     }
 }

@@ -7,10 +7,10 @@ package import State
 package struct Rekeyer: LeaderTask {
     /// The pause between two sweep steps in one table. It leaves most of the time to clients, and allows about 2,000
     /// secrets a second.
-    private static let sweepPause = Duration.milliseconds(80)
-    private static let waitingPause = Duration.milliseconds(100)
-    private static let idlePause = Duration.milliseconds(500)
-    private static let failurePause = Duration.seconds(2)
+    private static let sweepInterval = Duration.milliseconds(80)
+    private static let pollInterval = Duration.milliseconds(100)
+    private static let idleInterval = Duration.milliseconds(500)
+    private static let retryDelay = Duration.seconds(2)
 
     private let member: ClusterMember
     private let logger: Logger
@@ -28,7 +28,7 @@ package struct Rekeyer: LeaderTask {
                 if !Task.isCancelled {
                     logger.warning("a step of the key rotation failed; retrying", metadata: ["error": "\(error)"])
                 }
-                await handle.sleep(Self.failurePause)
+                await handle.sleep(Self.retryDelay)
             }
         }
     }
@@ -36,26 +36,29 @@ package struct Rekeyer: LeaderTask {
     /// - Returns: How long to sleep before the next step.
     private func runStep(with handle: StateHandle) async throws -> Duration {
         let store = member.store
-        let state = try store.rekeying()
-        guard state.phase != .idle, let registry = try store.clusterRegistry() else { return Self.idlePause }
+        let rekeying = try store.rekeying()
+        guard rekeying.phase != .idle, let registry = try store.clusterRegistry() else { return Self.idleInterval }
         // The sweep does not wait for other nodes, so it needs no statuses.
-        let statuses = state.sweep == nil ? try await member.refreshView().all : []
-        let awaited = member.nodesPendingRekey(in: state, of: registry, by: statuses)
+        let statuses = rekeying.sweepCursor == nil ? try await member.refreshView().allStatuses : []
+        let pendingNodes = member.nodesPendingRekey(in: rekeying, of: registry, by: statuses)
         guard
-            let command = RekeyPlan.next(
-                state, ownTerm: store.keyring.terms.upperBound, pendingNodes: awaited,
-                nextNode: registry.cluster.nextNodeID),
+            let command = RekeyPlan.nextCommand(
+                rekeying, localKeyTerm: store.keyring.terms.upperBound, pendingNodes: pendingNodes,
+                nextNodeID: registry.cluster.nextNodeID),
             try await propose(command, with: handle) == .done
-        else { return Self.waitingPause }
-        if case .reserve(let term) = command { try await member.makeKeys(term: term) }
-        let next = try store.rekeying()
-        if next.since != state.since {
-            logger.notice("key rotation", metadata: ["phase": "\(next.phase)", "key_term": "\(next.newestTerm)"])
+        else { return Self.pollInterval }
+        if case .reserveKeyTerm(let term) = command { try await member.makeKeys(term: term) }
+        let updatedRekeying = try store.rekeying()
+        if updatedRekeying.phaseStartIndex != rekeying.phaseStartIndex {
+            logger.notice(
+                "key rotation",
+                metadata: ["phase": "\(updatedRekeying.phase)", "key_term": "\(updatedRekeying.newestTerm)"])
         }
-        if next.obstacle != nil {
+        if updatedRekeying.undecryptableRow != nil {
             logger.error("the key rotation is stuck at data that cannot be decrypted; see 'conclave cluster status'")
         }
-        return next.sweep != nil && next.sweep?.table == state.sweep?.table ? Self.sweepPause : .zero
+        return updatedRekeying.sweepCursor != nil && updatedRekeying.sweepCursor?.table == rekeying.sweepCursor?.table
+            ? Self.sweepInterval : .zero
     }
 
     private func propose(_ command: RekeyCommand, with handle: StateHandle) async throws -> Outcome {
@@ -67,12 +70,14 @@ package struct Rekeyer: LeaderTask {
 
 extension ClusterMember {
     /// Returns the nodes that have not completed the phase, among all that receive the log or are about to.
-    package func nodesPendingRekey(in state: Rekeying, of registry: ClusterRegistry, by statuses: [NodeStatus])
+    package func nodesPendingRekey(in rekeying: Rekeying, of registry: ClusterRegistry, by statuses: [NodeStatus])
         -> [NodeID]
     {
         let members =
             registry.nodes.filter { $0.state == .active }.map(\.id) + node.board.facts.membership.membership.members
-        let through = Dictionary(statuses.map { (NodeID($0.id), $0.rekeyedThrough ?? 0) }) { first, _ in first }
-        return RekeyPlan.pendingNodes(in: state, members: members, through: through)
+        let completedPhaseIndexes = Dictionary(statuses.map { (NodeID($0.id), $0.rekeyedThrough ?? 0) }) { first, _ in
+            first
+        }
+        return RekeyPlan.pendingNodes(in: rekeying, members: members, completedPhaseIndexes: completedPhaseIndexes)
     }
 }

@@ -13,7 +13,7 @@ final class ProposalTracker: Sendable {
 
     private struct Client: Sendable {
         let completion: Completion
-        let openedAt = MonotonicClock.nanoseconds
+        let proposedAt = MonotonicClock.nanoseconds
     }
 
     private let proposals: Mutex<OpenProposals<Client>>
@@ -31,7 +31,7 @@ final class ProposalTracker: Sendable {
     var count: Int { proposals.withLock { $0.count } }
 
     /// - Returns: False if a limit is reached. In that case the proposal is not added.
-    func open(_ id: ProposalID, _ command: Raft.Command, completion: @escaping Completion) -> Bool {
+    func add(_ id: ProposalID, _ command: Raft.Command, completion: @escaping Completion) -> Bool {
         let client = Client(completion: completion)
         return proposals.withLock { $0.open(id, command, for: client) }
     }
@@ -40,22 +40,22 @@ final class ProposalTracker: Sendable {
     func contains(where predicate: @Sendable (Raft.Command) -> Bool) -> Bool {
         proposals.withLock { $0.contains(where: predicate) }
     }
-    func mayBeInLog(_ id: ProposalID) { proposals.withLock { $0.markMayBeInLog(id) } }
+    func markMayBeInLog(_ id: ProposalID) { proposals.withLock { $0.markMayBeInLog(id) } }
 
-    func applied(_ id: ProposalID, _ outcome: Outcome) {
-        guard let client = proposals.withLock({ $0.applied(id) }) else { return }
-        commitLatency.record(since: client.openedAt)
+    func complete(_ id: ProposalID, _ outcome: Outcome) {
+        guard let client = proposals.withLock({ $0.removeApplied(id) }) else { return }
+        commitLatency.record(since: client.proposedAt)
         client.completion(.success(outcome))
     }
 
-    func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false) {
+    func fail(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false) {
         guard let (client, failure) = proposals.withLock({ $0.giveUp(id, refusal, isInFlight: isInFlight) }) else {
             return
         }
         client.completion(.failure(failure))
     }
 
-    func giveUpAll(_ refusal: ProposalFailure, inFlight: Set<ProposalID>) {
+    func failAll(_ refusal: ProposalFailure, inFlight: Set<ProposalID>) {
         for (client, failure) in proposals.withLock({ $0.giveUpAll(refusal, inFlight: inFlight) }) {
             client.completion(.failure(failure))
         }

@@ -26,8 +26,9 @@ extension ClusterMember {
                     try await answer.get().body.decoded(as: VerificationResult.self)
                     ?? .failed(reason: "its answer cannot be read")
             } catch {
-                let isOlder = error as? PeerRequestError == .notAnswered
-                results[peer] = .failed(reason: isOlder ? "it runs a release before 0.10.0" : "it does not answer")
+                let isOlderRelease = error as? PeerRequestError == .notAnswered
+                results[peer] = .failed(
+                    reason: isOlderRelease ? "it runs a release before 0.10.0" : "it does not answer")
             }
         }
         return results

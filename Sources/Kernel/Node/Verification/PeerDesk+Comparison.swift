@@ -11,12 +11,15 @@ internal import Synchronization
 /// the operator chooses a state.
 extension PeerDesk {
     var integrity: NodeStatus.Integrity {
-        let answering = Set(freshStatuses().map(\.id))
-        let equal = comparisons.filter { $0.value.isEqual && $0.value.coversRows && answering.contains($0.key.raw) }
+        let respondingPeers = Set(freshStatuses().map(\.id))
+        let matchingPeers = comparisons.filter {
+            $0.value.isEqual && $0.value.coversRows && respondingPeers.contains($0.key.raw)
+        }
         var integrity = NodeStatus.Integrity(
             verifiedAt: verifier.passedAt.millisecondsSince1970, checksums: hashes.recentChecksums,
-            equalTo: equal.keys.map(\.raw).sorted(),
-            equalIndex: equal.values.map(\.index).min(), differsFrom: differingPeers.map(\.raw), isOutvoted: isOutvoted)
+            equalTo: matchingPeers.keys.map(\.raw).sorted(),
+            equalIndex: matchingPeers.values.map(\.index).min(), differsFrom: differingPeers.map(\.raw),
+            isOutvoted: isOutvoted)
         integrity.rejectedSnapshot = hashes.rejectedSnapshot.withLock { $0 }
         switch verifier.lastResult {
         case .passed: break
@@ -51,27 +54,28 @@ extension PeerDesk {
     func updateOutvoted() {
         hashes.isDisputed.store(!differingPeers.isEmpty, ordering: .relaxed)
         let voters = node.board.facts.membership.membership.allVoters
-        let agreeing = voters.count { $0 == node.id || comparisons[$0]?.isEqual == true }
-        if agreeing > voters.count / 2 || conflict != nil { return setOutvoted(false) }
+        let agreeingVoterCount = voters.count { $0 == node.id || comparisons[$0]?.isEqual == true }
+        if agreeingVoterCount > voters.count / 2 || conflict != nil { return setOutvoted(false) }
         guard !differingPeers.isEmpty else { return }
-        let others = freshStatuses().filter { $0.isInConsensus && voters.contains(NodeID($0.id)) }
-        let index =
-            hashes.divergence(fromChecksums: others.compactMap(\.integrity?.checksums), voterCount: voters.count)
-            ?? hashes.divergence(from: others.map(\.stateHashes), voterCount: voters.count)
-        if index != nil { setOutvoted(true) }
+        let peerStatuses = freshStatuses().filter { $0.isInConsensus && voters.contains(NodeID($0.id)) }
+        let divergenceIndex =
+            hashes.divergence(fromChecksums: peerStatuses.compactMap(\.integrity?.checksums), voterCount: voters.count)
+            ?? hashes.divergence(from: peerStatuses.map(\.stateHashes), voterCount: voters.count)
+        if divergenceIndex != nil { setOutvoted(true) }
     }
 
-    /// Called at startup, so that an outvoted node does not serve clients between a restart and its first comparison.
+    /// Restores whether this node's state differs from the majority's. Called at startup, so that such a node does not
+    /// serve clients between a restart and its first comparison.
     func restoreOutvoted() {
         isOutvoted = configuration.outvotedFile.map(PrivateFile.exists) ?? false
         if isOutvoted { store.isQuarantined = true }
     }
 
-    private func setOutvoted(_ isNow: Bool) {
-        guard isNow != isOutvoted, !isBeingReplaced, integrity.damage == nil else { return }
-        isOutvoted = isNow
-        store.isQuarantined = isNow
-        if isNow {
+    private func setOutvoted(_ newValue: Bool) {
+        guard newValue != isOutvoted, !isBeingReplaced, integrity.damage == nil else { return }
+        isOutvoted = newValue
+        store.isQuarantined = newValue
+        if newValue {
             logger.critical(
                 "the state of this node differs from that of the majority; it answers no clients until an operator chooses one"
             )
@@ -79,7 +83,7 @@ extension PeerDesk {
             logger.notice("the state of this node no longer differs from that of the majority")
         }
         guard let path = configuration.outvotedFile else { return }
-        do { if isNow { try PrivateFile.write(RawSpan(), to: path) } else { try PrivateFile.remove(path) } } catch {
+        do { if newValue { try PrivateFile.write(RawSpan(), to: path) } else { try PrivateFile.remove(path) } } catch {
             logger.error("the result of the comparison cannot be recorded", metadata: ["error": "\(error)"])
         }
     }

@@ -16,26 +16,26 @@ package final class RepairLinks: Sendable {
     package struct Environment: Sendable {
         let eventLoop: any EventLoop
         let logger: Logger
-        let ended: @Sendable (String) -> Void
+        let onEnded: @Sendable (String) -> Void
 
-        /// - Parameter ended: Called if the node was removed from the cluster, or another process has taken its
+        /// - Parameter onEnded: Called if the node was removed from the cluster, or another process has taken its
         ///   identity.
-        package init(eventLoop: any EventLoop, logger: Logger, ended: @escaping @Sendable (String) -> Void) {
+        package init(eventLoop: any EventLoop, logger: Logger, onEnded: @escaping @Sendable (String) -> Void) {
             self.eventLoop = eventLoop
             self.logger = logger
-            self.ended = ended
+            self.onEnded = onEnded
         }
     }
 
     /// The state that the transport handler and the repair share.
-    fileprivate final class Shared: Sendable {
+    fileprivate final class SharedState: Sendable {
         let blockedReason = Mutex<String?>(nil)
         let chosenSource = Mutex<NodeID?>(nil)
     }
 
     private let transport: PeerTransport
     private let handler: NIOLoopBound<RepairHandler>
-    private let shared: Shared
+    private let shared: SharedState
     private let statusRequest: ByteBuffer
     private let environment: Environment
 
@@ -50,13 +50,13 @@ package final class RepairLinks: Sendable {
     }
 
     static func start(
-        _ configuration: ClusterMember.Configuration, log: RecoveredLog, damage: String, _ environment: Environment
+        _ configuration: ClusterMember.Configuration, log: RecoveredLog, damageCause: String, _ environment: Environment
     ) async throws -> RepairLinks {
         let identity = configuration.identity
-        guard let name = PeerIdentity(cluster: identity.clusterID, node: identity.node) else {
+        guard let peerIdentity = PeerIdentity(cluster: identity.clusterID, node: identity.node) else {
             throw NodeProblem(description: "the cluster id '\(identity.clusterID)' cannot stand in a certificate")
         }
-        let nodes = try KnownNodes.read(configuration.knownNodesFile)
+        let nodes = try KnownNodesFile.read(configuration.knownNodesFile)
         let statusRequest = StatusQuestion(
             claim: IdentityClaims.Claim(
                 incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max)),
@@ -65,10 +65,10 @@ package final class RepairLinks: Sendable {
         ).encode()
         let links = try await environment.eventLoop.submit {
             let handler = RepairHandler(
-                configuration, nodes: nodes, term: log.hardState.term, damage: damage, environment)
+                configuration, nodes: nodes, term: log.hardState.term, damageCause: damageCause, environment)
             let transport = try PeerTransport(
                 configuration: PeerTransportConfiguration(
-                    identity: name, listenHost: configuration.listenHost, listenPort: configuration.listenPort,
+                    identity: peerIdentity, listenHost: configuration.listenHost, listenPort: configuration.listenPort,
                     buildVersion: configuration.version),
                 credential: identity.credential, authoritiesPEM: identity.authorityPEM,
                 eventLoop: environment.eventLoop, logger: environment.logger,
@@ -87,11 +87,11 @@ package final class RepairLinks: Sendable {
 
     package func close() async { await transport.shutdown() }
 
-    /// Sends each peer a status request that claims this node's identity, as a running node does.
+    /// Sends each peer a status request that identifies this process as this node, as a running node does.
     ///
     /// - Returns: The peers, followers first. `problem` says why a peer cannot be a repair source, and is nil if it
     ///   can.
-    package func candidates() async -> [(peer: NodeID, problem: String?)] {
+    package func sourceCandidates() async -> [(peer: NodeID, problem: String?)] {
         let requests = try? await environment.eventLoop.submit { [self] in
             let addresses = handler.value.addresses
             transport.setPeers(addresses.mapValues { PeerAddress(host: $0.host, port: Int($0.port)) })
@@ -104,11 +104,11 @@ package final class RepairLinks: Sendable {
                 )
             }
         }.get()
-        var found: [(peer: NodeID, problem: String?, isLeader: Bool)] = []
+        var results: [(peer: NodeID, problem: String?, isLeader: Bool)] = []
         for (peer, answer) in requests ?? [] {
             let reply = try? await answer.get()
             let refusal = reply.flatMap { IdentityClaims.Refusal(rawValue: $0.status) }
-            if refusal == .olderLife { environment.ended(IdentityClaims.Refusal.olderLife.sentence) }
+            if refusal == .olderLife { environment.onEnded(IdentityClaims.Refusal.olderLife.sentence) }
             let status = reply.flatMap { NodeStatus(decoding: Array($0.body.readableBytesView)) }
             let problem: String? =
                 switch status {
@@ -116,9 +116,9 @@ package final class RepairLinks: Sendable {
                 case let status? where status.integrity == nil: "runs a release before 0.10.0"
                 case let status?: status.integrity?.damage == nil ? nil : "is damaged too"
                 }
-            found.append((peer, problem, status?.leader == peer.raw))
+            results.append((peer, problem, status?.leader == peer.raw))
         }
-        return (found.filter { !$0.isLeader } + found.filter(\.isLeader)).map { ($0.peer, $0.problem) }
+        return (results.filter { !$0.isLeader } + results.filter(\.isLeader)).map { ($0.peer, $0.problem) }
     }
 
     func sendRequest(_ peer: NodeID, _ kind: PeerRequestKind, _ body: ByteBuffer, timeout: TimeAmount) async throws
@@ -132,7 +132,7 @@ package final class RepairLinks: Sendable {
 
 /// Handles peer requests during a repair. Confined to the event loop.
 private final class RepairHandler: PeerTransportHandler {
-    let shared = RepairLinks.Shared()
+    let shared = RepairLinks.SharedState()
     /// The peers' addresses, from the known-nodes file and from the peers' own status requests.
     private(set) var addresses: [NodeID: NodeAddress]
 
@@ -140,16 +140,16 @@ private final class RepairHandler: PeerTransportHandler {
     private let nodes: [NodeRecord]
     private let environment: RepairLinks.Environment
     private let term: Term
-    private let damage: String
+    private let damageCause: String
 
     init(
-        _ configuration: ClusterMember.Configuration, nodes: [NodeRecord], term: Term, damage: String,
+        _ configuration: ClusterMember.Configuration, nodes: [NodeRecord], term: Term, damageCause: String,
         _ environment: RepairLinks.Environment
     ) {
         self.configuration = configuration
         self.nodes = nodes
         self.term = term
-        self.damage = damage
+        self.damageCause = damageCause
         self.environment = environment
         let peers = nodes.filter { $0.state == .active && $0.id != configuration.node.id }
         addresses = Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.peerAddress) })
@@ -175,9 +175,9 @@ private final class RepairHandler: PeerTransportHandler {
             return PeerReply(status: 0, body: ByteBuffer(bytes: status.encode()))
         // The peers derive the finding about the damage from this node's status.
         case .findings: return PeerReply(status: 0, body: ByteBuffer(string: "[]"))
-        case .verify: return PeerReply(json: VerificationResult.damaged(cause: damage))
+        case .verify: return PeerReply(json: VerificationResult.damaged(cause: damageCause))
         case .close:
-            let isClosed = body.getInteger(at: body.readerIndex, as: UInt64.self).map(configuration.close) ?? false
+            let isClosed = body.getInteger(at: body.readerIndex, as: UInt64.self).map(configuration.closeNode) ?? false
             return PeerReply(status: 0, body: ByteBuffer(repeating: 1, count: isClosed ? 1 : 0))
         case .replaceState:
             guard let source = body.getInteger(at: body.readerIndex, as: UInt64.self) else { return .none }
@@ -196,13 +196,14 @@ private final class RepairHandler: PeerTransportHandler {
         status.role = "damaged"
         status.levelMax = configuration.node.raft.featureLevelMax
         status.heard = []
-        status.integrity = NodeStatus.Integrity(damage: damage, blockedReason: shared.blockedReason.withLock { $0 })
+        status.integrity = NodeStatus.Integrity(
+            damage: damageCause, blockedReason: shared.blockedReason.withLock { $0 })
         return status
     }
 
     func refused(by node: NodeID, _ end: LinkEnd) {
         if end == .removed {
-            environment.ended("node \(configuration.node.id) was removed from the cluster, as node \(node) says")
+            environment.onEnded("node \(configuration.node.id) was removed from the cluster, as node \(node) says")
         }
     }
 

@@ -22,8 +22,9 @@ final class StateVerifier: Sendable {
     /// The database file grows while a verification pins old pages. After this much growth, the verification continues
     /// at full speed.
     private static let growthByteCountMax = 32 << 20
-    /// A row that passes verification may still fail to read repeatedly. After a verification, a suspicion therefore
-    /// waits this long, or ten times the verification's duration if that is longer.
+    /// The minimum delay between a verification and the next one that suspected damage triggers; ten times the
+    /// verification's duration applies if that is longer. It is needed because a row that passes verification may still
+    /// fail to read repeatedly.
     private static let minVerifyInterval = Duration.seconds(5)
     private static let retryDelay = Duration.seconds(60)
 
@@ -31,7 +32,7 @@ final class StateVerifier: Sendable {
     private let logger: Logger
     private let onDamage: @Sendable (StateDamage) -> Void
     private let requests = WorkQueue<@Sendable (VerificationResult) -> Void>(countMax: 64, byteCountMax: .max)
-    private let isSuspected = Atomic(false)
+    private let isDamageSuspected = Atomic(false)
     private let hasWaiter = Atomic(false)
     private let isClosed = Atomic(false)
     private let thread = Mutex<WorkerThread?>(nil)
@@ -44,7 +45,9 @@ final class StateVerifier: Sendable {
         self.logger = logger
         self.onDamage = onDamage
         store.onSuspectedDamage { [self] in
-            if !isSuspected.exchange(true, ordering: .relaxed) || store.environment.hasSeenDamage { requests.nudge() }
+            if !isDamageSuspected.exchange(true, ordering: .relaxed) || store.environment.hasSeenDamage {
+                requests.nudge()
+            }
         }
         let worker = WorkerThread("verify") { [self] in run(every: interval) }
         thread.withLock { $0 = worker }
@@ -66,7 +69,7 @@ final class StateVerifier: Sendable {
     }
 
     /// Returns whether damage to the state caused an apply failure. Called on the apply thread.
-    func handle(applyFailure error: any Error) -> Bool {
+    func checkForDamage(applyFailure error: any Error) -> Bool {
         if let error = error as? LMDBError {
             if case .system = error.code { return false }
             if error.code == .panicked { return false }
@@ -83,23 +86,27 @@ final class StateVerifier: Sendable {
     }
 
     private func run(every interval: Duration) {
-        var due = ContinuousClock.now + interval
-        var suspicionDue = ContinuousClock.now
+        var nextScheduledAt = ContinuousClock.now + interval
+        var nextSuspicionCheckAt = ContinuousClock.now
         while true {
-            let wake = isSuspected.load(ordering: .relaxed) ? min(due, suspicionDue) : due
-            let (waiting, isEnded) = requests.takeAll(waiting: max(0, Int((wake - .now) / .milliseconds(1)) + 1))
+            let wakeAt =
+                isDamageSuspected.load(ordering: .relaxed)
+                ? min(nextScheduledAt, nextSuspicionCheckAt) : nextScheduledAt
+            let (completions, isEnded) = requests.takeAll(waiting: max(0, Int((wakeAt - .now) / .milliseconds(1)) + 1))
             let start = ContinuousClock.now
             let isUrgent =
-                !waiting.isEmpty || store.environment.hasSeenDamage
-                || isSuspected.load(ordering: .relaxed) && start >= suspicionDue
-            if isUrgent || start >= due {
-                let decodesRows = isSuspected.exchange(false, ordering: .relaxed) || lastResult != .passed
+                !completions.isEmpty || store.environment.hasSeenDamage
+                || isDamageSuspected.load(ordering: .relaxed) && start >= nextSuspicionCheckAt
+            if isUrgent || start >= nextScheduledAt {
+                let decodesRows = isDamageSuspected.exchange(false, ordering: .relaxed) || lastResult != .passed
                 hasWaiter.store(false, ordering: .relaxed)
                 verifyOnce(isThrottled: !isUrgent, decodesRows: decodesRows)
-                suspicionDue = .now + max(Self.minVerifyInterval, (.now - start) * 10)
-                due = lastResult == .passed ? .now + interval : max(suspicionDue, .now + min(interval, Self.retryDelay))
+                nextSuspicionCheckAt = .now + max(Self.minVerifyInterval, (.now - start) * 10)
+                nextScheduledAt =
+                    lastResult == .passed
+                    ? .now + interval : max(nextSuspicionCheckAt, .now + min(interval, Self.retryDelay))
             }
-            for completion in waiting { completion(lastResult) }
+            for completion in completions { completion(lastResult) }
             if isEnded { return }
         }
     }

@@ -34,10 +34,10 @@ package struct AdminClient: Sendable {
     ///
     /// - Throws: ``NodeNotRunning``; ``CommandFailure`` with the node's error message; or any error from `onChunk`.
     package func sendRequest(_ request: some AdminRequest, onChunk: (UnsafeRawBufferPointer) throws -> Void) throws {
-        let answer = try open(request)
+        let reader = try beginRequest(request)
         var chunk = [UInt8](repeating: 0, count: 65_536)
         defer { chunk.withUnsafeMutableBytes { wipe($0) } }
-        while case let count = try answer.receive(&chunk, 0), count > 0 {
+        while case let count = try reader.receive(&chunk, 0), count > 0 {
             try chunk.withUnsafeBytes { try onChunk(UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
         }
     }
@@ -46,25 +46,25 @@ package struct AdminClient: Sendable {
     ///
     /// - Returns: The response, positioned at the start of its body.
     /// - Throws: ``NodeNotRunning``, or ``CommandFailure`` with the node's error message.
-    package func open(_ request: some AdminRequest) throws -> AdminResponseReader {
-        let answer = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: request.timeoutSeconds)
+    package func beginRequest(_ request: some AdminRequest) throws -> AdminResponseReader {
+        let reader = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: request.timeoutSeconds)
         var line = [UInt8](try request.line())
         line.append(UInt8(ascii: "\n"))
-        guard send(answer.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else {
-            throw AdminResponseReader.failure("cannot ask the node")
+        guard send(reader.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else {
+            throw AdminResponseReader.errnoFailure("cannot ask the node")
         }
-        let resultLine = Data(try answer.firstLine())
+        let resultLine = Data(try reader.firstLine())
         guard let result = try? JSONDecoder().decode(AdminResult.self, from: resultLine) else {
             throw CommandFailure(description: "the node ended before it answered; look at its log")
         }
         if let error = result.error { throw CommandFailure(description: error) }
-        return answer
+        return reader
     }
 
     private func connectSocket() throws -> CInt {
         let directory = try SocketDirectory(of: directory.adminSocket)
         let descriptor = socket(AF_UNIX, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)
-        guard descriptor >= 0 else { throw AdminResponseReader.failure("cannot make a socket") }
+        guard descriptor >= 0 else { throw AdminResponseReader.errnoFailure("cannot make a socket") }
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
         let path = Array(directory.shortPath.utf8)
@@ -106,8 +106,8 @@ package struct AdminResponseReader: ~Copyable {
     ///   never responds.
     init(descriptor: CInt, timeoutSeconds: Int) {
         self.descriptor = descriptor
-        var limit = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
-        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
+        var timeout = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
+        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
     }
 
     deinit { close(descriptor) }
@@ -122,8 +122,8 @@ package struct AdminResponseReader: ~Copyable {
         while case let count = try receive(&chunk, CInt(MSG_PEEK)), count > 0 {
             let end = chunk[..<count].firstIndex(of: UInt8(ascii: "\n"))
             line += chunk[..<(end ?? count)]
-            var taken = [UInt8](repeating: 0, count: end.map { $0 + 1 } ?? count)
-            _ = try receive(&taken, 0)
+            var consumed = [UInt8](repeating: 0, count: end.map { $0 + 1 } ?? count)
+            _ = try receive(&consumed, 0)
             if end != nil { break }
         }
         return line
@@ -137,11 +137,11 @@ package struct AdminResponseReader: ~Copyable {
             if errno == EAGAIN {
                 throw CommandFailure(description: "the node runs and does not answer; look at its log")
             }
-            guard errno == EINTR else { throw Self.failure("cannot read the node's answer") }
+            guard errno == EINTR else { throw Self.errnoFailure("cannot read the node's answer") }
         }
     }
 
-    fileprivate static func failure(_ what: String) -> CommandFailure {
+    fileprivate static func errnoFailure(_ what: String) -> CommandFailure {
         CommandFailure(description: "\(what): \(String(cString: strerror(errno)))")
     }
 }

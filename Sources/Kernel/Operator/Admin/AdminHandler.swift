@@ -13,7 +13,7 @@ internal import Telemetry
 /// Handles a running node's ``AdminRequest``s, and records them in the audit trail. Thread-safe.
 package struct AdminHandler: Sendable {
     /// A response. The body may contain a join token, and is wiped once it is written.
-    package struct Answer: Sendable {
+    package struct Response: Sendable {
         package let error: String?
         package let body: SecretBytes
         /// Runs on a dedicated thread after the rest of the response is sent. It can stream a body that is too large
@@ -41,23 +41,23 @@ package struct AdminHandler: Sendable {
 
     /// Handles a request, and returns once it is audited. An unwritable trail does not block the request, since the
     /// operator may be trying to fix it.
-    package func answer(_ line: Data, on channel: any Channel) async -> Answer {
+    package func answer(_ line: Data, on channel: any Channel) async -> Response {
         guard let call = parse(line) else { return .unknownRequest }
         guard var fields = call.request.auditFields else { return await answer(call) }
         let caller = await LocalCaller.of(channel)
         fields.add(.callerType, "Operator")
         caller?.add(to: &fields)
-        let open = AuditRecordBuilder(AuditRecord(fields, at: WallClock.now.millisecondsSince1970))
+        let auditRecord = AuditRecordBuilder(AuditRecord(fields, at: WallClock.now.millisecondsSince1970))
         let wasRecording = node.trail?.recording.isRecordingCalls == true
         let answer = await LocalCaller.$current.withValue(caller) {
-            await AuditRecordBuilder.$current.withValue(wasRecording ? open : nil) { await self.answer(call) }
+            await AuditRecordBuilder.$current.withValue(wasRecording ? auditRecord : nil) { await self.answer(call) }
         }
         guard let trail = node.trail, wasRecording || trail.recording.isRecordingCalls else { return answer }
-        open.add {
+        auditRecord.add {
             if !$0.has(.outcome) { $0 = $0.with(answer.error == nil ? .ok : .failed) }
             $0.add(.errorMessage, answer.error)
         }
-        _ = try? await trail.append(open.record, on: channel.eventLoop).get()
+        _ = try? await trail.append(auditRecord.record, on: channel.eventLoop).get()
         return answer
     }
 
@@ -68,27 +68,28 @@ package struct AdminHandler: Sendable {
         guard let request = ClusterRequest(line: line) else {
             return capabilities.lazy.compactMap { $0.parseAdminRequest(line, on: node) }.first
         }
-        let handler = ClusterHandler(node: node, observers: capabilities.compactMap { $0 as? any RemovalObserver })
+        let handler = ClusterHandler(
+            node: node, removalObservers: capabilities.compactMap { $0 as? any RemovalObserver })
         return AdminCall(request: request) { try await handler.answer(request) }
     }
 
-    private func answer(_ call: AdminCall) async -> Answer {
+    private func answer(_ call: AdminCall) async -> Response {
         do {
             return try await call.answer()
-        } catch ProposalFailure.stopping where node.member.lastView?.own.conflictIndex != nil {
-            return Answer(
+        } catch ProposalFailure.stopping where node.member.lastView?.localStatus.conflictIndex != nil {
+            return Response(
                 error:
                     "this node's log conflicts with the leader's, so it stays out of the cluster; run the command on another node"
             )
         } catch let failure as ProposalFailure {
             AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }
-            return Answer(error: "\(failure)")
+            return Response(error: "\(failure)")
         } catch let error as OperatorError {
-            return Answer(error: "\(error)")
+            return Response(error: "\(error)")
         } catch let error as CommandFailure {
-            return Answer(error: "\(error)")
+            return Response(error: "\(error)")
         } catch {
-            return Answer(error: "the node cannot answer: \(error)")
+            return Response(error: "the node cannot answer: \(error)")
         }
     }
 
@@ -101,7 +102,7 @@ package struct AdminHandler: Sendable {
     }
 }
 
-extension AdminHandler.Answer {
+extension AdminHandler.Response {
     package static var unknownRequest: Self {
         Self(error: "the running node does not know this request; run the same version of conclave")
     }
@@ -112,7 +113,7 @@ extension AdminHandler.Answer {
         self.init(body: SecretBytes(copying: bytes.span.bytes))
     }
 
-    /// Creates a response that carries a token, which `RunningNode.show(tokenIn:)` parses.
+    /// Creates a response that carries a token, which `LocalNodeOptions.sendAndPrint(tokenIn:)` parses.
     package init(token: SecretBytes, expiresAt: Timestamp) {
         self.init(
             body: SecretBytes(#"{"token":""#, token, #"","expires_at":\#(expiresAt.millisecondsSince1970 / 1_000)}"#))

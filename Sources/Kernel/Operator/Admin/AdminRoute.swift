@@ -8,14 +8,14 @@ package struct AdminRoute<Owner: Sendable>: Sendable {
     fileprivate let parse: @Sendable (Data, Owner, NodeContext) -> AdminCall?
 
     package init<Request: AdminRequest>(
-        _ type: Request.Type, answer: @escaping @Sendable (Owner, Request) async throws -> AdminHandler.Answer
+        _ type: Request.Type, answer: @escaping @Sendable (Owner, Request) async throws -> AdminHandler.Response
     ) {
         self.init(type) { owner, request, _ in try await answer(owner, request) }
     }
 
     private init<Request: AdminRequest>(
         _ type: Request.Type,
-        answer: @escaping @Sendable (Owner, Request, NodeContext) async throws -> AdminHandler.Answer
+        answer: @escaping @Sendable (Owner, Request, NodeContext) async throws -> AdminHandler.Response
     ) {
         self.type = type
         parse = { line, owner, node in
@@ -27,7 +27,7 @@ package struct AdminRoute<Owner: Sendable>: Sendable {
     /// Creates the route for an ``AdminQuery`` that ``AdminClient`` sends over the admin socket.
     package static func adminQuery<Query: AdminQuery>(_ type: Query.Type) -> Self {
         Self(AdminQueryRequest<Query>.self) { _, request, node in
-            AdminHandler.Answer(json: try await request.question.answer(for: .operator, on: node))
+            AdminHandler.Response(json: try await request.question.answer(for: .operator, on: node))
         }
     }
 }
@@ -35,14 +35,14 @@ package struct AdminRoute<Owner: Sendable>: Sendable {
 /// A parsed request, and its handler.
 struct AdminCall: Sendable {
     let request: any AdminRequest
-    let answer: @Sendable () async throws -> AdminHandler.Answer
+    let answer: @Sendable () async throws -> AdminHandler.Response
 }
 
 extension Capability {
-    static var requestTypes: [any AdminRequest.Type] { requests.map { $0.type } }
+    static var requestTypes: [any AdminRequest.Type] { adminRoutes.map { $0.type } }
 
     /// - Returns: Nil if the line is not one of this capability's requests.
     func parseAdminRequest(_ line: Data, on node: NodeContext) -> AdminCall? {
-        Self.requests.lazy.compactMap { $0.parse(line, self, node) }.first
+        Self.adminRoutes.lazy.compactMap { $0.parse(line, self, node) }.first
     }
 }

@@ -8,9 +8,9 @@ internal import NIOPosix
 /// Listens on the socket in the data directory: see ``AdminRequest``.
 package struct AdminServer: Sendable {
     /// Gets the line of a request, without its end.
-    package typealias Handler = @Sendable (Data, any Channel) async -> AdminHandler.Answer
+    package typealias Handler = @Sendable (Data, any Channel) async -> AdminHandler.Response
     /// Answers a request on the event loop, without a task, or leaves it to the ``Handler``.
-    package typealias Shortcut = @Sendable (Data) -> AdminHandler.Answer?
+    package typealias Shortcut = @Sendable (Data) -> AdminHandler.Response?
 
     /// A mutation with the longest value, in Base64.
     fileprivate static let lineByteCountMax = 1 << 20
@@ -65,12 +65,12 @@ private final class AdminConnection: ChannelInboundHandler {
         let text = Data(line.readableBytesView[..<end])
         if let answer = shortcut?(text) { return write(answer, context) }
         let (handler, channel) = (handler, context.channel)
-        let promise = context.eventLoop.makePromise(of: AdminHandler.Answer.self)
+        let promise = context.eventLoop.makePromise(of: AdminHandler.Response.self)
         promise.completeWithTask { await handler(text, channel) }
         promise.futureResult.assumeIsolated().whenSuccess { [self] answer in write(answer, context) }
     }
 
-    private func write(_ answer: AdminHandler.Answer, _ context: ChannelHandlerContext) {
+    private func write(_ answer: AdminHandler.Response, _ context: ChannelHandlerContext) {
         // A sentence or nothing always encodes.
         let result = (try? JSONEncoder().encode(AdminResult(error: answer.error))).map { [UInt8]($0) } ?? []
         var buffer = context.channel.allocator.buffer(capacity: result.count + 1 + answer.body.count)

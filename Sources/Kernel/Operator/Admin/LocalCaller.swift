@@ -8,9 +8,9 @@ package struct LocalCaller: Sendable {
     /// The caller of the request that the current task handles. Set only for audited requests.
     @TaskLocal package static var current: LocalCaller?
 
-    private let process: pid_t
-    private let user: uid_t
-    private let group: gid_t
+    private let pid: pid_t
+    private let uid: uid_t
+    private let gid: gid_t
 
     package static func of(_ channel: any Channel) async -> LocalCaller? {
         try? await (channel as? any SocketOptionProvider)?.unsafeGetSocketOption(
@@ -21,14 +21,14 @@ package struct LocalCaller: Sendable {
     /// The caller's login UID if available, otherwise its UID. All operators act as the data directory's owner, but the
     /// login UID survives sudo.
     package var name: String {
-        let login = (try? TextFile.read("/proc/\(process)/loginuid")).flatMap { uid_t($0.trimmed) }.flatMap {
+        let login = (try? TextFile.read("/proc/\(pid)/loginuid")).flatMap { uid_t($0.trimmed) }.flatMap {
             $0 == .max ? nil : $0
         }
-        return "uid:\(login ?? user)"
+        return "uid:\(login ?? uid)"
     }
 
     package func add(to fields: inout AuditFields) {
-        fields.add(.callerID, "uid:\(user)")
+        fields.add(.callerID, "uid:\(uid)")
         fields.add(.callerName, name)
     }
 }

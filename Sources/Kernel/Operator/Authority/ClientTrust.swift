@@ -5,7 +5,7 @@ internal import NIOCore
 package import State
 internal import Synchronization
 
-/// Applies an ``AuthorityRotation`` toward clients: updates `tls/ca.pem`, reissues the API certificate, and closes old
+/// Applies a ``CARotation`` toward clients: updates `tls/ca.pem`, reissues the API certificate, and closes old
 /// connections. Thread-safe.
 package final class ClientTrust: Sendable {
     /// The API's listener.
@@ -40,7 +40,7 @@ package final class ClientTrust: Sendable {
     /// - Returns: False if the node does not serve clients yet.
     package func apply(_ record: ClusterRecord, in directory: DataDirectory) async throws -> Bool {
         guard let listener = listener.withLock({ $0 }) else { return false }
-        try TextFile.write(record.trustedPEM, to: directory.authorityCertificateFile)
+        try TextFile.write(record.trustedPEM, to: directory.caFile)
         guard let certificate = listener.certificate else { return true }
         if !certificate.isIssued(by: try Certificate(pem: record.authorityPEM)) { try listener.reissue(record) }
         if record.rotation?.phase == .dropping { await listener.server.retireConnections(idleGrace: Self.idleGrace) }

@@ -7,9 +7,9 @@ internal import Telemetry
 
 internal import struct Raft.NodeID
 
-/// The operator's two steps of an ``AuthorityRotation``. Each request is safe to repeat.
+/// The operator's two steps of a ``CARotation``. Each request is safe to repeat.
 extension ClusterHandler {
-    func rotateAuthority(finishing: Bool) async throws -> Answer {
+    func rotateAuthority(finishing: Bool) async throws -> Response {
         guard member.node.board.featureLevel >= .v0_9 else {
             throw CommandFailure(
                 description:
@@ -17,18 +17,20 @@ extension ClusterHandler {
                     + "and the upgrade is not held; see 'conclave cluster upgrade'")
         }
         try await member.catchUp()
-        guard let command = try await finishing ? secondStep() : firstStep() else { return Answer() }
-        guard try await member.change(command) == .done else {
+        guard let command = try await finishing ? finishRotationCommand() : beginRotationCommand() else {
+            return Response()
+        }
+        guard try await member.proposeAndWait(command) == .done else {
             throw CommandFailure(description: "another change of the cluster came first; run the command again")
         }
-        return Answer()
+        return Response()
     }
 
     /// - Returns: The command that begins the rotation, or nil if this step has already begun.
-    private func firstStep() async throws -> Command? {
+    private func beginRotationCommand() async throws -> Command? {
         let view = try await member.refreshView()
-        if let step = try member.authorityStep(by: view) {
-            guard step.phase.endsAutomatically else { return nil }
+        if let progress = try member.caRotationProgress(by: view) {
+            guard progress.phase.endsAutomatically else { return nil }
             throw CommandFailure(
                 description:
                     "the last rotation is still at its second step; watch it with: conclave operator rotate-authority --finish"
@@ -36,44 +38,46 @@ extension ClusterHandler {
         }
         // A CA that is not yet valid according to the other nodes' clocks would lock every node out.
         let now = WallClock.seconds
-        if let other = view.others.first(where: {
+        if let skewedPeer = view.peerStatuses.first(where: {
             abs(($0.clock.map { $0 / 1_000 } ?? now) - now) > CertificateAuthority.clockSkewSeconds
         }) {
             throw CommandFailure(
                 description:
-                    "the clocks of this node and node \(other.id) differ by more than five minutes; set them first")
+                    "the clocks of this node and node \(skewedPeer.id) differ by more than five minutes; set them first"
+            )
         }
-        let next = try ClusterAuthority.make(keyring: node.store.keyring, now: now, isSuccessor: true)
-        return .cluster(.authority(.begin(nextPEM: next.authorityPEM, sealedNextKey: next.sealedKey)))
+        let newCA = try ClusterAuthority.make(keyring: node.store.keyring, now: now, isSuccessor: true)
+        return .cluster(.authority(.beginRotation(nextPEM: newCA.authorityPEM, sealedNextKey: newCA.sealedKey)))
     }
 
     /// - Returns: The command that ends the first phase, or nil if this step has already begun.
-    private func secondStep() async throws -> Command? {
-        guard let step = try await settledStep() else {
+    private func finishRotationCommand() async throws -> Command? {
+        guard let progress = try await settledProgress() else {
             throw CommandFailure(
                 description:
                     "no rotation of the authority is under way; begin one with: conclave operator rotate-authority")
         }
-        if step.phase.endsAutomatically { return nil }
-        guard step.isComplete else {
+        if progress.phase.endsAutomatically { return nil }
+        guard progress.isComplete else {
             throw CommandFailure(
                 description:
-                    "the old authority stays, because dropping it now could lock out \(AuthorityReport(step).pendingDescription)"
+                    "the old authority stays, because dropping it now could lock out \(CARotationReport(progress).pendingDescription)"
             )
         }
-        return step.advance
+        return progress.advanceCommand
     }
 
     /// Returns the rotation's progress. Waits up to ten seconds for responding nodes, because a node that has just
     /// started needs a moment to report that it has completed the phase.
-    private func settledStep() async throws -> AuthorityStep? {
+    private func settledProgress() async throws -> CARotationProgress? {
         let deadline = ContinuousClock.now + .seconds(10)
         while true {
             let view = try await member.refreshView()
-            guard let step = try member.authorityStep(by: view) else { return nil }
+            guard let progress = try member.caRotationProgress(by: view) else { return nil }
             let isSettling =
-                !step.phase.endsAutomatically && view.all.contains { step.pendingNodes.contains(NodeID($0.id)) }
-            guard isSettling, ContinuousClock.now < deadline else { return step }
+                !progress.phase.endsAutomatically
+                && view.allStatuses.contains { progress.pendingNodes.contains(NodeID($0.id)) }
+            guard isSettling, ContinuousClock.now < deadline else { return progress }
             try await Task.sleep(for: .milliseconds(200))
         }
     }

@@ -15,7 +15,7 @@ package struct RotateAuthority: AsyncParsableCommand {
     /// The node is polled five times a second, so progress is printed at most every two seconds.
     private static let pollsPerLine = 10
 
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
     @Flag(help: "The second step. A client that does not trust the new authority can no longer connect.")
     var finish = false
     @Flag(name: .customLong("no-wait"), help: "Exit as soon as the cluster has accepted the request.")
@@ -26,12 +26,12 @@ package struct RotateAuthority: AsyncParsableCommand {
     package func run() async throws {
         _ = try node.sendRequest(ClusterRequest.rotateAuthority(finishing: finish))
         if endsAtOnce { return node.printSuccess("The step has begun. 'conclave cluster status' shows how far it is.") }
-        var shown = ""
+        var printedSummary = ""
         for poll in 1... {
             guard let report = try report(), isRunning(report) else { break }
-            if node.format == .text, poll.isMultiple(of: Self.pollsPerLine), report.summary != shown {
+            if node.format == .text, poll.isMultiple(of: Self.pollsPerLine), report.summary != printedSummary {
                 FileHandles.print(report.summary + "\n")
-                shown = report.summary
+                printedSummary = report.summary
             }
             try await Task.sleep(for: .milliseconds(200))
         }
@@ -49,11 +49,11 @@ package struct RotateAuthority: AsyncParsableCommand {
         2. Save a snapshot, here and in each paired region: an older one brings the old authority back.
         """
 
-    private func isRunning(_ report: AuthorityReport) -> Bool {
+    private func isRunning(_ report: CARotationReport) -> Bool {
         finish ? report.phase != .trusting : report.phase == .trusting && report.isWaiting
     }
 
-    private func report() throws(CommandFailure) -> AuthorityReport? {
+    private func report() throws(CommandFailure) -> CARotationReport? {
         do { return try node.status().status.authorityRotation } catch {
             throw CommandFailure(
                 description: "the authority rotation goes on, but cannot be watched from here: \(error)")

@@ -60,7 +60,7 @@ extension ClusterCommands {
         static let configuration = CommandConfiguration(
             commandName: "members", abstract: "List the ids and addresses of the members.",
             discussion: "Example:\n  conclave cluster members --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             let (status, json) = try node.status()
@@ -73,7 +73,7 @@ extension ClusterCommands {
         }
     }
 
-    /// This command exists because the container image has no other program that could print the file.
+    /// Prints the cluster's CA certificate. The container image has no other program that could print the file.
     struct Authority: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "authority",
@@ -83,7 +83,7 @@ extension ClusterCommands {
         var dataDir: String?
 
         func run() throws {
-            FileHandles.print(try TextFile.read(try DataDirectory(flag: dataDir).authorityCertificateFile))
+            FileHandles.print(try TextFile.read(try DataDirectory(flag: dataDir).caFile))
         }
     }
 
@@ -100,7 +100,7 @@ extension ClusterCommands {
                     Example:
                       conclave cluster token create --valid-for 1h --data-dir /var/lib/conclave
                     """)
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
             @Option(help: "How long the token is valid: a number with s, m, h or d, up to 30d.")
             var validFor = "1h"
 
@@ -116,7 +116,7 @@ extension ClusterCommands {
         static let configuration = CommandConfiguration(
             commandName: "add", abstract: "Print the commands that add a node.",
             discussion: "Example:\n  conclave cluster add --data-dir /var/lib/conclave")
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
             let status = try node.status().status
@@ -158,7 +158,7 @@ extension ClusterCommands {
                 Example:
                   conclave cluster remove --node 3 --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var running: RunningNode
+        @OptionGroup var running: LocalNodeOptions
         @Option(name: .customLong("node"), help: "The id of the node.")
         var id: UInt64
 
@@ -172,7 +172,7 @@ extension ClusterCommands {
         static let configuration = CommandConfiguration(
             commandName: "replace", abstract: "Replace a lost node with a node that has joined.",
             discussion: "Example:\n  conclave cluster replace --node 3 --with 4 --data-dir /var/lib/conclave")
-        @OptionGroup var running: RunningNode
+        @OptionGroup var running: LocalNodeOptions
         @Option(name: .customLong("node"), help: "The id of the lost node.")
         var id: UInt64
         @Option(name: .customLong("with"), help: "The id of the node that replaces the lost node.")
@@ -213,7 +213,7 @@ extension ClusterCommands {
         static let configuration = CommandConfiguration(
             commandName: "transfer-leader", abstract: "Transfer the leadership to another node.",
             discussion: "Example:\n  conclave cluster transfer-leader --to 2 --data-dir /var/lib/conclave")
-        @OptionGroup var running: RunningNode
+        @OptionGroup var running: LocalNodeOptions
         @Option(name: .customLong("to"), help: "The id of the new leader. (default: the follower with the least lag)")
         var target: UInt64?
 
@@ -224,7 +224,7 @@ extension ClusterCommands {
     }
 }
 
-extension RunningNode {
+extension LocalNodeOptions {
     /// Removes a node, and prints warnings on standard error about any of its data that could not be saved.
     fileprivate func remove(node id: UInt64) throws {
         let answer = try sendRequest(ClusterRequest.removeNode(id))
@@ -246,10 +246,10 @@ package enum DurationText {
     }
 
     package static func seconds(_ text: String) throws(CommandFailure) -> Int64 {
-        let length = text.trimmed.lowercased()
+        let normalizedText = text.trimmed.lowercased()
         // Weeks are accepted as input, but formatted as days.
-        let unit = length.last == "w" ? 7 * 86_400 : units.first { $0.letter == length.last }?.seconds
-        guard let unit, let number = Int64(length.dropLast()), (1...100_000_000).contains(number) else {
+        let unit = normalizedText.last == "w" ? 7 * 86_400 : units.first { $0.letter == normalizedText.last }?.seconds
+        guard let unit, let number = Int64(normalizedText.dropLast()), (1...100_000_000).contains(number) else {
             throw CommandFailure(description: "'\(text)' is not a length of time like 30m, 1h or 2d")
         }
         return number * unit

@@ -11,16 +11,18 @@ package enum ClusterRequest: AdminRequest {
     case pods(PodsRequest)
     case removeNode(UInt64)
     case transferLeadership(to: UInt64?)
-    /// The response body is an encrypted image of the state. With `isLocal`, the node uses its own state without first
-    /// catching up with the cluster.
+    /// The response body is an encrypted snapshot of the state. With `isLocal`, the node uses its own state without
+    /// first catching up with the cluster.
     case snapshot(isLocal: Bool)
     /// Sets whether the cluster stays at its feature level. Answered once the other nodes have received the change.
     case holdUpgrade(Bool)
     /// Answered once the cluster has recorded the request.
     case rotateKeys
-    /// A separate request, so that a node with an older release rejects it.
+    /// Like `rotateKeys`, but also ends all sessions. It is a separate case so that a node with an older release
+    /// rejects it.
     case rotateKeysAndEndSessions
-    /// Starts the first or the second step. Answered once the cluster has recorded the request.
+    /// Begins a CA rotation or, with `finishing`, starts its second step. Answered once the cluster has recorded the
+    /// request.
     case rotateAuthority(finishing: Bool)
     /// The response body is a ``ClusterVerify/Report``.
     case verify

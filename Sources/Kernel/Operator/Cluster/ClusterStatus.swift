@@ -8,7 +8,7 @@ package struct ClusterStatus: Sendable {
         case noQuorum = "no quorum"
     }
 
-    package struct Row: Codable, Sendable {
+    package struct NodeRow: Codable, Sendable {
         package var id: UInt64
         var peerAddress: String
         var apiAddress: String
@@ -18,15 +18,18 @@ package struct ClusterStatus: Sendable {
         package var leader: UInt64?
         package var voter: Bool
         var term: UInt64?
+        /// The node's applied log index.
         var applied: UInt64?
         /// Entries that the leader has committed and the node has not applied.
         var lag: UInt64?
         package var diskFreeBytes: Int?
         package var diskLow: Bool?
+        /// The days until the node's peer certificate expires.
         var certificateDays: Int?
         var version: String
         /// The highest feature level that the node supports; nil if it runs release 0.1 or does not respond.
         var levelMax: UInt16?
+        /// `active`, or `leaving` for a removed node that still counts as a voter.
         var state: String
         package var stateHash: String?
         package var stateHashIndex: UInt64?
@@ -38,7 +41,8 @@ package struct ClusterStatus: Sendable {
         var sealed: Bool?
         /// True while a write to the node's log or state hangs; otherwise nil.
         var diskHangs: Bool?
-        /// The index at which the leader's log contradicts an entry that the node committed. See ``LogConflict``.
+        /// The index at which the leader's log contradicts an entry that the node committed; nil if there is no such
+        /// conflict.
         var conflictIndex: UInt64?
         /// Nil if the node does not respond, or runs a release before 0.10.0.
         var verification: NodeVerification?
@@ -50,7 +54,7 @@ package struct ClusterStatus: Sendable {
     package var node: UInt64
     var leader: UInt64?
     var term: UInt64
-    package var nodes: [Row]
+    package var nodes: [NodeRow]
     package var health: Health
     /// How many more voters can fail before the cluster stops serving. Nil without quorum, or if the reporting node
     /// runs an older release.
@@ -65,14 +69,14 @@ package struct ClusterStatus: Sendable {
     /// Nil if the reporting node runs an older release.
     package var keys: KeysReport?
     /// Nil if no CA rotation is in progress.
-    var authorityRotation: AuthorityReport?
+    var authorityRotation: CARotationReport?
     /// The value of each ``StatusFlag``, by name. A node with an older release may report fewer flags.
     var flags: [String: Bool] = [:]
 }
 
 /// In JSON, the flags are top-level members alongside the other properties.
 extension ClusterStatus: Codable {
-    private enum Member: String, CodingKey {
+    private enum MemberKey: String, CodingKey {
         // Spelled the way that the snake-case key strategies convert an abbreviation.
         case clusterID = "clusterId"
         case region, node, leader, term, nodes, health, toleratedLosses, level, upgradeHeld, migrating, keys,
@@ -88,28 +92,28 @@ extension ClusterStatus: Codable {
     }
 
     package init(from decoder: any Decoder) throws {
-        let members = try decoder.container(keyedBy: Member.self)
+        let members = try decoder.container(keyedBy: MemberKey.self)
         clusterID = try members.decode(String.self, forKey: .clusterID)
         region = try members.decode(String.self, forKey: .region)
         node = try members.decode(UInt64.self, forKey: .node)
         leader = try members.decodeIfPresent(UInt64.self, forKey: .leader)
         term = try members.decode(UInt64.self, forKey: .term)
-        nodes = try members.decode([Row].self, forKey: .nodes)
+        nodes = try members.decode([NodeRow].self, forKey: .nodes)
         health = try members.decode(Health.self, forKey: .health)
         toleratedLosses = try members.decodeIfPresent(Int.self, forKey: .toleratedLosses)
         level = try members.decodeIfPresent(UInt16.self, forKey: .level)
         upgradeHeld = try members.decodeIfPresent(Bool.self, forKey: .upgradeHeld)
         migrating = try members.decodeIfPresent(Bool.self, forKey: .migrating)
         keys = try members.decodeIfPresent(KeysReport.self, forKey: .keys)
-        authorityRotation = try members.decodeIfPresent(AuthorityReport.self, forKey: .authorityRotation)
-        let others = try decoder.container(keyedBy: FlagName.self)
-        for name in others.allKeys where Member(stringValue: name.stringValue) == nil {
-            flags[name.stringValue] = try? others.decode(Bool.self, forKey: name)
+        authorityRotation = try members.decodeIfPresent(CARotationReport.self, forKey: .authorityRotation)
+        let flagContainer = try decoder.container(keyedBy: FlagName.self)
+        for name in flagContainer.allKeys where MemberKey(stringValue: name.stringValue) == nil {
+            flags[name.stringValue] = try? flagContainer.decode(Bool.self, forKey: name)
         }
     }
 
     package func encode(to encoder: any Encoder) throws {
-        var members = encoder.container(keyedBy: Member.self)
+        var members = encoder.container(keyedBy: MemberKey.self)
         try members.encode(clusterID, forKey: .clusterID)
         try members.encode(region, forKey: .region)
         try members.encode(node, forKey: .node)
@@ -123,7 +127,7 @@ extension ClusterStatus: Codable {
         try members.encodeIfPresent(migrating, forKey: .migrating)
         try members.encodeIfPresent(keys, forKey: .keys)
         try members.encodeIfPresent(authorityRotation, forKey: .authorityRotation)
-        var others = encoder.container(keyedBy: FlagName.self)
-        for (name, holds) in flags { try others.encode(holds, forKey: FlagName(stringValue: name)) }
+        var flagContainer = encoder.container(keyedBy: FlagName.self)
+        for (name, isSet) in flags { try flagContainer.encode(isSet, forKey: FlagName(stringValue: name)) }
     }
 }

@@ -5,7 +5,7 @@ internal import Node
 enum ClusterTable {
     /// - Parameter flags: The flags for which this program has a notice to print.
     static func text(_ status: ClusterStatus, flags: [StatusFlag] = []) -> ColouredText {
-        let heads = ["ID", "PEERS", "CLIENTS", "ROLE", "TERM", "APPLIED", "LAG", "DISK FREE", "CERT DAYS", "VERSION"]
+        let headers = ["ID", "PEERS", "CLIENTS", "ROLE", "TERM", "APPLIED", "LAG", "DISK FREE", "CERT DAYS", "VERSION"]
         func number(_ value: (some BinaryInteger)?) -> String { value.map { "\($0)" } ?? "-" }
         let rows = status.nodes.map { row in
             [
@@ -17,24 +17,25 @@ enum ClusterTable {
             ]
         }
         let leader = status.leader.map { "node \($0)" } ?? "none"
-        let table = TextTable.coloured(heads, rows) { row, column in colour(of: status.nodes[row], under: heads[column])
+        let table = TextTable.coloured(headers, rows) { row, column in
+            colour(of: status.nodes[row], under: headers[column])
         }
         let health = ColouredText(
             status.health.rawValue, status.health == .healthy ? .good : status.health == .degraded ? .warning : .bad)
         return
-            "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(remarks(status, flags))"
+            "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(notices(status, flags))"
     }
 
-    private static func colour(of row: ClusterStatus.Row, under head: String) -> ColouredText.Colour? {
-        switch head {
+    private static func colour(of row: ClusterStatus.NodeRow, under header: String) -> ColouredText.Colour? {
+        switch header {
         case "ROLE":
-            !row.isAnswering ? .bad : row.leader != nil && row.voter && row.state == "active" ? .good : .warning
+            !row.isReachable ? .bad : row.leader != nil && row.voter && row.state == "active" ? .good : .warning
         case "DISK FREE": row.diskLow == true ? .bad : nil
         default: nil
         }
     }
 
-    private static func remarks(_ status: ClusterStatus, _ flags: [StatusFlag]) -> String {
+    private static func notices(_ status: ClusterStatus, _ flags: [StatusFlag]) -> String {
         UpgradeReport(status).summary + "\n"
             + faultToleranceNotice(status) + (status.keys?.progressMessage.map { $0 + "\n" } ?? "")
             + auditNotices(status.nodes) + clockNotices(status.nodes)
@@ -42,23 +43,23 @@ enum ClusterTable {
             + (status.authorityRotation.map { $0.summary + "\n" } ?? "")
     }
 
-    private static func sealedNotices(_ rows: [ClusterStatus.Row]) -> String {
+    private static func sealedNotices(_ rows: [ClusterStatus.NodeRow]) -> String {
         rows.filter { $0.sealed == true }.map {
             "Node \($0.id) waits for its keys. Run 'conclave operator open' on its machine.\n"
         }.joined()
     }
 
-    private static func hungDiskNotices(_ rows: [ClusterStatus.Row]) -> String {
+    private static func hungDiskNotices(_ rows: [ClusterStatus.NodeRow]) -> String {
         rows.filter { $0.diskHangs == true }.map { "The disk of node \($0.id) hangs, so the node serves no clients.\n" }
             .joined()
     }
 
-    private static func clockNotices(_ rows: [ClusterStatus.Row]) -> String {
-        let wrong = rows.filter { $0.clockVerdict == .wrong }.map {
+    private static func clockNotices(_ rows: [ClusterStatus.NodeRow]) -> String {
+        let wrongClockNotices = rows.filter { $0.clockVerdict == .wrong }.map {
             "The clock of node \($0.id) is more than five minutes from the majority's. The node takes no writes until you set it.\n"
         }
         let isDisputed = rows.contains { $0.clockVerdict == .disputed }
-        return wrong.joined()
+        return wrongClockNotices.joined()
             + (isDisputed
                 ? "No majority of the nodes agrees on the time. Writes are refused until you set the clocks.\n" : "")
     }
@@ -67,8 +68,8 @@ enum ClusterTable {
         flags.filter { status.flags[$0.name] == true }.map { $0.notice + "\n" }.joined()
     }
 
-    /// Lists the nodes that do not audit calls, in a cluster that is meant to.
-    private static func auditNotices(_ rows: [ClusterStatus.Row]) -> String {
+    /// Lists the nodes whose audit trail is failing, and those that keep none while other nodes do.
+    private static func auditNotices(_ rows: [ClusterStatus.NodeRow]) -> String {
         let isAudited = rows.contains { $0.audit == "on" || $0.audit == "failing" }
         return rows.map { row in
             switch row.audit {
@@ -81,7 +82,7 @@ enum ClusterTable {
     }
 
     /// Describes a node's role for an operator.
-    private static func role(_ row: ClusterStatus.Row) -> String {
+    private static func role(_ row: ClusterStatus.NodeRow) -> String {
         switch row.role {
         case "unreachable": row.sealed == true ? "sealed" : "does not answer"
         case _ where row.verification?.damage != nil: "damaged"
@@ -107,6 +108,6 @@ enum ClusterTable {
     }
 }
 
-extension ClusterStatus.Row {
+extension ClusterStatus.NodeRow {
     var clockVerdict: ClockVerdict? { clock.flatMap(ClockVerdict.init(rawValue:)) }
 }

@@ -14,7 +14,7 @@ extension ClusterCommands {
                 Example:
                   conclave cluster upgrade --hold --data-dir /var/lib/conclave
                 """)
-        @OptionGroup var node: RunningNode
+        @OptionGroup var node: LocalNodeOptions
         @Flag(
             help:
                 "Keep a rollback possible until --activate. Also works while this node is stopped, or runs the old release."
@@ -87,22 +87,22 @@ struct UpgradeReport {
     /// The highest level that any node supports.
     private let targetLevel: FeatureLevel
     /// The nodes that have not reported support for `targetLevel`.
-    private let outdatedNodes: [ClusterStatus.Row]
+    private let outdatedNodes: [ClusterStatus.NodeRow]
     /// The version of a node that supports `targetLevel`. Used when this program does not know that level's release.
     private let newestVersion: String
     private let isHeld: Bool
     private let isMigrating: Bool
 
     init(_ status: ClusterStatus) {
-        func known(_ row: ClusterStatus.Row) -> FeatureLevel {
+        func supportedLevel(_ row: ClusterStatus.NodeRow) -> FeatureLevel {
             FeatureLevel(rawValue: row.levelMax ?? FeatureLevel.v0_1.rawValue)
         }
-        let next = status.nodes.map(known).max() ?? .v0_1
+        let highestLevel = status.nodes.map(supportedLevel).max() ?? .v0_1
         isLevelKnown = status.level != nil
         level = FeatureLevel(rawValue: status.level ?? FeatureLevel.v0_1.rawValue)
-        self.targetLevel = next
-        outdatedNodes = status.nodes.filter { known($0) < next }
-        newestVersion = status.nodes.first { known($0) == next }?.version ?? ""
+        self.targetLevel = highestLevel
+        outdatedNodes = status.nodes.filter { supportedLevel($0) < highestLevel }
+        newestVersion = status.nodes.first { supportedLevel($0) == highestLevel }?.version ?? ""
         isHeld = status.upgradeHeld ?? false
         isMigrating = status.migrating ?? false
     }
@@ -112,10 +112,11 @@ struct UpgradeReport {
 
     /// The sentence that `cluster status` prints below its table.
     var summary: String {
-        let outlook =
+        let upgradeStatus =
             level < targetLevel
             ? ", an upgrade is \(isHeld ? "held" : "under way")" : isHeld ? ", the next upgrade is held" : ""
-        return "Release \(name(level))\(outlook)\(isMigrating ? ", the stored data is still being migrated" : "")."
+        return
+            "Release \(releaseName(level))\(upgradeStatus)\(isMigrating ? ", the stored data is still being migrated" : "")."
     }
 
     var text: String {
@@ -123,27 +124,28 @@ struct UpgradeReport {
             return "This node runs the old release. Run this command on a node with the new release.\n"
         }
         guard level < targetLevel else {
-            let move = isMigrating ? " The nodes are still migrating their data, and serve meanwhile." : ""
-            let outlook =
+            let migrationNotice = isMigrating ? " The nodes are still migrating their data, and serve meanwhile." : ""
+            let holdNotice =
                 isHeld
                 ? "The next upgrade is held. To end the hold, run this command with --activate."
                 : "There is nothing to do."
-            return "The cluster is at release \(name(level)), the newest that its nodes run.\(move) \(outlook)\n"
+            return
+                "The cluster is at release \(releaseName(level)), the newest that its nodes run.\(migrationNotice) \(holdNotice)\n"
         }
-        var lines = ["The cluster is at release \(name(level)). Every node can roll back to that release."]
+        var lines = ["The cluster is at release \(releaseName(level)). Every node can roll back to that release."]
         for row in outdatedNodes {
             let reason =
                 row.role == "unreachable"
-                ? "does not answer." : "has release \(row.version): start it with release \(name(targetLevel))."
+                ? "does not answer." : "has release \(row.version): start it with release \(releaseName(targetLevel))."
             lines.append("Node \(row.id) \(reason)")
         }
         lines.append(
             isHeld
-                ? "The upgrade to release \(name(targetLevel)) is held. To finish it when every node runs that release, run this command with --activate."
-                : "The upgrade finishes by itself when every node runs release \(name(targetLevel)). After that, no node can roll back."
+                ? "The upgrade to release \(releaseName(targetLevel)) is held. To finish it when every node runs that release, run this command with --activate."
+                : "The upgrade finishes by itself when every node runs release \(releaseName(targetLevel)). After that, no node can roll back."
         )
         return lines.joined(separator: "\n") + "\n"
     }
 
-    private func name(_ level: FeatureLevel) -> String { level.release ?? newestVersion }
+    private func releaseName(_ level: FeatureLevel) -> String { level.release ?? newestVersion }
 }

@@ -11,16 +11,16 @@ extension NodeContext {
     package func status() async throws -> ClusterStatus { try status(by: try await member.refreshView()) }
 
     func status(by view: ClusterView) throws -> ClusterStatus {
-        let own = view.own
+        let localStatus = view.localStatus
         let registry = try member.registry()
-        let statuses = Dictionary(uniqueKeysWithValues: view.all.map { ($0.id, $0) })
+        let statuses = Dictionary(uniqueKeysWithValues: view.allStatuses.map { ($0.id, $0) })
         let leader = view.leader
         let voters = member.node.board.facts.membership.membership.allVoters
         let now = member.node.clock.now.millisecondsSince1970 / 1_000
         let rows = (registry?.nodes ?? []).filter { $0.state == .active || voters.contains($0.id) }.map { record in
             let status = statuses[record.id.raw]
             let hash = status?.stateHashes.last
-            return ClusterStatus.Row(
+            return ClusterStatus.NodeRow(
                 id: record.id.raw, peerAddress: record.peerAddress.description,
                 apiAddress: record.apiAddress.description,
                 role: status.map(view.role) ?? "unreachable", leader: status?.leader, voter: voters.contains(record.id),
@@ -41,25 +41,27 @@ extension NodeContext {
         let health = Self.health(view, voters, rows)
         let keys = try KeysReport(member, store: store, view)
         return ClusterStatus(
-            clusterID: store.keyring.clusterID, region: registry?.cluster.region ?? "", node: own.id,
-            leader: leader?.id, term: own.term,
+            clusterID: store.keyring.clusterID, region: registry?.cluster.region ?? "", node: localStatus.id,
+            leader: leader?.id, term: localStatus.term,
             nodes: rows, health: health == .healthy && keys.obstacle != nil ? .degraded : health,
-            toleratedLosses: view.toleratedLosses(of: voters),
-            level: member.node.board.facts.membership.membership.featureLevel, upgradeHeld: own.upgradeHold?.isHeld,
+            toleratedLosses: view.failureTolerance(of: voters),
+            level: member.node.board.facts.membership.membership.featureLevel,
+            upgradeHeld: localStatus.upgradeHold?.isHeld,
             migrating: try member.isMigrating(), keys: keys,
-            authorityRotation: try member.authorityStep(by: view).map { AuthorityReport($0) },
-            flags: Dictionary(uniqueKeysWithValues: try flags.map { ($0.name, try $0.isSet(self)) }))
+            authorityRotation: try member.caRotationProgress(by: view).map { CARotationReport($0) },
+            flags: Dictionary(uniqueKeysWithValues: try statusFlags.map { ($0.name, try $0.isSet(self)) }))
     }
 
-    static func health(_ view: ClusterView, _ voters: [NodeID], _ rows: [ClusterStatus.Row]) -> ClusterStatus.Health {
+    static func health(_ view: ClusterView, _ voters: [NodeID], _ rows: [ClusterStatus.NodeRow]) -> ClusterStatus.Health
+    {
         guard view.hasMajority(of: voters) else { return .noQuorum }
         guard let leader = view.leader else { return .degraded }
         let areNodesHealthy = rows.allSatisfy { row in
             row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active"
                 && (row.certificateDays ?? 99) >= 3
                 && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true
-                && row.verification?.isSound != false
+                && row.verification?.isHealthy != false
         }
-        return areNodesHealthy && view.all.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
+        return areNodesHealthy && view.allStatuses.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
     }
 }

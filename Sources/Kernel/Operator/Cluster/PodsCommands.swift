@@ -8,7 +8,7 @@ internal import Node
 package import State
 internal import Telemetry
 
-/// The admin socket requests of `conclave cluster pods`; see ``ClusterRequest``.
+/// The admin socket requests of `conclave cluster pods`, sent within a ``ClusterRequest``.
 package enum PodsRequest: Codable, Sendable {
     /// The response body is a ``TrustedPods``.
     case show
@@ -41,13 +41,13 @@ struct TrustedPods: Codable, Sendable {
 
 extension PodTrust {
     /// Verifies the token's signature, then trusts its issuer, audience and service account.
-    init(like token: WebIdentityToken, of file: String, by keys: JSONWebKeySet) throws(CommandFailure) {
+    init(matching token: WebIdentityToken, of file: String, verifiedWith keys: JSONWebKeySet) throws(CommandFailure) {
         let identity: WebIdentity
         do { identity = try token.verify(by: keys, audiences: [token.audience]) } catch {
             throw Self.failure(error, of: file)
         }
         guard identity.pod != nil else { throw Self.failure(.missingClaim("kubernetes.io"), of: file) }
-        self.init(issuer: identity.issuer, audience: identity.audience, subject: identity.subject, keySet: keys.text)
+        self.init(issuer: identity.issuer, audience: identity.audience, subject: identity.subject, keySet: keys.json)
     }
 
     static func parseToken(_ text: String, of file: String) throws(CommandFailure) -> WebIdentityToken {
@@ -72,7 +72,7 @@ extension ClusterCommands {
             static let configuration = CommandConfiguration(
                 commandName: "show", abstract: "Show whose pods may join.",
                 discussion: "Example:\n  conclave cluster pods show --data-dir /var/lib/conclave")
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
 
             func run() async throws {
                 let answer = try node.sendRequest(ClusterRequest.pods(.show))
@@ -105,7 +105,7 @@ extension ClusterCommands {
                     Example:
                       kubectl get --raw /openid/v1/jwks | kubectl exec -i conclave-0 -- conclave cluster pods trust -
                     """)
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
             @Argument(
                 help:
                     "File with the key set (JWKS) of the Kubernetes cluster, or '-' for standard input. Nodes then use these keys alone."
@@ -125,12 +125,12 @@ extension ClusterCommands {
                     throw CommandFailure(
                         description: "no token of a pod: run this in a pod that is a node, or give --identity-file")
                 }
-                let text = try PrivateFile.readText(file).revealed
+                let text = try PrivateFile.readText(file).unwipedString
                 let keySet = try keys.map { try JSONWebKeySet.read($0) }
                 let token = try PodTrust.parseToken(text, of: file)
                 let subject: String
                 if let keySet {
-                    let trust = try PodTrust(like: token, of: file, by: keySet)
+                    let trust = try PodTrust(matching: token, of: file, verifiedWith: keySet)
                     _ = try node.sendRequest(ClusterRequest.pods(.trust(trust)))
                     subject = trust.subject
                 } else {
@@ -147,7 +147,7 @@ extension ClusterCommands {
                 commandName: "distrust",
                 abstract: "Stop letting pods join by their tokens. Pods that have joined stay.",
                 discussion: "Example:\n  conclave cluster pods distrust --data-dir /var/lib/conclave")
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
 
             func run() async throws {
                 _ = try node.sendRequest(ClusterRequest.pods(.distrust))

@@ -9,14 +9,14 @@ package enum AWSCommand {
 
     /// Formats a command that names its resource by ARN.
     ///
-    /// - Parameter words: The arguments after `aws`. Each is quoted if necessary.
-    package static func text(_ words: String...) -> String { text(words) }
+    /// - Parameter arguments: The arguments after `aws`. Each is quoted if necessary.
+    package static func text(_ arguments: String...) -> String { text(arguments) }
 
     /// Formats a command that names its resource without the account. A guard makes it do nothing if run with another
     /// account's key.
-    package static func text(in account: AccountID, _ words: [String]) -> String {
-        let check = text(["sts", "get-caller-identity", "--query", "Account", "--output", "text"])
-        return "With a key of account \(account): \(check) | grep -x \(account) && \(text(words))"
+    package static func text(in account: AccountID, _ arguments: [String]) -> String {
+        let accountQuery = text(["sts", "get-caller-identity", "--query", "Account", "--output", "text"])
+        return "With a key of account \(account): \(accountQuery) | grep -x \(account) && \(text(arguments))"
     }
 
     package static func hasEndpointPlaceholder(_ advice: String) -> Bool { advice.contains(endpointOption) }
@@ -25,7 +25,7 @@ package enum AWSCommand {
         advice.replacing(endpointOption, with: "--endpoint-url \(endpoint.asShellWord)")
     }
 
-    private static func text(_ words: [String]) -> String {
-        (["aws"] + words.map(\.asShellWord) + [endpointOption]).joined(separator: " ")
+    private static func text(_ arguments: [String]) -> String {
+        (["aws"] + arguments.map(\.asShellWord) + [endpointOption]).joined(separator: " ")
     }
 }

@@ -4,9 +4,10 @@ internal import State
 /// Derives findings on members, disks, clocks, keys and releases from one node's view of the cluster. Has no side
 /// effects.
 struct ClusterFindings {
-    /// Longer than an election or a node restart takes.
-    static let grace = Swift.Duration.seconds(10)
-    /// A node renews its certificate ten days before expiry or, failing that, extends it five days before.
+    /// How long a problem must last before it is shown: longer than an election or a node restart takes.
+    static let gracePeriod = Swift.Duration.seconds(10)
+    /// A peer certificate with fewer days left is reported. A node normally renews it ten days before expiry or,
+    /// failing that, extends it five days before.
     private static let certificateDaysMin = 3
 
     private let status: ClusterStatus
@@ -18,9 +19,9 @@ struct ClusterFindings {
         self.expectedIndex = expectedIndex
     }
 
-    var all: [Finding] {
+    var allFindings: [Finding] {
         immediateFindings + status.nodes.flatMap(findings)
-            + [clockFinding, keyRotationFinding, authorityRotationFinding].compactMap { $0 }
+            + [clockFinding, keyRotationFinding, caRotationFinding].compactMap { $0 }
     }
 
     /// The findings which mean that the cluster's condition is not fully known. `conclave status` shows them without
@@ -34,56 +35,56 @@ struct ClusterFindings {
         let voters = status.nodes.filter(\.voter)
         // A leader steps down without a quorum, so a node that follows a leader can serve even if it cannot reach every
         // voter.
-        let followers = status.nodes.filter { $0.leader != nil }
-        if status.health == .noQuorum, !followers.contains(where: { $0.id == status.node }) {
-            let reached = voters.count { $0.isAnswering && $0.isInConsensus }
+        let nodesWithLeader = status.nodes.filter { $0.leader != nil }
+        if status.health == .noQuorum, !nodesWithLeader.contains(where: { $0.id == status.node }) {
+            let reachableVoterCount = voters.count { $0.isReachable && $0.isInConsensus }
             return Finding(
                 "no-majority", .critical,
                 text:
-                    "Node \(status.node) reaches \(reached) of \(voters.count) voting nodes, so it refuses reads and writes.",
+                    "Node \(status.node) reaches \(reachableVoterCount) of \(voters.count) voting nodes, so it refuses reads and writes.",
                 advice:
                     "Start the other nodes, or repair the network. If their addresses have changed, restart this node with their new peer "
                     + "addresses: --join HOST:PORT,HOST:PORT. If they are lost for good: conclave cluster recover --help",
-                grace: Self.grace)
+                grace: Self.gracePeriod)
         }
-        if status.leader == nil, followers.isEmpty {
+        if status.leader == nil, nodesWithLeader.isEmpty {
             return Finding(
                 "no-leader", .critical,
                 text: "A majority of the nodes answers, but no node leads, so reads and writes are refused.",
                 advice:
                     "Fix the findings on disks and clocks, and check that every node reaches every other. The nodes then elect a leader.",
-                grace: Self.grace)
+                grace: Self.gracePeriod)
         }
         guard status.toleratedLosses == 0 else { return nil }
         return Finding(
             "no-spare-node", .advice,
             text: voters.count == 1
                 ? "The cluster has only one node." : "The cluster stops serving if it loses one more node.",
-            advice: !voters.allSatisfy(\.isAnswering)
+            advice: !voters.allSatisfy(\.isReachable)
                 ? "Bring back the nodes that do not answer."
                 : voters.allSatisfy(\.isInConsensus)
                     ? "conclave cluster add --data-dir DIRECTORY" : "Fix the other findings on nodes.")
     }
 
-    private func unreachableFinding(_ row: ClusterStatus.Row) -> Finding? {
-        guard !row.isAnswering, row.state == "active" else { return nil }
+    private func unreachableFinding(_ row: ClusterStatus.NodeRow) -> Finding? {
+        guard !row.isReachable, row.state == "active" else { return nil }
         if row.sealed == true {
             return Finding(
                 "node-sealed", .warning, subject: "node \(row.id)",
                 text: "Node \(row.id) (\(row.peerAddress)) waits for its keys.",
-                advice: "conclave operator open --data-dir ITS_DIRECTORY", grace: Self.grace)
+                advice: "conclave operator open --data-dir ITS_DIRECTORY", grace: Self.gracePeriod)
         }
         return Finding(
             "node-unreachable", .warning, subject: "node \(row.id)",
             text: "Node \(row.id) (\(row.peerAddress)) does not answer node \(status.node).",
             advice:
                 "Start it, or check its disk and network. If it is lost: conclave cluster remove --node \(row.id) --data-dir DIRECTORY",
-            grace: Self.grace)
+            grace: Self.gracePeriod)
     }
 
-    private func logConflictFinding(_ row: ClusterStatus.Row) -> Finding? {
+    private func logConflictFinding(_ row: ClusterStatus.NodeRow) -> Finding? {
         guard let index = row.conflictIndex else { return nil }
-        let next =
+        let recoveryAdvice =
             status.health == .noQuorum
             ? "If no majority is left, then choose the node whose writes shall count, and run conclave cluster recover on it."
             : "On another node, find the secrets with conclave audit search, and bring each back with conclave operator snapshot restore-secret. "
@@ -94,22 +95,23 @@ struct ClusterFindings {
                 "Node \(row.id) (\(row.peerAddress)) has confirmed writes, from log entry \(index) on, that the leader lacks. "
                 + "This happens when a data directory is put back from an older copy. The node stays out of the cluster.",
             advice: "Keep the data directory of node \(row.id), and save those writes: "
-                + "conclave operator snapshot save FILE --local --data-dir ITS_DIRECTORY. \(next)")
+                + "conclave operator snapshot save FILE --local --data-dir ITS_DIRECTORY. \(recoveryAdvice)")
     }
 
-    private func findings(of row: ClusterStatus.Row) -> [Finding] {
-        var found: [Finding] = []
+    private func findings(of row: ClusterStatus.NodeRow) -> [Finding] {
+        var nodeFindings: [Finding] = []
         func add(
             _ code: String, _ severity: Finding.Severity, _ text: String, advice: String, grace: Swift.Duration = .zero
         ) {
-            found.append(Finding(code, severity, subject: "node \(row.id)", text: text, advice: advice, grace: grace))
+            nodeFindings.append(
+                Finding(code, severity, subject: "node \(row.id)", text: text, advice: advice, grace: grace))
         }
         guard row.state == "active" else {
             add(
                 "node-leaving", .warning,
                 "Node \(row.id) is removed, but counts as a voter until enough of the other nodes answer.",
                 advice: "Start the nodes that do not answer, or remove those that are lost.", grace: .seconds(15))
-            return found
+            return nodeFindings
         }
         if let applied = row.applied, applied < expectedIndex, row.isInConsensus {
             add(
@@ -137,7 +139,7 @@ struct ClusterFindings {
                 advice: "Fix the cause that the log of node \(row.id) names. The node then renews the certificate.",
                 grace: .seconds(4))
         }
-        return found
+        return nodeFindings
     }
 
     private var clockFinding: Finding? {
@@ -157,21 +159,21 @@ struct ClusterFindings {
                     "Delete what is damaged, or replace the node that reports it. Then run: conclave operator rotate-keys --data-dir DIRECTORY"
             )
         }
-        guard let absent = describeUnreachable(among: keys.waitingFor) else { return nil }
+        guard let unreachableNodes = describeUnreachable(among: keys.waitingFor) else { return nil }
         return Finding(
             "key-rotation-stuck", .warning,
-            text: "The key rotation waits for \(absent), and the old keys stay until it ends.",
-            advice: "Start or remove \(absent).", grace: Self.grace)
+            text: "The key rotation waits for \(unreachableNodes), and the old keys stay until it ends.",
+            advice: "Start or remove \(unreachableNodes).", grace: Self.gracePeriod)
     }
 
-    private var authorityRotationFinding: Finding? {
+    private var caRotationFinding: Finding? {
         guard let rotation = status.authorityRotation else { return nil }
         if describeUnreachable(among: rotation.waitingForNodes) != nil || !rotation.waitingForRegions.isEmpty {
             let regions = rotation.waitingForRegions.map { "region \($0)" }
-            let awaited = ([describeUnreachable(among: rotation.waitingForNodes)].compactMap { $0 } + regions).joined(
+            let blockers = ([describeUnreachable(among: rotation.waitingForNodes)].compactMap { $0 } + regions).joined(
                 separator: ", ")
             return Finding(
-                "authority-rotation-stuck", .warning, text: "The rotation of the authority waits for \(awaited).",
+                "authority-rotation-stuck", .warning, text: "The rotation of the authority waits for \(blockers).",
                 advice:
                     "Start or remove a node that is down. A region must be reachable, not paused, and on release 0.9.0 or later.",
                 grace: .seconds(15))
@@ -184,7 +186,7 @@ struct ClusterFindings {
     }
 
     private var upgradeFinding: Finding? {
-        let activate = "conclave cluster upgrade --activate --data-dir DIRECTORY"
+        let activateCommand = "conclave cluster upgrade --activate --data-dir DIRECTORY"
         let releases = Dictionary(grouping: status.nodes, by: \.version).sorted {
             FeatureLevel.isVersion($0.key, before: $1.key)
         }
@@ -197,11 +199,12 @@ struct ClusterFindings {
             return Finding(
                 isHeld ? "upgrade-held" : "upgrade-unfinished", .warning,
                 text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(releaseList). \(effect)",
-                advice: isHeld ? activate : "Start every node with the new release.", grace: Self.grace)
+                advice: isHeld ? activateCommand : "Start every node with the new release.", grace: Self.gracePeriod)
         }
         if isHeld {
             return Finding(
-                "upgrade-held", .advice, text: "The next upgrade is held, and will wait for you.", advice: activate)
+                "upgrade-held", .advice, text: "The next upgrade is held, and will wait for you.",
+                advice: activateCommand)
         }
         guard releases.count > 1 else { return nil }
         return Finding(
@@ -211,8 +214,8 @@ struct ClusterFindings {
 
     /// Describes which of the given nodes are unreachable, such as "nodes 2, 3"; nil if all respond.
     private func describeUnreachable(among ids: [UInt64]) -> String? {
-        let absent = ids.filter { id in !status.nodes.contains { $0.id == id && $0.isAnswering } }
-        return absent.isEmpty ? nil : Self.describeNodes(absent)
+        let unreachableIDs = ids.filter { id in !status.nodes.contains { $0.id == id && $0.isReachable } }
+        return unreachableIDs.isEmpty ? nil : Self.describeNodes(unreachableIDs)
     }
 
     static func describeNodes(_ ids: [UInt64]) -> String {
@@ -220,8 +223,8 @@ struct ClusterFindings {
     }
 }
 
-extension ClusterStatus.Row {
-    var isAnswering: Bool { role != "unreachable" }
+extension ClusterStatus.NodeRow {
+    var isReachable: Bool { role != "unreachable" }
 
     fileprivate var isInConsensus: Bool { conflictIndex == nil && verification?.damage == nil }
 }

@@ -50,26 +50,26 @@ extension [Finding] {
 
     /// The first findings of each code and account, plus an overflow finding that counts the omitted ones.
     var truncated: [Finding] {
-        var listed: [Finding] = []
-        var (perGroup, perCode): ([OverflowGroup: Int], [String: Int]) = ([:], [:])
+        var listedFindings: [Finding] = []
+        var (countByGroup, countByCode): ([OverflowGroup: Int], [String: Int]) = ([:], [:])
         var overflowIndexes: [OverflowGroup: Int] = [:]
         for finding in self {
             let group = OverflowGroup(code: finding.code, severity: finding.severity, account: finding.owner.account)
-            let hasRoom = perCode[group.code, default: 0] < Finding.listedTotalMax
-            if hasRoom, !finding.isRest, perGroup[group, default: 0] < Finding.listedMax {
-                perGroup[group, default: 0] += 1
-                perCode[group.code, default: 0] += 1
-                listed.append(finding)
+            let hasRoom = countByCode[group.code, default: 0] < Finding.listedTotalMax
+            if hasRoom, !finding.isRest, countByGroup[group, default: 0] < Finding.listedMax {
+                countByGroup[group, default: 0] += 1
+                countByCode[group.code, default: 0] += 1
+                listedFindings.append(finding)
                 continue
             }
             if let index = overflowIndexes[group] {
-                listed[index] = listed[index].overflow(listed[index].count + finding.count)
+                listedFindings[index] = listedFindings[index].overflow(listedFindings[index].count + finding.count)
             } else {
-                overflowIndexes[group] = listed.count
-                listed.append(finding.overflow(finding.count))
+                overflowIndexes[group] = listedFindings.count
+                listedFindings.append(finding.overflow(finding.count))
             }
         }
-        return listed
+        return listedFindings
     }
 }
 

@@ -41,7 +41,7 @@ extension Finding {
         Finding(
             "node-sealed", .warning, subject: "this node",
             text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes.",
-            advice: "conclave operator open --data-dir DIRECTORY", since: since, grace: ClusterFindings.grace)
+            advice: "conclave operator open --data-dir DIRECTORY", since: since, grace: ClusterFindings.gracePeriod)
     }
 }
 
@@ -54,18 +54,18 @@ extension ServedCertificate {
     func findings(of node: UInt64, at now: Timestamp) -> [Finding] {
         guard let (notBefore, notAfter) = validity else { return [] }
         let seconds = now.millisecondsSince1970 / 1_000
-        let warnedFrom = notAfter - min(Self.warningSecondsMax, (notAfter - notBefore) / 4)
-        guard seconds >= warnedFrom else { return [] }
-        let hasEnded = seconds > notAfter
-        let end = UTCTime(millisecondsSince1970: notAfter * 1_000).text
+        let warningStart = notAfter - min(Self.warningSecondsMax, (notAfter - notBefore) / 4)
+        guard seconds >= warningStart else { return [] }
+        let isExpired = seconds > notAfter
+        let expiryText = UTCTime(millisecondsSince1970: notAfter * 1_000).text
         return [
             Finding(
-                "api-certificate-expiring", hasEnded ? .critical : .warning, subject: "node \(node)",
+                "api-certificate-expiring", isExpired ? .critical : .warning, subject: "node \(node)",
                 text:
-                    "The certificate that node \(node) shows to clients \(hasEnded ? "expired" : "expires") at \(end).",
+                    "The certificate that node \(node) shows to clients \(isExpired ? "expired" : "expires") at \(expiryText).",
                 advice:
                     "If the certificate is your own, replace its files. Then send SIGHUP to node \(node): systemctl reload conclave",
-                since: Timestamp(millisecondsSince1970: warnedFrom * 1_000))
+                since: Timestamp(millisecondsSince1970: warningStart * 1_000))
         ]
     }
 }

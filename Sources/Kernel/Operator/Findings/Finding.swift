@@ -9,7 +9,7 @@ package struct Finding: Hashable, Sendable {
         /// Clients are refused, or data may be lost.
         case critical
         case warning
-        /// Nothing is wrong. It changes no exit status and fires no alert.
+        /// Nothing is wrong; the finding is only a recommendation. It changes no exit status and fires no alert.
         case advice
 
         package static func < (left: Self, right: Self) -> Bool { allCases.prefix { $0 != right }.contains(left) }
@@ -20,7 +20,7 @@ package struct Finding: Hashable, Sendable {
         case cluster
         case account(AccountID)
         case secret(AccountID, arn: String)
-        /// Any other resource that a ``DescribedResources`` component recognizes.
+        /// Any other resource that a ``DescribePermissionSource`` component recognizes.
         case resource(AccountID, arn: String)
 
         package var account: AccountID? {
@@ -58,7 +58,8 @@ package struct Finding: Hashable, Sendable {
     package var expires: Timestamp?
     /// The number of subjects that this finding stands for; more than 1 only in an overflow finding.
     package var count = 1
-    /// Whether this is an overflow finding, which only counts the rest of a long list; see ``overflow(_:)``.
+    /// Whether this is an overflow finding, which only counts the unlisted remainder of a long list. ``overflow(_:)``
+    /// creates one.
     var isRest = false
     /// How long the finding must last before it is shown. At most 15 seconds, so that every fault shows within 30.
     let grace: Swift.Duration
@@ -90,14 +91,14 @@ package struct Finding: Hashable, Sendable {
     /// capability can use it if it can count them without reading them.
     package func overflow(_ count: Int) -> Finding {
         let account = owner.account
-        var rest = Finding(
+        var overflowFinding = Finding(
             code, severity, subject: account.map { "others in account \($0)" } ?? "others",
             owner: account.map(Owner.account) ?? .cluster,
             text: "\(count) more of this kind \(count == 1 ? "is" : "are") not listed.",
             advice: "Fix those that are listed, and look again.",
             since: isConfidential ? nil : since, grace: grace, isConfidential: isConfidential)
-        rest.count = count
-        rest.isRest = true
-        return rest
+        overflowFinding.count = count
+        overflowFinding.isRest = true
+        return overflowFinding
     }
 }

@@ -25,13 +25,13 @@ package final class FindingMonitor: Sendable {
         var isDiskSlow: @Sendable () -> Bool = { false }
     }
 
-    private struct Progress {
+    private struct CheckProgress {
         var runningSince: [String: ContinuousClock.Instant] = [:]
         /// The checks that have finished or timed out at least once.
-        var reported: Set<String> = []
+        var reportedChecks: Set<String> = []
         /// The checks that have succeeded at least once. Only these get a grace period when they fail, since the others
         /// have no earlier result to show.
-        var succeeded: Set<String> = []
+        var succeededChecks: Set<String> = []
         var isClosed = false
     }
 
@@ -41,18 +41,18 @@ package final class FindingMonitor: Sendable {
     private let node: NodeProbe
     private let checks: [Check]
     private let checkTimeout: Swift.Duration
-    private let progress = Mutex(Progress())
+    private let progress = Mutex(CheckProgress())
     private let timer = WorkQueue<Never>(countMax: 0, byteCountMax: 0)
     private let thread = Mutex<WorkerThread?>(nil)
 
-    /// Starts the thread.
+    /// Starts the monitor's thread, with the checks of the kernel and of `capabilities`.
     package convenience init(_ node: NodeContext, capabilities: [any Capability], certificate: ServedCertificate) {
         let member = node.member
         let commitHistory = CommitHistory()
         let probe = NodeProbe(
             id: member.node.id.raw, now: { member.node.clock.now }, isServing: { (try? node.services()) != nil },
             isDiskHanging: { member.isDiskHanging }, isDiskSlow: { member.isDiskSlow })
-        let kernel = [
+        let kernelChecks = [
             Check(name: "Nodes") { try await node.clusterFindings(commitHistory) },
             Check(name: "State") { try await node.stateFindings() },
             Check(name: "Throttling") {
@@ -60,10 +60,10 @@ package final class FindingMonitor: Sendable {
             },
             Check(name: "Certificate") { certificate.findings(of: probe.id, at: probe.now()) },
         ]
-        let others = capabilities.map { capability in
+        let capabilityChecks = capabilities.map { capability in
             Check(name: Self.name(of: capability)) { try await capability.findings() }
         }
-        self.init(probe, checks: kernel + others, registry: node.findings, checkTimeout: .seconds(10))
+        self.init(probe, checks: kernelChecks + capabilityChecks, registry: node.findings, checkTimeout: .seconds(10))
     }
 
     /// - Parameter checkTimeout: How long a check may run, or keep failing, before that becomes a finding.
@@ -93,35 +93,38 @@ package final class FindingMonitor: Sendable {
 
     private func beginRound() {
         let isServing = node.isServing()
-        var found: [Finding] = []
-        if node.isDiskHanging() { found.append(.diskHangs(on: node.id)) }
-        if node.isDiskSlow() { found.append(.diskSlow(on: node.id)) }
-        if !isServing { found.append(.nodeStarting(node.id)) }
-        publish(found, by: "process")
+        var processFindings: [Finding] = []
+        if node.isDiskHanging() { processFindings.append(.diskHangs(on: node.id)) }
+        if node.isDiskSlow() { processFindings.append(.diskSlow(on: node.id)) }
+        if !isServing { processFindings.append(.nodeStarting(node.id)) }
+        publish(processFindings, by: "process")
         guard isServing else { return }
         for check in checks {
-            let since = progress.withLock { progress in
+            let startedAt = progress.withLock { progress in
                 defer { progress.runningSince[check.name] = progress.runningSince[check.name] ?? .now }
                 return progress.runningSince[check.name]
             }
-            if let since {
-                if .now - since > checkTimeout { recordOutcome(check, failure: "the check timed out", grace: .zero) }
+            if let startedAt {
+                if .now - startedAt > checkTimeout {
+                    recordOutcome(check, failure: "the check timed out", grace: .zero)
+                }
             } else {
                 Task { await run(check) }
             }
         }
     }
 
-    /// A check that fails keeps its earlier findings, since it is unknown whether they are resolved.
+    /// Runs a check, and records its findings. A check that fails keeps its earlier findings, since it is unknown
+    /// whether they are resolved.
     private func run(_ check: Check) async {
         do {
             publish(try await check.run(), by: check.name)
-            progress.withLock { _ = $0.succeeded.insert(check.name) }
+            progress.withLock { _ = $0.succeededChecks.insert(check.name) }
             recordOutcome(check, failure: nil, grace: .zero)
         } catch {
             recordOutcome(
                 check, failure: "\(error)",
-                grace: progress.withLock { $0.succeeded.contains(check.name) } ? checkTimeout : .zero)
+                grace: progress.withLock { $0.succeededChecks.contains(check.name) } ? checkTimeout : .zero)
         }
         progress.withLock { $0.runningSince[check.name] = nil }
     }
@@ -131,14 +134,14 @@ package final class FindingMonitor: Sendable {
             failure.map { [.checkFailed(check.name, on: node.id, reason: $0, grace: grace)] } ?? [],
             by: "check of \(check.name)")
         let reportedCount = progress.withLock { progress in
-            progress.reported.insert(check.name)
-            return progress.reported.count
+            progress.reportedChecks.insert(check.name)
+            return progress.reportedChecks.count
         }
         if reportedCount == checks.count { registry.isComplete = true }
     }
 
-    private func publish(_ found: [Finding], by check: String) {
-        if !progress.withLock({ $0.isClosed }) { registry.update(found, by: check, at: node.now()) }
+    private func publish(_ findings: [Finding], by check: String) {
+        if !progress.withLock({ $0.isClosed }) { registry.update(findings, by: check, at: node.now()) }
     }
 
     /// Derives a check's name from the capability's type, such as `Backups` from `BackupsCapability<Conclave>`.
@@ -154,7 +157,7 @@ extension NodeContext {
         let view = if let view = member.lastView { view } else { try await member.refreshView() }
         return ClusterFindings(
             try status(by: view), expectedIndex: commits.expectedIndex(recording: view.leader?.commit, at: .now)
-        ).all
+        ).allFindings
     }
 }
 
@@ -170,8 +173,8 @@ final class CommitHistory: Sendable {
     func expectedIndex(recording commit: UInt64?, at now: ContinuousClock.Instant) -> UInt64 {
         samples.withLock { samples in
             if let commit { samples.append((now, commit)) }
-            guard let due = samples.lastIndex(where: { now - $0.at >= Self.lagMax }) else { return 0 }
-            samples.removeFirst(due)
+            guard let expectedSampleIndex = samples.lastIndex(where: { now - $0.at >= Self.lagMax }) else { return 0 }
+            samples.removeFirst(expectedSampleIndex)
             return samples[0].commit
         }
     }

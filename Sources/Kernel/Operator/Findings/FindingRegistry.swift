@@ -8,45 +8,48 @@ internal import Synchronization
 /// Holds this node's findings. Logs when each begins and ends, and provides them to the metric and to other nodes.
 /// Thread-safe.
 package final class FindingRegistry: Sendable {
-    private let trackers = Mutex<[String: FindingTracker]>([:])
-    private let complete = Atomic(false)
+    private let trackersByCheck = Mutex<[String: FindingTracker]>([:])
+    private let completeFlag = Atomic(false)
     private let logger: Logger
-    private let graceMax: Swift.Duration?
+    private let gracePeriodMax: Swift.Duration?
 
-    /// - Parameter graceMax: Caps all grace periods, so that tests need not wait long for a finding.
-    package init(logger: Logger, graceMax: Swift.Duration? = nil) {
+    /// - Parameter gracePeriodMax: Caps all grace periods, so that tests need not wait long for a finding.
+    package init(logger: Logger, gracePeriodMax: Swift.Duration? = nil) {
         self.logger = logger
-        self.graceMax = graceMax
+        self.gracePeriodMax = gracePeriodMax
     }
 
     /// Replaces the previous findings of a check.
-    package func update(_ found: [Finding], by check: String, at time: Timestamp) {
-        for change in trackers.withLock({
-            $0[check, default: FindingTracker(graceMax: graceMax)].update(found, at: .now, time: time)
+    package func update(_ findings: [Finding], by check: String, at time: Timestamp) {
+        for change in trackersByCheck.withLock({
+            $0[check, default: FindingTracker(gracePeriodMax: gracePeriodMax)].update(findings, at: .now, time: time)
         }) { log(change) }
     }
 
     /// Whether every check has finished its first round. Until then, an empty list does not mean that all is well.
     var isComplete: Bool {
-        get { complete.load(ordering: .acquiring) }
-        set { complete.store(newValue, ordering: .releasing) }
+        get { completeFlag.load(ordering: .acquiring) }
+        set { completeFlag.store(newValue, ordering: .releasing) }
     }
 
-    var shown: [Finding] { trackers.withLock { $0.values.map(\.shown) }.flatMap { $0 } }
+    /// The findings of all checks whose grace period is over.
+    var activeFindings: [Finding] { trackersByCheck.withLock { $0.values.map(\.activeFindings) }.flatMap { $0 } }
 
     func firstSeenTime(of finding: Finding) -> Timestamp? {
-        trackers.withLock { $0.values.compactMap { $0.firstSeenTime(of: finding) }.min() }
+        trackersByCheck.withLock { $0.values.compactMap { $0.firstSeenTime(of: finding) }.min() }
     }
 
     /// The findings as sent to other nodes: a JSON array, or `null` until the list is complete.
     package var encoded: ByteBuffer {
         // Encoding numbers and strings cannot fail.
-        ByteBuffer(bytes: (try? JSONEncoder().encode(isComplete ? shown : nil)) ?? Data())
+        ByteBuffer(bytes: (try? JSONEncoder().encode(isComplete ? activeFindings : nil)) ?? Data())
     }
 
     package func addMetrics(to page: inout MetricsPage) {
-        let counts = Dictionary(shown.map { ([$0.code, $0.severity.rawValue], $0.count) }, uniquingKeysWith: +)
-            .sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        let counts = Dictionary(
+            activeFindings.map { ([$0.code, $0.severity.rawValue], $0.count) }, uniquingKeysWith: +
+        )
+        .sorted { $0.key.lexicographicallyPrecedes($1.key) }
         page.add(
             "conclave_findings", .gauge,
             "What needs attention, as this node sees it; 'conclave status' shows the details.",

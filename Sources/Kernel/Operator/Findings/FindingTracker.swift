@@ -24,34 +24,34 @@ struct FindingTracker: Sendable {
         let identity: Finding.Identity?
     }
 
-    private let graceMax: Swift.Duration?
+    private let gracePeriodMax: Swift.Duration?
     private var firstSeen: [Finding.Identity: ObservationTime] = [:]
     /// The findings whose grace period is over, most severe first.
-    private(set) var shown: [Finding] = []
+    private(set) var activeFindings: [Finding] = []
 
-    /// - Parameter graceMax: Caps all grace periods.
-    init(graceMax: Swift.Duration? = nil) { self.graceMax = graceMax }
+    /// - Parameter gracePeriodMax: Caps all grace periods.
+    init(gracePeriodMax: Swift.Duration? = nil) { self.gracePeriodMax = gracePeriodMax }
 
     /// Replaces the findings with those of the latest round, and returns the changes to log.
     ///
     /// - Parameter instant: Monotonic time for grace periods, so that changes of the wall clock do not affect them.
     /// - Parameter time: Becomes `since` of a new finding that has none.
-    mutating func update(_ found: [Finding], at instant: ContinuousClock.Instant, time: Timestamp) -> [Change] {
-        let found = found.merged.truncated
-        let before = shown
+    mutating func update(_ findings: [Finding], at instant: ContinuousClock.Instant, time: Timestamp) -> [Change] {
+        let findings = findings.merged.truncated
+        let previousFindings = activeFindings
         let now = ObservationTime(instant: instant, time: time)
-        firstSeen = Dictionary(found.map { ($0.identity, firstSeen[$0.identity] ?? now) }) { first, _ in first }
-        shown = found.filter {
-            instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, graceMax ?? $0.grace)
+        firstSeen = Dictionary(findings.map { ($0.identity, firstSeen[$0.identity] ?? now) }) { first, _ in first }
+        activeFindings = findings.filter {
+            instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, gracePeriodMax ?? $0.grace)
         }.map { finding in
             var finding = finding
             finding.since = finding.since ?? firstSeenTime(of: finding)
             return finding
         }
-        return Self.changes(from: Self.groupedForLog(before), to: Self.groupedForLog(shown))
+        return Self.changes(from: Self.groupedForLog(previousFindings), to: Self.groupedForLog(activeFindings))
     }
 
-    /// When the finding was first seen, even if it is not shown yet.
+    /// When the finding was first seen, even if its grace period is not over yet.
     func firstSeenTime(of finding: Finding) -> Timestamp? { firstSeen[finding.identity]?.time }
 
     private static func groupedForLog(_ findings: [Finding]) -> [LogKey: Finding] {
@@ -69,8 +69,8 @@ struct FindingTracker: Sendable {
         let ended = old.filter { new[$0.key] == nil }.map { Change(kind: .ends, finding: $0.value) }
         return ended
             + new.compactMap { key, finding in
-                guard let former = old[key] else { return Change(kind: .begins, finding: finding) }
-                return finding.isConfidential && finding.count != former.count
+                guard let previous = old[key] else { return Change(kind: .begins, finding: finding) }
+                return finding.isConfidential && finding.count != previous.count
                     ? Change(kind: .countChanges, finding: finding) : nil
             }
     }

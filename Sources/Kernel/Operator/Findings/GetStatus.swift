@@ -11,23 +11,23 @@ struct GetStatus: AdminQuery {
     static let cost = CostClass.status
     static let requiresQuorum = false
     /// Codes that every account sees: they explain why its calls are refused, and DescribeCluster reveals the same
-    /// facts.
+    /// information.
     private static let outageCodes: Set = ["no-majority", "no-leader", "disk-low", "clocks-disputed"]
     /// Codes for callers who may list the nodes, and so can already see which are down.
     private static let nodeFaultCodes: Set = ["node-unreachable", "node-sealed"]
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> StatusReport {
         let report = try await node.statusReport()
-        let seesNodes = viewer.isAllowed(anyOf: ["conclave:GetClusterStatus", "conclave:DescribeCluster"])
+        let canSeeNodes = viewer.isAllowed(anyOf: ["conclave:GetClusterStatus", "conclave:DescribeCluster"])
         let candidates = report.findings.filter { finding in
             guard let account = finding.owner.account else {
-                return viewer.seesCluster || Self.outageCodes.contains(finding.code)
-                    || seesNodes && Self.nodeFaultCodes.contains(finding.code)
+                return viewer.canSeeCluster || Self.outageCodes.contains(finding.code)
+                    || canSeeNodes && Self.nodeFaultCodes.contains(finding.code)
             }
-            return viewer.sees(account)
+            return viewer.canSee(account)
         }
-        var visible = await Self.describable(candidates, by: viewer)
-        var hasHidden = visible.count < candidates.count
+        var visibleFindings = await Self.filterDescribable(candidates, by: viewer)
+        var hasHiddenFindings = visibleFindings.count < candidates.count
         // An overflow finding may count resources that the viewer may not see, and hide ones that the viewer may. If
         // so, the account's findings are listed again in full and filtered.
         for source in try node.services().state.components(of: (any ResourceFindingSource).self) {
@@ -36,41 +36,41 @@ struct GetStatus: AdminQuery {
             func isFromSource(_ finding: Finding) -> Bool {
                 finding.owner.account == account && source.codes.contains(finding.code)
             }
-            let listed = candidates.filter(isFromSource)
-            guard listed.contains(where: \.isRest) else { continue }
-            if visible.count(where: isFromSource) == listed.count,
-                viewer.mayDescribeAll(like: listed.compactMap(\.owner.arn))
+            let sourceFindings = candidates.filter(isFromSource)
+            guard sourceFindings.contains(where: \.isRest) else { continue }
+            if visibleFindings.count(where: isFromSource) == sourceFindings.count,
+                viewer.canDescribeAll(like: sourceFindings.compactMap(\.owner.arn))
             {
                 continue
             }
-            let (own, allCount) = try await call.withTurn(of: .scan) {
-                let all = try await runBlocking { try source.findings(of: account) }.filter {
+            let (permittedFindings, totalCount) = try await call.withSlot(of: .scan) {
+                let accountFindings = try await runBlocking { try source.findings(of: account) }.filter {
                     isFromSource($0) && !$0.isRest
                 }
-                return (await Self.describable(all, by: viewer), all.count)
+                return (await Self.filterDescribable(accountFindings, by: viewer), accountFindings.count)
             }
-            visible = visible.filter { !isFromSource($0) } + own.merged.truncated
-            hasHidden = hasHidden || own.count < allCount
+            visibleFindings = visibleFindings.filter { !isFromSource($0) } + permittedFindings.merged.truncated
+            hasHiddenFindings = hasHiddenFindings || permittedFindings.count < totalCount
         }
-        var answer = StatusReport(cluster: viewer.seesCluster ? report.cluster : nil, findings: visible)
-        if !viewer.seesCluster {
-            answer.notice = Viewer.limitNotice
-        } else if hasHidden {
+        var answer = StatusReport(cluster: viewer.canSeeCluster ? report.cluster : nil, findings: visibleFindings)
+        if !viewer.canSeeCluster {
+            answer.notice = Viewer.restrictedViewNotice
+        } else if hasHiddenFindings {
             answer.notice = "Findings on secrets that you may not describe are left out."
         }
         return answer
     }
 
-    private static func describable(_ findings: [Finding], by viewer: Viewer) async -> [Finding] {
-        let allowed = await viewer.describable(among: findings.compactMap(\.owner.arn))
-        return findings.filter { $0.owner.arn.map(allowed.contains) ?? true }
+    private static func filterDescribable(_ findings: [Finding], by viewer: Viewer) async -> [Finding] {
+        let allowedARNs = await viewer.describableARNs(among: findings.compactMap(\.owner.arn))
+        return findings.filter { $0.owner.arn.map(allowedARNs.contains) ?? true }
     }
 
     func send(_ node: AdminClient) throws -> StatusReport {
         var report: StatusReport
         do {
             report = try JSONText.value(StatusReport.self, from: try node.sendRequest(ClusterRequest.findings))
-        } catch let refusal as CommandFailure where refusal.description == AdminHandler.Answer.unknownRequest.error {
+        } catch let refusal as CommandFailure where refusal.description == AdminHandler.Response.unknownRequest.error {
             report = StatusReport(ofOlderNode: try node.status().status, at: WallClock.now)
         }
         report.fillIn(dataDirectory: node.directory.path)

@@ -16,15 +16,20 @@ extension NodeContext {
     package func statusReport() async throws -> StatusReport {
         let deadline = ContinuousClock.now + Self.settleTimeout
         while true {
-            let (summary, shown, immediate) = try await gatherFindings()
-            let known = Set(shown.map(\.identity))
-            if .now >= deadline || immediate.allSatisfy({ $0.grace == .zero || known.contains($0.identity) }) {
-                let dated = immediate.map { finding in
+            let (summary, reportedFindings, immediateFindings) = try await gatherFindings()
+            let reportedIdentities = Set(reportedFindings.map(\.identity))
+            if .now >= deadline
+                || immediateFindings.allSatisfy({ $0.grace == .zero || reportedIdentities.contains($0.identity) })
+            {
+                let timestampedFindings = immediateFindings.map { finding in
                     var finding = finding
                     finding.since = findings.firstSeenTime(of: finding) ?? member.node.clock.now
                     return finding
                 }
-                return StatusReport(cluster: summary, findings: shown + dated.filter { !known.contains($0.identity) })
+                return StatusReport(
+                    cluster: summary,
+                    findings: reportedFindings
+                        + timestampedFindings.filter { !reportedIdentities.contains($0.identity) })
             }
             try await Task.sleep(for: .milliseconds(250))
         }
@@ -32,42 +37,47 @@ extension NodeContext {
 
     /// Answers `conclave status` synchronously while the disk hangs. A task could not, since all threads that run tasks
     /// may be blocked on the state.
-    package func answerWhileDiskHangs(_ line: Data) -> AdminHandler.Answer? {
+    package func answerWhileDiskHangs(_ line: Data) -> AdminHandler.Response? {
         guard member.isDiskHanging, case .findings? = ClusterRequest(line: line) else { return nil }
-        var hanging = Finding.diskHangs(on: member.node.id.raw)
-        hanging.since = member.node.clock.now
-        return AdminHandler.Answer(json: StatusReport(findings: findings.shown + [hanging]))
+        var hangFinding = Finding.diskHangs(on: member.node.id.raw)
+        hangFinding.since = member.node.clock.now
+        return AdminHandler.Response(json: StatusReport(findings: findings.activeFindings + [hangFinding]))
     }
 
-    /// - Returns: In `shown`, the findings that the nodes report. In `unshown`, the reasons why that list may be
-    ///   incomplete, which no grace period may hide.
+    /// - Returns: In `activeFindings`, the findings that the nodes report. In `unshown`, findings that say why that list may be
+    ///   incomplete; they are displayed without waiting for their grace period.
     private func gatherFindings() async throws -> (summary: StatusReport.Summary?, shown: [Finding], unshown: [Finding])
     {
-        let own = member.node.id.raw
-        guard findings.isComplete else { return (nil, findings.shown, [.nodeStarting(own)]) }
-        guard let (seen, answers) = await Self.withTimeout(Self.eventLoopTimeout, { try await self.queryNodes() })
+        let localNodeID = member.node.id.raw
+        guard findings.isComplete else { return (nil, findings.activeFindings, [.nodeStarting(localNodeID)]) }
+        guard
+            let (queriedView, answers) = await Self.withTimeout(Self.eventLoopTimeout, { try await self.queryNodes() })
         else {
             return (
-                nil, findings.shown,
-                [.checkFailed("Nodes", on: own, reason: "its links to the other nodes do not respond")]
+                nil, findings.activeFindings,
+                [.checkFailed("Nodes", on: localNodeID, reason: "its links to the other nodes do not respond")]
             )
         }
-        var view = seen
-        var shown: [Finding] = findings.shown
-        var unshown: [Finding] = []
+        var view = queriedView
+        var reportedFindings: [Finding] = findings.activeFindings
+        var incompleteReasons: [Finding] = []
         if let answers {
-            view.others.removeAll { answers[$0.id] == nil }
+            view.peerStatuses.removeAll { answers[$0.id] == nil }
             for (id, answer) in answers.sorted(by: { $0.key < $1.key }) {
                 do {
                     let list = try JSONDecoder().decode([Finding]?.self, from: Data(answer.readableBytesView))
-                    if let list { shown += list } else { unshown.append(.nodeStarting(id)) }
+                    if let list { reportedFindings += list } else { incompleteReasons.append(.nodeStarting(id)) }
                 } catch {
-                    unshown.append(.checkFailed("Nodes", on: own, reason: "the findings of node \(id) cannot be read"))
+                    incompleteReasons.append(
+                        .checkFailed("Nodes", on: localNodeID, reason: "the findings of node \(id) cannot be read"))
                 }
             }
         }
         let status = try status(by: view)
-        return (StatusReport.Summary(status), shown, unshown + ClusterFindings(status).immediateFindings)
+        return (
+            StatusReport.Summary(status), reportedFindings,
+            incompleteReasons + ClusterFindings(status).immediateFindings
+        )
     }
 
     /// - Returns: The cluster view, and the encoded findings by node ID. The findings are nil until all nodes support
@@ -78,15 +88,15 @@ extension NodeContext {
         return (try await member.refreshView(), try await answers)
     }
 
-    /// Returns nil if the work fails or exceeds the limit. The work is abandoned, not cancelled: an event loop that is
-    /// blocked on its disk cannot fire its own timeouts.
+    /// Returns nil if the work fails or exceeds the timeout. The work is abandoned, not cancelled: an event loop that
+    /// is blocked on its disk cannot fire its own timeouts.
     private static func withTimeout<Value: Sendable>(
-        _ limit: Swift.Duration, _ work: @escaping @Sendable () async throws -> Value
+        _ timeout: Swift.Duration, _ work: @escaping @Sendable () async throws -> Value
     ) async -> Value? {
         let (results, continuation) = AsyncStream.makeStream(of: Value?.self)
         Task { continuation.yield(try? await work()) }
         let timer = Task {
-            try await Task.sleep(for: limit)
+            try await Task.sleep(for: timeout)
             continuation.yield(nil)
         }
         defer { timer.cancel() }

@@ -13,14 +13,14 @@ protocol ResourceFindingSource: Component {
 /// has at most one component of each class.
 package final class ResourceFindings<Owner>: ResourceFindingSource {
     let codes: Set<String>
-    private let list: @Sendable (FindingScope) throws -> [Finding]
+    private let listFindings: @Sendable (FindingScope) throws -> [Finding]
 
-    package init(codes: Set<String>, _ list: @escaping @Sendable (FindingScope) throws -> [Finding]) {
+    package init(codes: Set<String>, _ listFindings: @escaping @Sendable (FindingScope) throws -> [Finding]) {
         self.codes = codes
-        self.list = list
+        self.listFindings = listFindings
     }
 
-    func findings(of account: AccountID) throws -> [Finding] { try list(FindingScope(account: account)) }
+    func findings(of account: AccountID) throws -> [Finding] { try listFindings(FindingScope(account: account)) }
 
     package func everySecond() {}
 }
@@ -29,14 +29,15 @@ package final class ResourceFindings<Owner>: ResourceFindingSource {
 package struct FindingScope: Sendable {
     /// The first few findings of every account.
     package static let summary = FindingScope(account: nil)
-    private static let completeCountMax = 50_000
+    private static let fullListingCountMax = 50_000
 
+    /// The account whose findings are listed in full; nil for ``summary``.
     let account: AccountID?
 
     /// Maximum findings listed per code and account.
-    package var listedMax: Int { account == nil ? Finding.listedMax : Self.completeCountMax }
+    package var listedMax: Int { account == nil ? Finding.listedMax : Self.fullListingCountMax }
     /// Maximum findings listed per code across all accounts.
-    package var listedTotalMax: Int { account == nil ? Finding.listedTotalMax : Self.completeCountMax }
+    package var listedTotalMax: Int { account == nil ? Finding.listedTotalMax : Self.fullListingCountMax }
 
     package func includes(_ other: AccountID) -> Bool { account ?? other == other }
 }

@@ -5,7 +5,7 @@ internal import Node
 internal import State
 internal import Telemetry
 
-/// `conclave status`.
+/// `conclave status`: prints the cluster's findings, most severe first.
 package struct StatusCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show what needs attention, worst first, and how to fix it.",

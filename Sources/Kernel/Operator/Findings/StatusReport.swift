@@ -23,7 +23,7 @@ package struct StatusReport: Codable, Sendable {
             // This node may be cut off from a leader that the others follow.
             leader = status.leader ?? status.nodes.compactMap(\.leader).first
             nodes = status.nodes.count
-            nodesAnswering = status.nodes.count(where: \.isAnswering)
+            nodesAnswering = status.nodes.count(where: \.isReachable)
             verification = ClusterVerification(status.nodes)
         }
     }
@@ -42,11 +42,11 @@ package struct StatusReport: Codable, Sendable {
 
     /// Builds a report from the status of a node whose older release does not produce findings.
     init(ofOlderNode status: ClusterStatus, at now: Timestamp) {
-        let unknown = Finding(
+        let olderReleaseFinding = Finding(
             "upgrade-unfinished", .warning,
             text: "Node \(status.node) runs an older release, which checks only nodes, disks, clocks and keys.",
             advice: "Start every node with the new release.")
-        self.init(cluster: Summary(status), findings: [unknown] + ClusterFindings(status).all)
+        self.init(cluster: Summary(status), findings: [olderReleaseFinding] + ClusterFindings(status).allFindings)
         for index in findings.indices { findings[index].since = now }
     }
 

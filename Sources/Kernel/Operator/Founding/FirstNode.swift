@@ -19,7 +19,7 @@ package struct FirstNodeOptions: ParsableArguments {
 
     package init() {}
 
-    package func read() throws(CommandFailure) -> FirstNode {
+    package func parse() throws(CommandFailure) -> FirstNode {
         var names: [String] = []
         for item in tlsNames.flatMap({ RawSetting(text: $0, origin: "--tls-name").items }) {
             names.append(try item.parse(SettingParser.certificateName))
@@ -38,7 +38,7 @@ package struct FirstNode: Sendable {
     package var certificateNames: [String]
 
     /// Returns the node's entry for the registry.
-    package func record(key: PrivateKey) throws(CertificateError) -> NewNode {
+    package func registryEntry(key: PrivateKey) throws(CertificateError) -> NewNode {
         NewNode(
             peerAddress: peerAddress, apiAddress: apiAddress, publicKey: try key.publicKeySHA256(),
             version: Release.version)

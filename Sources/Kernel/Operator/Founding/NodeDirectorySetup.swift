@@ -19,7 +19,7 @@ package struct NodeDirectorySetup: Sendable {
     package init(in directory: DataDirectory, sealKeyFile: String) throws(CommandFailure) {
         self.directory = directory
         let isNew = try Self.createDirectory(directory.path)
-        oldMode = isNew ? nil : try Self.prepare(directory, sealKeyFile)
+        oldMode = isNew ? nil : try Self.restrictOrCheckAccess(directory, sealKeyFile)
         let names = directory.entryNames
         try directory.takeLock()
         existingEntries = isNew ? nil : names
@@ -42,10 +42,13 @@ package struct NodeDirectorySetup: Sendable {
     /// need, so its mode is only checked.
     ///
     /// - Returns: The previous mode, if it was changed.
-    private static func prepare(_ directory: DataDirectory, _ sealKeyFile: String) throws(CommandFailure) -> mode_t? {
+    private static func restrictOrCheckAccess(_ directory: DataDirectory, _ sealKeyFile: String) throws(CommandFailure)
+        -> mode_t?
+    {
         try directory.checkHasNoNode()
-        let isOurs = directory.entryNames(besides: sealKeyFile).isEmpty || access(directory.lockFile, F_OK) == 0
-        if isOurs { return try directory.restrictToOwner() }
+        let isDedicatedToNode =
+            directory.entryNames(excluding: sealKeyFile).isEmpty || access(directory.lockFile, F_OK) == 0
+        if isDedicatedToNode { return try directory.restrictToOwner() }
         try directory.checkAccess()
         return nil
     }

@@ -20,16 +20,18 @@ package struct KeysReport: Codable, Sendable {
     var rotatedAt: Int64?
 
     init(_ member: ClusterMember, store: StateStore, _ view: ClusterView) throws {
-        let state = try store.rekeying()
-        let progress = try state.sweep.map(store.progress)
+        let rekeying = try store.rekeying()
+        let progress = try rekeying.sweepCursor.map(store.progress)
         term = store.keyring.currentTerm
-        phase = "\(state.phase)"
+        phase = "\(rekeying.phase)"
         rowsDone = progress?.done
         rowsTotal = progress?.total
         waitingFor =
-            try member.registry().map { member.nodesPendingRekey(in: state, of: $0, by: view.all).map(\.raw) } ?? []
-        obstacle = state.obstacle
-        rotatedAt = state.finishedAt.map { $0.millisecondsSince1970 / 1_000 }
+            try member.registry().map {
+                member.nodesPendingRekey(in: rekeying, of: $0, by: view.allStatuses).map(\.raw)
+            } ?? []
+        obstacle = rekeying.undecryptableRow
+        rotatedAt = rekeying.finishedAt.map { $0.millisecondsSince1970 / 1_000 }
     }
 
     /// Describes the rotation's progress; nil if no rotation is running.

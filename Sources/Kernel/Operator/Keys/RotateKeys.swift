@@ -15,7 +15,7 @@ package struct RotateKeys: AsyncParsableCommand {
     /// The node is polled five times a second. Without a terminal, a line is printed at most every two seconds.
     private static let pollsPerLine = 10
 
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
     @Flag(name: .customLong("no-wait"), help: "Exit as soon as the cluster has accepted the request.")
     var endsAtOnce = false
     @Flag(
@@ -24,7 +24,7 @@ package struct RotateKeys: AsyncParsableCommand {
     var endsSessions = false
 
     /// The node's response. A node of an older release sends no body.
-    struct Accepted: Codable {
+    struct Response: Codable {
         var replacesSessionKey: Bool
     }
 
@@ -32,7 +32,7 @@ package struct RotateKeys: AsyncParsableCommand {
 
     package func run() async throws {
         let answer = try node.sendRequest(endsSessions ? ClusterRequest.rotateKeysAndEndSessions : .rotateKeys)
-        if (try? JSONText.value(Accepted.self, from: answer))?.replacesSessionKey != true {
+        if (try? JSONText.value(Response.self, from: answer))?.replacesSessionKey != true {
             FileHandles.printToStandardError(
                 "The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again."
             )
@@ -42,14 +42,16 @@ package struct RotateKeys: AsyncParsableCommand {
         }
         let progress = ProgressLine("Key rotation")
         defer { progress.end() }
-        var shown = ""
+        var printedMessage = ""
         for poll in 1... {
-            guard let keys = try report(), let sentence = keys.progressMessage else { break }
-            guard keys.obstacle == nil else { throw CommandFailure(description: sentence) }
-            progress.update(sentence)
-            if !progress.isShown, node.format == .text, poll.isMultiple(of: Self.pollsPerLine), sentence != shown {
-                FileHandles.print(sentence + "\n")
-                shown = sentence
+            guard let keys = try fetchKeysReport(), let message = keys.progressMessage else { break }
+            guard keys.obstacle == nil else { throw CommandFailure(description: message) }
+            progress.update(message)
+            if !progress.isEnabled, node.format == .text, poll.isMultiple(of: Self.pollsPerLine),
+                message != printedMessage
+            {
+                FileHandles.print(message + "\n")
+                printedMessage = message
             }
             try await Task.sleep(for: .milliseconds(200))
         }
@@ -58,7 +60,7 @@ package struct RotateKeys: AsyncParsableCommand {
         node.printSuccess("The cluster has new keys, and every node has destroyed the old ones." + sessions)
     }
 
-    private func report() throws(CommandFailure) -> KeysReport? {
+    private func fetchKeysReport() throws(CommandFailure) -> KeysReport? {
         do { return try node.status().status.keys } catch {
             throw CommandFailure(description: "the key rotation continues, but cannot be watched from here: \(error)")
         }

@@ -9,11 +9,11 @@ internal import State
 
 extension Service {
     /// Returns a part of the service `conclave`, with one operation for each admin query.
-    package static func adminQueries(_ looks: any AdminQuery.Type...) -> Service {
+    package static func adminQueries(_ queries: any AdminQuery.Type...) -> Service {
         Service(
-            name: "conclave", format: .json(targetPrefix: "Conclave."), operations: looks.map { $0.operation },
-            writes: .afterBarrier,
-            recorded: RecordedParameters(""), secretMembers: [], components: [AdminQueryContext.self])
+            name: "conclave", format: .json(targetPrefix: "Conclave."), operations: queries.map { $0.operation },
+            writeMode: .afterBarrier,
+            recordedParameters: RecordedParameters(""), secretMembers: [], requiredComponents: [AdminQueryContext.self])
     }
 }
 
@@ -25,7 +25,7 @@ extension AdminQuery {
 private enum AdminQueryOperation<Query: AdminQuery>: Operation {
     static var name: String { Query.name }
     static var isReadOnly: Bool { !Query.requiresQuorum }
-    static var isRecordedAsRead: Bool { true }
+    static var isAuditedAsRead: Bool { true }
     static var cost: CostClass { Query.cost }
 
     private static var tokenName: String { "next_token" }
@@ -58,7 +58,7 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
         guard json.utf8.count <= inputByteCountMax else {
             throw APIError(.validation, "The input is longer than \(inputByteCountMax) bytes.")
         }
-        _ = try decodeQuery(in: json, with: input.members.map(\.name))
+        _ = try decodeQuery(in: json, requiringMembers: input.members.map(\.name))
         if !input.members.isEmpty { call.state.audit?.add { $0.add(.parameters, json) } }
         return .any
     }
@@ -70,11 +70,11 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
         let cursor = try input.token.map { token throws(APIError) in
             try tokens.hiddenCursor(in: token, scope, now: call.now)
         }
-        let query = try decodeQuery(in: input.json(cursor: cursor), with: [])
+        let query = try decodeQuery(in: input.json(cursor: cursor), requiringMembers: [])
         return try call.read { try $0.clusterAccount() }.flatMap { clusterAccount in
             let answer = call.eventLoop.makeFutureWithTask {
                 let answer = try await Self.answer(
-                    query, for: Viewer(call: call, seesCluster: clusterAccount == call.account), on: context.node)
+                    query, for: Viewer(call: call, canSeeCluster: clusterAccount == call.account), on: context.node)
                 guard var page = answer as? any PagedAnswer & Encodable else { return JSONText.bytes(answer) }
                 page.nextToken = page.nextToken.map { tokens.token(hiding: $0, scope, now: call.now) }
                 return JSONText.bytes(page)
@@ -104,15 +104,15 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
 
     /// - Parameter names: Members that the query type must recognize. Silently ignoring a filter would give a wrong
     ///   answer.
-    private static func decodeQuery(in json: String, with names: [String]) throws(APIError) -> Query {
+    private static func decodeQuery(in json: String, requiringMembers names: [String]) throws(APIError) -> Query {
         guard let query = try? JSONText.value(Query.self, from: SecretBytes(copying: Array(json.utf8).span.bytes))
         else {
             throw APIError(.validation, "A member of the input of \(name) is missing, or has the wrong type.")
         }
         let bytes = JSONText.bytes(query)
-        let known = try? JSONReader.read(bytes.span.bytes, secretMembers: [])
-        if let unknown = names.first(where: { known?[$0] == nil }) {
-            throw APIError(.validation, "\(name) has no member '\(unknown.prefix(64))'.")
+        let recognizedMembers = try? JSONReader.read(bytes.span.bytes, secretMembers: [])
+        if let unknownName = names.first(where: { recognizedMembers?[$0] == nil }) {
+            throw APIError(.validation, "\(name) has no member '\(unknownName.prefix(64))'.")
         }
         return query
     }

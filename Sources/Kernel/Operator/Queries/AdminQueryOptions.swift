@@ -21,30 +21,30 @@ package struct AdminQueryOptions: ParsableArguments {
     /// Selects the transport. A flag overrides an environment variable. Among variables the data directory wins, since
     /// an operator's shell often has both.
     package func connect() throws -> QueryTransport {
-        if let flag = identity.givenFlag {
+        if let flag = identity.firstSetFlag {
             guard dataDir == nil else {
                 throw CommandFailure(
                     description:
                         "--data-dir asks the node on this machine, and \(flag) is for the API; give only one of them")
             }
         } else if dataDir != nil || EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) != nil {
-            return .node(AdminClient(directory: try DataDirectory(flag: dataDir)))
+            return .adminSocket(AdminClient(directory: try DataDirectory(flag: dataDir)))
         }
-        let source = try identity.source()
-        guard source.given("endpoint-url") != nil else {
+        let source = try identity.settingsSource()
+        guard source.rawSetting("endpoint-url") != nil else {
             throw CommandFailure(
                 description:
                     "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
             )
         }
         return .api(
-            ReconnectingClient(try ClientSettings(source), answerByteCountMax: QueryTransport.answerByteCountMax))
+            ReconnectingClient(try ClientSettings(source), responseByteCountMax: QueryTransport.answerByteCountMax))
     }
 }
 
 /// The channel over which a command sends its admin queries: the admin socket or the API.
 package enum QueryTransport: Sendable {
-    case node(AdminClient)
+    case adminSocket(AdminClient)
     case api(ReconnectingClient)
 
     static let answerByteCountMax = 8 << 20
@@ -53,7 +53,7 @@ package enum QueryTransport: Sendable {
     package func endpoint() -> String? {
         switch self {
         case .api(let client): return client.endpoint.url
-        case .node(let node):
+        case .adminSocket(let node):
             guard let status = try? node.status().status else { return nil }
             return status.nodes.first { $0.id == status.node }.map { "https://\($0.apiAddress)" }
         }
@@ -62,7 +62,7 @@ package enum QueryTransport: Sendable {
     /// - Throws: ``NodeNotRunning`` or a retryable `ClientFailure` if no node responds; otherwise the node's refusal.
     package func send<Query: AdminQuery>(_ query: Query) async throws -> Query.Answer {
         switch self {
-        case .node(let node):
+        case .adminSocket(let node):
             return try await query.send(node)
         case .api(let client):
             let json = try await client.call(Query.name, JSONText.bytes(query), allowsStaleRead: !Query.requiresQuorum)

@@ -19,7 +19,7 @@ package enum ClusterAccountRequest: AdminRequest {
         return AuditFields(.write, account == nil ? "UnsetClusterAccount" : "SetClusterAccount", ["account": account])
     }
 
-    func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
+    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         try await node.member.catchUp()
         if case .set(let text) = self {
             let account = try text.map { text in
@@ -29,10 +29,11 @@ package enum ClusterAccountRequest: AdminRequest {
                 guard try node.store.accounts().contains(account) else { throw OperatorError.noAccount(account) }
                 return account
             }
-            let outcome = try await node.member.change(Command(ClusterAccountCommand(account)))
+            let outcome = try await node.member.proposeAndWait(Command(ClusterAccountCommand(account)))
             guard outcome == .done else { throw OperatorError("the cluster's account cannot be changed: \(outcome)") }
         }
-        return AdminHandler.Answer(json: ClusterAccountResponse(account: try node.store.clusterAccount()?.description))
+        return AdminHandler.Response(
+            json: ClusterAccountResponse(account: try node.store.clusterAccount()?.description))
     }
 }
 
@@ -58,7 +59,7 @@ extension ClusterCommands {
             static let configuration = CommandConfiguration(
                 commandName: "show", abstract: "Show the cluster's account.",
                 discussion: "Example:\n  conclave cluster account show")
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
 
             func run() async throws { try sendAndPrint(.show, node) }
         }
@@ -67,7 +68,7 @@ extension ClusterCommands {
             static let configuration = CommandConfiguration(
                 commandName: "set", abstract: "Make an account the cluster's, in place of any other.",
                 discussion: "Example:\n  conclave cluster account set 123456789012")
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
             @Argument(help: "The number of the account.")
             var account: String
 
@@ -79,12 +80,12 @@ extension ClusterCommands {
                 commandName: "unset",
                 abstract: "Let every caller see its own account only.",
                 discussion: "Example:\n  conclave cluster account unset")
-            @OptionGroup var node: RunningNode
+            @OptionGroup var node: LocalNodeOptions
 
             func run() async throws { try sendAndPrint(.set(nil), node) }
         }
 
-        private static func sendAndPrint(_ request: ClusterAccountRequest, _ node: RunningNode) throws {
+        private static func sendAndPrint(_ request: ClusterAccountRequest, _ node: LocalNodeOptions) throws {
             let json = try node.sendRequest(request)
             if node.format == .json { return FileHandles.print(json) }
             let account = try JSONText.value(ClusterAccountResponse.self, from: json).account

@@ -14,7 +14,7 @@ struct GetClusterStatus: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> ClusterStatus {
         var status = try await node.status()
-        guard !viewer.seesCluster else { return status }
+        guard !viewer.canSeeCluster else { return status }
         // The hashes cover the data of all accounts, so they are hidden from this viewer.
         for index in status.nodes.indices {
             status.nodes[index].stateHash = nil

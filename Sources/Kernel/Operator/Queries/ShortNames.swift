@@ -10,7 +10,7 @@ package enum PrincipalName: Equatable, Sendable {
     case role(String)
     /// `assumed-role/ROLE/SESSION` or `ROLE/SESSION`.
     case session(role: String, name: String)
-    /// A user, a role or a session.
+    /// A name that may belong to a user, a role or a session.
     case any(String)
 
     package init(_ text: String) {
@@ -47,15 +47,16 @@ package struct ActionName: Equatable, Sendable {
 
     /// Suggests the names that the user most likely meant: the closest that start with this name or, failing that, the
     /// closest within a few typos. Often empty.
-    package func nearest(among names: [String]) -> [String] {
-        let typed = Array(name.lowercased().utf8)
-        let names = Set(names).filter { (typed.count - 2...typed.count * 2).contains($0.utf8.count) }.sorted()
-        let prefixMatches = names.filter { $0.lowercased().utf8.starts(with: typed) }
+    package func suggestions(among names: [String]) -> [String] {
+        let typedName = Array(name.lowercased().utf8)
+        let names = Set(names).filter { (typedName.count - 2...typedName.count * 2).contains($0.utf8.count) }.sorted()
+        let prefixMatches = names.filter { $0.lowercased().utf8.starts(with: typedName) }
         let distances = (prefixMatches.isEmpty ? names : prefixMatches).map {
             (name: $0, edits: Spelling.distance(name, $0))
         }
-        guard let least = distances.map(\.edits).min(), !prefixMatches.isEmpty || least <= max(2, typed.count / 4)
+        guard let editsMin = distances.map(\.edits).min(),
+            !prefixMatches.isEmpty || editsMin <= max(2, typedName.count / 4)
         else { return [] }
-        return distances.filter { $0.edits == least }.map(\.name)
+        return distances.filter { $0.edits == editsMin }.map(\.name)
     }
 }

@@ -7,69 +7,71 @@ package import State
 /// The caller of an ``AdminQuery``, which determines what the answer may show.
 package struct Viewer: Sendable {
     /// The notice for an answer that omits data of the cluster or of other accounts.
-    package static let limitNotice =
+    package static let restrictedViewNotice =
         "Only your account's data is shown. For the whole cluster, an operator runs 'conclave cluster account set ACCOUNT' on a node."
 
     /// Any caller on the admin socket.
-    package static let `operator` = Viewer(call: nil, seesCluster: true)
+    package static let `operator` = Viewer(call: nil, canSeeCluster: true)
 
     /// The API call; nil on the admin socket.
     package let call: Call?
     /// True on the admin socket, and for callers of the cluster's account.
-    package let seesCluster: Bool
+    package let canSeeCluster: Bool
 
     /// The caller's account; nil on the admin socket.
     package var account: AccountID? { call?.account }
     /// The only account whose data the viewer sees; nil if the viewer sees all accounts.
-    package var onlyAccount: AccountID? { seesCluster ? nil : account }
+    package var onlyAccount: AccountID? { canSeeCluster ? nil : account }
 
-    package func sees(_ account: AccountID) -> Bool { seesCluster || account == self.account }
+    package func canSee(_ account: AccountID) -> Bool { canSeeCluster || account == self.account }
 
     /// Throws unless the viewer may see the whole cluster.
     ///
     /// - Parameter reason: A full sentence, which starts the error message.
-    package func requireCluster(_ reason: String) throws(APIError) {
-        guard !seesCluster else { return }
+    package func requireClusterAccess(_ reason: String) throws(APIError) {
+        guard !canSeeCluster else { return }
         throw APIError(
             .accessDenied, "\(reason) An operator names that account on a node: conclave cluster account set ACCOUNT")
     }
 
     /// Whether the viewer may see the details of a resource. In the viewer's own account the policies decide, even if
     /// it is the cluster's account.
-    package func mayDescribe(_ arn: String) async -> Bool { await describable(among: [arn]).contains(arn) }
+    package func canDescribe(_ arn: String) async -> Bool { await describableARNs(among: [arn]).contains(arn) }
 
-    func describable(among arns: [String]) async -> Set<String> {
+    func describableARNs(among arns: [String]) async -> Set<String> {
         guard let call else { return Set(arns) }
-        func isOwn(_ arn: String) -> Bool {
+        func isInCallerAccount(_ arn: String) -> Bool {
             arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init)
                 == call.account.description
         }
-        var allowed = Set(seesCluster ? arns.filter { !isOwn($0) } : [])
-        var rest = arns.filter(isOwn)[...]
-        while !rest.isEmpty {
+        var allowedARNs = Set(canSeeCluster ? arns.filter { !isInCallerAccount($0) } : [])
+        var remainingARNs = arns.filter(isInCallerAccount)[...]
+        while !remainingARNs.isEmpty {
             // A batch shares one read barrier, and holds the event loop only briefly.
-            let batch = rest.prefix(50)
-            rest = rest.dropFirst(batch.count)
+            let batch = remainingARNs.prefix(50)
+            remainingARNs = remainingARNs.dropFirst(batch.count)
             let decisions = call.eventLoop.submit {
-                batch.map { Self.permission(toDescribe: $0, call).flatMap { try? Self.decide($0, call) } }
+                batch.map { Self.permission(toDescribe: $0, call).flatMap { try? Self.authorize($0, call) } }
             }
             for (arn, decision) in zip(batch, (try? await decisions.get()) ?? [])
-            where (try? await decision?.value) == true { allowed.insert(arn) }
+            where (try? await decision?.value) == true { allowedARNs.insert(arn) }
         }
-        return allowed
+        return allowedARNs
     }
 
     /// Whether the viewer's own policies allow describing every resource of the same type as the first of `arns`.
     /// Always true for the operator and for root; otherwise false if `arns` is empty.
-    func mayDescribeAll(like arns: [String]) -> Bool {
+    func canDescribeAll(like arns: [String]) -> Bool {
         guard let call, !call.principal.isRoot else { return true }
-        guard let arn = arns.first, let right = Self.permission(toDescribe: arn, call),
-            let rights = try? call.services.authorizer.rights(of: call),
+        guard let arn = arns.first, let describePermission = Self.permission(toDescribe: arn, call),
+            let permissions = try? call.services.authorizer.permissions(of: call),
             let resource = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.utf8
         else { return false }
-        let kind = resource.prefix(resource.prefix { !":/".utf8.contains($0) }.count + 1)
-        return rights.policies.isUnconditional
-            && rights.policies.allowedResourcePrefixes(of: Action(right.action)).contains { kind.starts(with: $0) }
+        let typePrefix = resource.prefix(resource.prefix { !":/".utf8.contains($0) }.count + 1)
+        return permissions.policies.isUnconditional
+            && permissions.policies.allowedResourcePrefixes(of: Action(describePermission.action)).contains {
+                typePrefix.starts(with: $0)
+            }
     }
 
     /// Whether the viewer is allowed at least one of the actions, which apply to no particular resource.
@@ -79,12 +81,12 @@ package struct Viewer: Sendable {
     }
 
     private static func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
-        call.services.state.components(of: (any DescribedResources).self).lazy.compactMap {
+        call.services.state.components(of: (any DescribePermissionSource).self).lazy.compactMap {
             $0.permission(toDescribe: arn, call)
         }.first
     }
 
-    private static func decide(_ permission: (action: String, resource: Resource), _ call: Call) throws(APIError)
+    private static func authorize(_ permission: (action: String, resource: Resource), _ call: Call) throws(APIError)
         -> Reply<Bool>
     {
         var call = call
@@ -95,8 +97,8 @@ package struct Viewer: Sendable {
     }
 }
 
-/// A component that recognizes one type of resource by its ARN, for ``Viewer/mayDescribe(_:)``.
-package protocol DescribedResources: Component {
+/// A component that recognizes one type of resource by its ARN, for ``Viewer/canDescribe(_:)``.
+package protocol DescribePermissionSource: Component {
     /// - Returns: The action and resource to authorize, or nil for an ARN of another type.
     func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)?
 }

@@ -2,7 +2,7 @@ package import ArgumentParser
 internal import CommandLine
 internal import Node
 
-/// `conclave cluster verify`.
+/// `conclave cluster verify`: verifies and compares the states of all nodes, or repairs them from one node.
 package struct ClusterVerify: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "verify", abstract: "Verify the stored data of every node now, and compare the nodes.",
@@ -15,7 +15,7 @@ package struct ClusterVerify: ParsableCommand {
               conclave cluster verify --data-dir /var/lib/conclave
             """)
 
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
 
     @Option(
         help: ArgumentHelp(
@@ -40,7 +40,7 @@ package struct ClusterVerify: ParsableCommand {
         progress.end()
         let report = try JSONText.value(Report.self, from: try answer.get())
         FileHandles.print(node.format == .json ? JSONText.line(report) : report.text)
-        guard report.isSound else { throw ExitCode(1) }
+        guard report.isHealthy else { throw ExitCode(1) }
     }
 
     private func repair(from source: UInt64) throws {
@@ -49,11 +49,11 @@ package struct ClusterVerify: ParsableCommand {
                 RepairPlan.self,
                 from: try node.sendRequest(ClusterRequest.repairStates(from: source, isConfirmed: isConfirmed)))
         }
-        func show(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
+        func printPlan(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
         let plan = try requestRepair(isConfirmed: false)
-        guard !plan.replaced.isEmpty else { return show(plan) }
+        guard !plan.replaced.isEmpty else { return printPlan(plan) }
         try confirmation.run(typing: "repair", node.format) { isConfirmed in
-            show(isConfirmed ? try requestRepair(isConfirmed: true) : plan)
+            printPlan(isConfirmed ? try requestRepair(isConfirmed: true) : plan)
         }
     }
 }
@@ -77,7 +77,9 @@ extension ClusterVerify {
 
         let nodes: [Node]
 
-        var isSound: Bool { nodes.allSatisfy { $0.result == .passed && ($0.comparison == .equal || nodes.count == 1) } }
+        var isHealthy: Bool {
+            nodes.allSatisfy { $0.result == .passed && ($0.comparison == .equal || nodes.count == 1) }
+        }
 
         var text: String {
             let lines = nodes.map { node in
@@ -90,16 +92,18 @@ extension ClusterVerify {
                     "Node \(node.id): \(node.result.rawValue): \(node.reason?.asOneLine ?? "")."
                 }
             }
-            return (lines + (isSound ? [] : ["Run 'conclave status' to see what happens next."])).joined(
+            return (lines + (isHealthy ? [] : ["Run 'conclave status' to see what happens next."])).joined(
                 separator: "\n") + "\n"
         }
     }
 
     package struct RepairPlan: Codable, Sendable {
         let source: UInt64
+        /// The nodes whose states are replaced.
         let replaced: [UInt64]
         /// Whether the nodes that keep serving during the repair are too few for a quorum.
         let stopsService: Bool
+        /// Whether the repair has begun; false for a preview.
         let isDone: Bool
 
         var text: String {
@@ -118,10 +122,10 @@ extension ClusterVerify {
 }
 
 extension ClusterVerify.Report.Node {
-    /// - Parameter passed: The nodes that passed verification, all of which this node must equal.
+    /// - Parameter passedNodes: The nodes that passed verification, all of which this node must equal.
     /// - Parameter index: Comparisons made at earlier log entries are ignored.
     init(
-        _ id: UInt64, _ result: VerificationResult, _ integrity: NodeStatus.Integrity?, among passed: [UInt64],
+        _ id: UInt64, _ result: VerificationResult, _ integrity: NodeStatus.Integrity?, among passedNodes: [UInt64],
         comparedFrom index: UInt64
     ) {
         switch result {
@@ -133,7 +137,7 @@ extension ClusterVerify.Report.Node {
             if !integrity.differsFrom.isEmpty {
                 comparison = .differs
                 differsFrom = integrity.differsFrom
-            } else if passed.count > 1, passed.allSatisfy({ $0 == id || integrity.equalTo.contains($0) }),
+            } else if passedNodes.count > 1, passedNodes.allSatisfy({ $0 == id || integrity.equalTo.contains($0) }),
                 integrity.equalIndex ?? 0 >= index
             {
                 comparison = .equal
@@ -142,12 +146,14 @@ extension ClusterVerify.Report.Node {
     }
 }
 
-extension AdminHandler.Answer {
+extension AdminHandler.Response {
     /// The response to `conclave cluster verify` from a damaged node that is waiting for its repair.
-    package static func verification(ofDamagedNode id: UInt64, cause: String, others: [(id: UInt64, reason: String)])
+    package static func verification(
+        ofDamagedNode id: UInt64, cause: String, otherNodes: [(id: UInt64, reason: String)]
+    )
         -> Self
     {
-        let nodes = others.map { ClusterVerify.Report.Node(id: $0.id, result: .notVerified, reason: $0.reason) }
+        let nodes = otherNodes.map { ClusterVerify.Report.Node(id: $0.id, result: .notVerified, reason: $0.reason) }
         return Self(
             json: ClusterVerify.Report(
                 nodes: (nodes + [.init(id: id, result: .damaged, reason: cause)]).sorted { $0.id < $1.id }))

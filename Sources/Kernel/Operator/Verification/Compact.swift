@@ -1,7 +1,7 @@
 package import ArgumentParser
 internal import CommandLine
 
-/// `conclave operator compact`.
+/// `conclave operator compact`: rewrites this node's state file without its free space.
 package struct Compact: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "compact", abstract: "Shrink this node's state file, and remove deleted ciphertext from it.",
@@ -18,7 +18,7 @@ package struct Compact: ParsableCommand {
         let bytesAfter: Int
     }
 
-    @OptionGroup var node: RunningNode
+    @OptionGroup var node: LocalNodeOptions
 
     package init() {}
 

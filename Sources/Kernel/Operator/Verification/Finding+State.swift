@@ -11,18 +11,20 @@ extension Finding {
     /// - Parameters:
     ///   - blockedReason: Why the repair is blocked; nil if it is not.
     ///   - isOnlyMember: Whether the cluster has no other node.
-    package static func stateDamaged(on node: UInt64, cause: String, blockedReason: String?, isAlone: Bool) -> Finding {
-        let restore =
+    package static func stateDamaged(on node: UInt64, cause: String, blockedReason: String?, isOnlyMember: Bool)
+        -> Finding
+    {
+        let restoreAdvice =
             "stop the node, and restore a snapshot or keep what is readable: "
             + "conclave operator snapshot restore --salvage ITS_DIRECTORY --seal-key-file FILE --data-dir NEW_DIRECTORY"
         let advice =
             if blockedReason == nil {
                 "Wait until the node has a sound state again."
-            } else if isAlone {
-                "Check the disk and the memory. Then \(restore)"
+            } else if isOnlyMember {
+                "Check the disk and the memory. Then \(restoreAdvice)"
             } else {
                 "Bring back or upgrade the nodes that are named. If none is, check the disk and the memory of node \(node), then replace that "
-                    + "node or name a sound one: conclave cluster verify --repair-from NODE --data-dir DIRECTORY. If no node is sound, \(restore)"
+                    + "node or name a sound one: conclave cluster verify --repair-from NODE --data-dir DIRECTORY. If no node is sound, \(restoreAdvice)"
             }
         return Finding(
             "state-damaged", .critical, subject: "node \(node)",
@@ -72,12 +74,13 @@ extension NodeContext {
     }
 
     private func compactionAdvice(for node: UInt64) throws -> Finding? {
-        let file = try store.environment.statistics()
-        guard file.freeBytes >= Self.advisedFreeByteCountMin, file.freeBytes > file.usedBytes / 2 else { return nil }
+        let statistics = try store.environment.statistics()
+        guard statistics.freeBytes >= Self.advisedFreeByteCountMin, statistics.freeBytes > statistics.usedBytes / 2
+        else { return nil }
         return Finding(
             "state-mostly-free", .advice, subject: "node \(node)",
             text:
-                "\(file.freeBytes >> 20) of the \(file.usedBytes >> 20) MiB in the state file of node \(node) are free, "
+                "\(statistics.freeBytes >> 20) of the \(statistics.usedBytes >> 20) MiB in the state file of node \(node) are free, "
                 + "and may still hold deleted ciphertext.", advice: "conclave operator compact --data-dir ITS_DIRECTORY"
         )
     }
@@ -85,16 +88,17 @@ extension NodeContext {
 
 extension ClusterFindings {
     /// Returns the state findings that any node can derive from the statuses of the others.
-    static func stateFindings(_ rows: [ClusterStatus.Row]) -> [Finding] {
-        var found = rows.compactMap { row in
+    static func stateFindings(_ rows: [ClusterStatus.NodeRow]) -> [Finding] {
+        var findings = rows.compactMap { row in
             row.verification?.damage.map {
                 Finding.stateDamaged(
-                    on: row.id, cause: $0, blockedReason: row.verification?.blockedReason, isAlone: rows.count == 1)
+                    on: row.id, cause: $0, blockedReason: row.verification?.blockedReason, isOnlyMember: rows.count == 1
+                )
             }
         }
         for row in rows {
             guard let failure = row.verification?.failure else { continue }
-            found.append(
+            findings.append(
                 Finding(
                     "state-unverified", .warning, subject: "node \(row.id)",
                     text: "The state of node \(row.id) is not verified: \(failure).",
@@ -104,7 +108,7 @@ extension ClusterFindings {
         }
         for row in rows {
             guard let cause = row.verification?.rejectedSnapshot else { continue }
-            found.append(
+            findings.append(
                 Finding(
                     "snapshot-rejected", .critical, subject: "node \(row.id)",
                     text:
@@ -112,22 +116,22 @@ extension ClusterFindings {
                     advice: "Upgrade the leader, so that it repairs itself, or let another node lead: "
                         + "conclave cluster transfer-leader --data-dir DIRECTORY"))
         }
-        return found + [divergenceFinding(rows)].compactMap { $0 }
+        return findings + [divergenceFinding(rows)].compactMap { $0 }
     }
 
-    private static func divergenceFinding(_ rows: [ClusterStatus.Row]) -> Finding? {
+    private static func divergenceFinding(_ rows: [ClusterStatus.NodeRow]) -> Finding? {
         let pairs = Set(
             rows.flatMap { row in (row.verification?.differsFrom ?? []).map { [min(row.id, $0), max(row.id, $0)] } })
-        let outvoted = rows.filter { $0.verification?.outvoted == true }.map(\.id)
-        guard !pairs.isEmpty || !outvoted.isEmpty else { return nil }
-        let list = pairs.sorted { $0.lexicographicallyPrecedes($1) }.map { "\($0[0]) and \($0[1])" }.joined(
+        let outvotedNodes = rows.filter { $0.verification?.outvoted == true }.map(\.id)
+        guard !pairs.isEmpty || !outvotedNodes.isEmpty else { return nil }
+        let pairList = pairs.sorted { $0.lexicographicallyPrecedes($1) }.map { "\($0[0]) and \($0[1])" }.joined(
             separator: ", ")
-        let facts = pairs.isEmpty ? "The states of the nodes differ" : "The states of these nodes differ: \(list)"
+        let summary = pairs.isEmpty ? "The states of the nodes differ" : "The states of these nodes differ: \(pairList)"
         return Finding(
             "state-differs", .critical,
             text:
-                "\(facts). No verification tells which is right, so no state is overwritten and no node gets a snapshot."
-                + (outvoted.isEmpty ? "" : " The minority answers no clients: \(describeNodes(outvoted))."),
+                "\(summary). No verification tells which is right, so no state is overwritten and no node gets a snapshot."
+                + (outvotedNodes.isEmpty ? "" : " The minority answers no clients: \(describeNodes(outvotedNodes))."),
             advice:
                 "The majority may be wrong. Save each side with conclave operator snapshot save FILE --local, and compare what they hold. "
                 + "Then choose: conclave cluster verify --repair-from NODE --data-dir DIRECTORY", grace: .seconds(4))

@@ -14,17 +14,18 @@ struct VerificationHandler: Sendable {
     let node: NodeContext
 
     func verify() async throws -> ClusterVerify.Report {
-        let start = node.member.node.applier.visibleIndex
+        let startIndex = node.member.node.applier.visibleIndex
         let results = try await node.member.verifyStates()
-        let passed = results.filter { $0.value == .passed }.keys.map(\.raw)
+        let passedNodes = results.filter { $0.value == .passed }.keys.map(\.raw)
         let deadline = ContinuousClock.now + Self.comparisonTimeout
         while true {
             let view = try await node.member.refreshView()
             let nodes = results.sorted { $0.key < $1.key }.map { id, result in
                 ClusterVerify.Report.Node(
-                    id.raw, result, view.all.first { $0.id == id.raw }?.integrity, among: passed, comparedFrom: start)
+                    id.raw, result, view.allStatuses.first { $0.id == id.raw }?.integrity, among: passedNodes,
+                    comparedFrom: startIndex)
             }
-            if passed.count < 2 || nodes.allSatisfy({ $0.result != .passed || $0.comparison != .notCompared })
+            if passedNodes.count < 2 || nodes.allSatisfy({ $0.result != .passed || $0.comparison != .notCompared })
                 || .now >= deadline
             {
                 return ClusterVerify.Report(nodes: nodes)
@@ -36,38 +37,51 @@ struct VerificationHandler: Sendable {
     /// Replaces every state that is damaged or differs from that of `source`.
     func repair(from source: UInt64, isConfirmed: Bool) async throws -> ClusterVerify.RepairPlan {
         let view = try await node.member.refreshView()
-        guard let chosen = view.all.first(where: { $0.id == source }) else {
+        guard let sourceStatus = view.allStatuses.first(where: { $0.id == source }) else {
             throw CommandFailure(
                 description: "node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
         }
-        guard let integrity = chosen.integrity else {
+        guard let integrity = sourceStatus.integrity else {
             throw CommandFailure(description: "node \(source) runs a release before 0.10.0; upgrade it")
         }
-        guard integrity.damage == nil, chosen.conflictIndex == nil else {
+        guard integrity.damage == nil, sourceStatus.conflictIndex == nil else {
             throw CommandFailure(
                 description: "node \(source) is damaged itself, or has a log conflict; name another node")
         }
-        // An outvoted node may lag too far to be compared.
-        let notServing = view.all.filter { $0.integrity?.damage != nil || $0.integrity?.isOutvoted == true }.map(\.id)
-        let targets = Set(integrity.differsFrom + notServing.filter { $0 != source && !integrity.equalTo.contains($0) })
-            .sorted()
-        if let absent = targets.first(where: { id in !view.all.contains { $0.id == id && $0.integrity != nil } }) {
+        // Also repair the nodes that serve no clients: one whose state differs from the majority's may lag too far to
+        // be compared.
+        let nonServingNodes = view.allStatuses.filter {
+            $0.integrity?.damage != nil || $0.integrity?.isOutvoted == true
+        }.map(\.id)
+        let targets = Set(
+            integrity.differsFrom + nonServingNodes.filter { $0 != source && !integrity.equalTo.contains($0) }
+        )
+        .sorted()
+        if let unavailableNode = targets.first(where: { id in
+            !view.allStatuses.contains { $0.id == id && $0.integrity != nil }
+        }) {
             throw CommandFailure(
                 description:
-                    "node \(absent) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it")
+                    "node \(unavailableNode) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it"
+            )
         }
-        let working = view.all.count { !targets.contains($0.id) && chosen.voters.contains($0.id) }
+        let servingVoterCount = view.allStatuses.count {
+            !targets.contains($0.id) && sourceStatus.voters.contains($0.id)
+        }
         let plan = ClusterVerify.RepairPlan(
-            source: source, replaced: targets, stopsService: working <= chosen.voters.count / 2, isDone: isConfirmed)
+            source: source, replaced: targets, stopsService: servingVoterCount <= sourceStatus.voters.count / 2,
+            isDone: isConfirmed)
         guard isConfirmed else { return plan }
         // This node goes last, since the repair restarts it.
-        let ordered = targets.filter { $0 != view.own.id } + targets.filter { $0 == view.own.id }
-        for (index, target) in ordered.enumerated() {
+        let orderedTargets = targets.filter { $0 != view.localStatus.id } + targets.filter { $0 == view.localStatus.id }
+        for (index, target) in orderedTargets.enumerated() {
             do { try await node.member.replaceState(of: NodeID(target), from: NodeID(source)) } catch {
-                let done =
+                let progressPrefix =
                     index == 0
-                    ? "" : "the repair has begun on \(ClusterFindings.describeNodes(Array(ordered[..<index]))), but "
-                throw CommandFailure(description: "\(done)node \(target) does not answer; run the command again")
+                    ? ""
+                    : "the repair has begun on \(ClusterFindings.describeNodes(Array(orderedTargets[..<index]))), but "
+                throw CommandFailure(
+                    description: "\(progressPrefix)node \(target) does not answer; run the command again")
             }
         }
         return plan
@@ -79,13 +93,16 @@ struct VerificationHandler: Sendable {
         }
         defer { node.isCompacting.store(false, ordering: .releasing) }
         let environment = node.store.environment
-        let reserve = node.member.node.reserveFreeByteCount
-        let before = try environment.statistics()
-        let needed = before.usedBytes - before.freeBytes + reserve
-        if let free = DiskSpace(path: environment.path, reserveByteCount: 0).freeByteCount, free < needed {
+        let reserveByteCount = node.member.node.reserveFreeByteCount
+        let initialStatistics = try environment.statistics()
+        let requiredByteCount = initialStatistics.usedBytes - initialStatistics.freeBytes + reserveByteCount
+        if let freeByteCount = DiskSpace(path: environment.path, reserveByteCount: 0).freeByteCount,
+            freeByteCount < requiredByteCount
+        {
             throw CommandFailure(
                 description:
-                    "the new file needs \(needed >> 20) MiB, and only \(free >> 20) MiB are free; free some space")
+                    "the new file needs \(requiredByteCount >> 20) MiB, and only \(freeByteCount >> 20) MiB are free; free some space"
+            )
         }
         do {
             try await runBlocking { try Compaction.run(environment) }
@@ -100,6 +117,7 @@ struct VerificationHandler: Sendable {
             node.store.suspectDamage()
             throw CommandFailure(description: "\(damage); nothing was compacted, see 'conclave status'")
         }
-        return Compact.Report(bytesBefore: before.usedBytes, bytesAfter: try environment.statistics().usedBytes)
+        return Compact.Report(
+            bytesBefore: initialStatistics.usedBytes, bytesAfter: try environment.statistics().usedBytes)
     }
 }

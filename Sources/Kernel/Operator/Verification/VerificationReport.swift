@@ -13,15 +13,21 @@ struct NodeVerification: Codable, Equatable, Sendable {
     /// When a verification last passed, as RFC 3339.
     var verifiedAt: String?
     var comparison = Comparison.notCompared
-    /// This member and the following ones mirror `NodeStatus.Integrity`, and are nil if there is nothing to report.
+    /// The nodes whose state differs from this node's. This member and the following ones are nil if there is nothing
+    /// to report.
     var differsFrom: [UInt64]?
+    /// True if a majority agrees on a different state, so that the node serves no clients.
     var outvoted: Bool?
+    /// Why the last verification was inconclusive.
     var failure: String?
+    /// The cause of the damage to the node's state.
     var damage: String?
+    /// Why the repair of that damage is blocked.
     var blockedReason: String?
+    /// Why the node rejected the leader's snapshot as damaged.
     var rejectedSnapshot: String?
 
-    var isSound: Bool { comparison != .differs && outvoted == nil && damage == nil }
+    var isHealthy: Bool { comparison != .differs && outvoted == nil && damage == nil }
 }
 
 extension NodeVerification {
@@ -48,24 +54,24 @@ struct ClusterVerification: Codable, Sendable {
     let notCompared: [UInt64]
 
     /// - Returns: Nil if no node reports a verification.
-    init?(_ rows: [ClusterStatus.Row]) {
-        let verified = rows.filter { $0.verification?.verifiedAt != nil && $0.verification?.damage == nil }
-        guard let oldest = verified.compactMap(\.verification?.verifiedAt).min() else { return nil }
+    init?(_ rows: [ClusterStatus.NodeRow]) {
+        let verifiedRows = rows.filter { $0.verification?.verifiedAt != nil && $0.verification?.damage == nil }
+        guard let oldest = verifiedRows.compactMap(\.verification?.verifiedAt).min() else { return nil }
         verifiedAt = oldest
-        unverified = rows.map(\.id).filter { id in !verified.contains { $0.id == id } }
-        notCompared = verified.filter { $0.verification?.comparison == .notCompared }.map(\.id)
+        unverified = rows.map(\.id).filter { id in !verifiedRows.contains { $0.id == id } }
+        notCompared = verifiedRows.filter { $0.verification?.comparison == .notCompared }.map(\.id)
         let differs = rows.contains { $0.verification?.comparison == .differs }
         comparison = differs ? .differs : unverified.isEmpty && notCompared.isEmpty ? .equal : .notCompared
     }
 
     var summaryLine: String {
-        let missing = unverified.isEmpty ? "" : ", except on \(ClusterFindings.describeNodes(unverified))"
-        let compared =
+        let exceptionClause = unverified.isEmpty ? "" : ", except on \(ClusterFindings.describeNodes(unverified))"
+        let comparisonClause =
             switch comparison {
             case .equal: "equal on all nodes"
             case .differs: "differs between nodes"
             case .notCompared: "not compared on \(ClusterFindings.describeNodes((unverified + notCompared).sorted()))"
             }
-        return "Stored data: verified at \(verifiedAt)\(missing); \(compared)."
+        return "Stored data: verified at \(verifiedAt)\(exceptionClause); \(comparisonClause)."
     }
 }

@@ -28,7 +28,7 @@ final class OutgoingLink {
     private var backoff: Backoff
     /// What the last failure was, so that a peer that stays away is one line and not one each attempt.
     private var reported: String?
-    /// Whether the last attempt met a ``SealedListener``.
+    /// Whether the last attempt met a ``SealedNodeListener``.
     private(set) var isSealed = false
 
     private var pingNumber: UInt64 = 0

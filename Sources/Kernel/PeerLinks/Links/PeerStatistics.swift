@@ -5,7 +5,7 @@ package struct PeerStatistics: Hashable, Sendable {
     /// Whether the control connection made by this node is there.
     package var isUp = false
     package var isBulkUp = false
-    /// Whether the peer says that it is sealed; see ``SealedListener``.
+    /// Whether the peer says that it is sealed; see ``SealedNodeListener``.
     package var isSealed = false
     /// What the control connection speaks; `nil` while it is down.
     package var version: UInt16?

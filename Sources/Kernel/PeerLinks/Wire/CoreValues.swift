@@ -85,7 +85,7 @@ extension ByteReader {
     mutating func readRequestID() throws(DecodingFailure) -> ReadRequestID {
         ReadRequestID(incarnation: try incarnation(), number: try counter())
     }
-    mutating func image() throws(DecodingFailure) -> SnapshotImage {
+    mutating func snapshotImage() throws(DecodingFailure) -> SnapshotImage {
         SnapshotImage(last: try entryID(), fingerprint: try number())
     }
 

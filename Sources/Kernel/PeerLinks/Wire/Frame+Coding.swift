@@ -73,11 +73,11 @@ extension Frame {
     /// - Parameter version: The negotiated protocol version.
     /// - Throws: ``WireError``. Never traps on any input, and allocates at most a small multiple of the input's size.
     package init(decoding bytes: ByteBuffer, version: UInt16) throws(WireError) {
-        guard let number = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) else { throw .emptyFrame }
-        guard let kind = FrameKind(rawValue: number) else { throw .unknownKind(number) }
+        guard let rawKind = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) else { throw .emptyFrame }
+        guard let kind = FrameKind(rawValue: rawKind) else { throw .unknownKind(rawKind) }
         do throws(DecodingFailure) {
             self = try ByteReader.decode(bytes.readableBytesSpan) { reader throws(DecodingFailure) in
-                try reader.expect(number)
+                try reader.expect(rawKind)
                 return try reader.frame(kind, in: bytes, version: version)
             }
         } catch { throw .malformed(kind, error) }

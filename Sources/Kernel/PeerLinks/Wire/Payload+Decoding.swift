@@ -24,9 +24,9 @@ extension ByteReader {
         case .forwardReply: return .forwardReply(try forwardReply())
         case .timeoutNow: return .timeoutNow(expecting: try entryID())
         case .snapshotOffer: return .snapshotOffer(try snapshotMeta())
-        case .snapshotRequest: return .snapshotRequest(try image(), offset: try counter())
+        case .snapshotRequest: return .snapshotRequest(try snapshotImage(), offset: try counter())
         case .snapshotChunk: return .snapshotChunk(try snapshotChunk())
-        case .snapshotRefusal: return .snapshotRefusal(try image(), try snapshotFault())
+        case .snapshotRefusal: return .snapshotRefusal(try snapshotImage(), try snapshotFault())
         case .retire: return .retire(generation: try counter())
         case .hello, .helloReply, .refusal, .close, .ping, .pong, .request, .reply: throw .unknownValue
         }
@@ -99,12 +99,13 @@ extension ByteReader {
 
     private mutating func snapshotMeta() throws(DecodingFailure) -> SnapshotMeta {
         SnapshotMeta(
-            image: try image(), membership: try membership(), membershipIndex: try index(), byteCount: try counter(),
+            image: try snapshotImage(), membership: try membership(), membershipIndex: try index(),
+            byteCount: try counter(),
             contentHash: try field(length: .uint32))
     }
 
     private mutating func snapshotChunk() throws(DecodingFailure) -> SnapshotChunk {
-        let image = try image()
+        let image = try snapshotImage()
         let offset = try counter()
         let isLast = try flag()
         return SnapshotChunk(image: image, offset: offset, bytes: try field(length: .uint32), isLast: isLast)

@@ -4,13 +4,14 @@ package import Crypto
 package import LMDB
 package import Raft
 
-/// The replicated state's record of a node's audit trail. The node cannot retract it.
+/// The head of a node's audit trail, stored in the replicated state, where the node cannot retract it.
 package struct AuditAnchor: Equatable, Codable, Sendable {
-    /// Maximum number of losses kept. Beyond it, the earliest ones and the latest one remain.
-    static let lossesMax = 64
+    /// The maximum number of ranges in ``losses``. Beyond it, the earliest ones and the latest one remain.
+    static let missingRangesMax = 64
 
     package var head = ChainHead.empty
-    /// Ranges of records that were anchored, but were missing when the node started.
+    /// Ranges of audit records that an earlier anchor covered, but that were missing from the node's files when it
+    /// started. The name is part of the JSON form.
     package var losses: [ClosedRange<UInt64>] = []
 
     package init() {}
@@ -18,30 +19,31 @@ package struct AuditAnchor: Equatable, Codable, Sendable {
 
 /// The command by which a node reports the head of its audit trail, and which ``PendingAuditRecords`` the trail now
 /// contains.
-package struct AnchorTrail: Equatable, Sendable {
-    package static let clearedMax = 8_192
+package struct AnchorTrailCommand: Equatable, Sendable {
+    package static let clearedKeysMax = 8_192
 
     let node: NodeID
     /// The anchor that the node compared its files with. The command is refused if the anchor has changed since.
-    let previous: ChainHead
+    let previousHead: ChainHead
     let head: ChainHead
-    let loss: ClosedRange<UInt64>?
+    /// Audit records that the previous anchor covered, but that are missing from the node's files.
+    let missingRange: ClosedRange<UInt64>?
     /// The keys of the pending records to clear. Keys that identify a call come last.
-    let cleared: [PendingAuditRecords.Key]
+    let clearedKeys: [PendingAuditRecords.Key]
 
     package init(
-        of node: NodeID, from previous: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?,
-        cleared: [PendingAuditRecords.Key]
+        of node: NodeID, from previousHead: ChainHead, to head: ChainHead, missingRange: ClosedRange<UInt64>?,
+        clearedKeys: [PendingAuditRecords.Key]
     ) {
         self.node = node
-        self.previous = previous
+        self.previousHead = previousHead
         self.head = head
-        self.loss = loss
-        self.cleared = cleared.filter { !$0.isCallKey } + cleared.filter(\.isCallKey)
+        self.missingRange = missingRange
+        self.clearedKeys = clearedKeys.filter { !$0.isCallKey } + clearedKeys.filter(\.isCallKey)
     }
 
     /// If true, the command needs ``FeatureLevel/v0_8``, and is encoded with its own tag and a second list.
-    var hasCallKeys: Bool { cleared.last?.isCallKey ?? false }
+    var hasCallKeys: Bool { clearedKeys.last?.isCallKey ?? false }
 }
 
 extension AuditAnchor {
@@ -63,39 +65,39 @@ extension AuditAnchor {
     init(reading reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         head = try ChainHead(from: &reader)
-        losses = try reader.list(max: Self.lossesMax) { reader throws(DecodingFailure) in try reader.range() }
+        losses = try reader.list(max: Self.missingRangesMax) { reader throws(DecodingFailure) in try reader.range() }
     }
 }
 
 extension Command {
     /// The mutation's account is ignored.
-    package static func anchorTrail(_ command: AnchorTrail) -> Command { Command(command) }
+    package static func anchorTrail(_ command: AnchorTrailCommand) -> Command { Command(command) }
 }
 
-extension AnchorTrail: StateCommand {
+extension AnchorTrailCommand: StateCommand {
     private static let tag = 23
-    private static let tagWithCalls = 29
-    package static let tags = [tag, tagWithCalls]
+    private static let tagWithCallKeys = 29
+    package static let tags = [tag, tagWithCallKeys]
 
     package func write(to bytes: inout [UInt8]) {
-        bytes.write(UInt8(hasCallKeys ? Self.tagWithCalls : Self.tag))
+        bytes.write(UInt8(hasCallKeys ? Self.tagWithCallKeys : Self.tag))
         bytes.write(node.raw)
-        previous.write(to: &bytes)
+        previousHead.write(to: &bytes)
         head.write(to: &bytes)
-        bytes.write(optional: loss) { $0.write(range: $1) }
-        bytes.write(list: cleared.filter { !$0.isCallKey }) { $1.write(to: &$0) }
-        if hasCallKeys { bytes.write(list: cleared.filter(\.isCallKey)) { $1.write(to: &$0) } }
+        bytes.write(optional: missingRange) { $0.write(range: $1) }
+        bytes.write(list: clearedKeys.filter { !$0.isCallKey }) { $1.write(to: &$0) }
+        if hasCallKeys { bytes.write(list: clearedKeys.filter(\.isCallKey)) { $1.write(to: &$0) } }
     }
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        let isTagWithCalls = tag == Self.tagWithCalls
+        let isTagWithCallKeys = tag == Self.tagWithCallKeys
         node = NodeID(try reader.number())
-        previous = try ChainHead(from: &reader)
+        previousHead = try ChainHead(from: &reader)
         head = try ChainHead(from: &reader)
-        loss = try reader.optional { reader throws(DecodingFailure) in try reader.range() }
+        missingRange = try reader.optional { reader throws(DecodingFailure) in try reader.range() }
         let entryKeys = try reader.pendingRecordKeys(ofCalls: false)
-        cleared = isTagWithCalls ? entryKeys + (try reader.pendingRecordKeys(ofCalls: true)) : entryKeys
-        guard self.hasCallKeys == isTagWithCalls else { throw .unknownValue }
+        clearedKeys = isTagWithCallKeys ? entryKeys + (try reader.pendingRecordKeys(ofCalls: true)) : entryKeys
+        guard self.hasCallKeys == isTagWithCallKeys else { throw .unknownValue }
     }
 
     package var level: FeatureLevel { hasCallKeys ? .v0_8 : .v0_5 }
@@ -127,7 +129,7 @@ extension ByteReader {
     }
 
     fileprivate mutating func pendingRecordKeys(ofCalls: Bool) throws(DecodingFailure) -> [PendingAuditRecords.Key] {
-        try list(max: AnchorTrail.clearedMax) { reader throws(DecodingFailure) in
+        try list(max: AnchorTrailCommand.clearedKeysMax) { reader throws(DecodingFailure) in
             try PendingAuditRecords.Key(from: &reader, isCallKey: ofCalls)
         }
     }

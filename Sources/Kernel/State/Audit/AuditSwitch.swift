@@ -7,15 +7,15 @@ package import LMDB
 /// no such row, which means "off".
 package struct AuditSwitch: Equatable, Sendable {
     package let isOn: Bool
-    package let since: Timestamp
+    package let changedAt: Timestamp
     /// The log index of the command that last changed the switch.
-    package let index: UInt64
+    package let changedAtIndex: UInt64
     /// The operator who last changed the switch; nil if it was set when the cluster was created.
-    package let author: String?
+    package let changedBy: String?
 }
 
 /// Sets the ``AuditSwitch``. If the switch already has that value, it keeps its time and author.
-package struct SwitchAudit: Equatable, Sendable {
+package struct SetAuditSwitch: Equatable, Sendable {
     fileprivate static let authorByteCountMax = 128
 
     let isOn: Bool
@@ -36,16 +36,16 @@ extension AuditSwitch {
     func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         bytes.write(isOn)
-        bytes.write(since)
-        bytes.write(index)
-        bytes.write(optional: author) { $0.write($1) }
+        bytes.write(changedAt)
+        bytes.write(changedAtIndex)
+        bytes.write(optional: changedBy) { $0.write($1) }
     }
 
     init(reading reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         self.init(
-            isOn: try reader.flag(), since: try reader.timestamp(), index: try reader.number(),
-            author: try reader.author())
+            isOn: try reader.flag(), changedAt: try reader.timestamp(), changedAtIndex: try reader.number(),
+            changedBy: try reader.author())
     }
 }
 
@@ -64,10 +64,10 @@ extension StateStore {
 
 extension Command {
     /// The mutation's account is ignored.
-    package static func switchAudit(_ command: SwitchAudit) -> Command { Command(command) }
+    package static func setAuditSwitch(_ command: SetAuditSwitch) -> Command { Command(command) }
 }
 
-extension SwitchAudit: StateCommand {
+extension SetAuditSwitch: StateCommand {
     package static let tags = [30]
 
     package func write(to bytes: inout [UInt8]) {
@@ -82,7 +82,8 @@ extension SwitchAudit: StateCommand {
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         guard try transition.store.auditSwitch(in: txn)?.isOn != isOn else { return .done }
-        let row = AuditSwitch(isOn: isOn, since: transition.mutation.at, index: transition.index, author: author)
+        let row = AuditSwitch(
+            isOn: isOn, changedAt: transition.mutation.at, changedAtIndex: transition.index, changedBy: author)
         try transition.seal(transition.tables.cluster, key: AuditSwitch.key.span.bytes, in: &txn) { row.write(to: &$0) }
         return .done
     }
@@ -99,6 +100,6 @@ extension SwitchAudit: StateCommand {
 
 extension ByteReader {
     fileprivate mutating func author() throws(DecodingFailure) -> String? {
-        try optional { reader throws(DecodingFailure) in try reader.text(max: SwitchAudit.authorByteCountMax) }
+        try optional { reader throws(DecodingFailure) in try reader.text(max: SetAuditSwitch.authorByteCountMax) }
     }
 }

@@ -2,23 +2,23 @@ internal import ByteCodec
 internal import Keyring
 package import LMDB
 
-/// Buffers the pending records of calls in an open transaction, before they are written to their table. Under load most
-/// are cleared before the commit, and so are never sealed, stored or deleted. The committed result is the same as if
-/// each had been stored immediately.
+/// Buffers the ``PendingAuditRecords`` of calls in an open transaction, before they are written to their table. Under
+/// load most are cleared before the commit, and so are never sealed, stored or deleted. The committed result is the
+/// same as if each had been stored immediately.
 ///
 /// An instance belongs to one transaction: call ``StateStore/store(_:in:)`` before the commit, and create a new
 /// instance after an abort.
 package final class DeferredPendingRecords {
     /// The inputs from which the row is built.
-    struct PendingRecords {
-        let origin: Origin
+    struct RowInputs {
+        let origin: MutationOrigin
         let command: Command
         let outcome: Outcome
         let index: UInt64
         let keyTerm: UInt32
     }
 
-    var pending: [PendingAuditRecords.Key: PendingRecords] = [:]
+    var inputsByKey: [PendingAuditRecords.Key: RowInputs] = [:]
 
     package init() {}
 }
@@ -30,7 +30,7 @@ extension StateStore {
     package func store(_ deferred: DeferredPendingRecords, in txn: inout WriteTransaction) throws {
         var plaintext: [UInt8] = []
         // Order does not matter: each has its own row, and the state's hash already includes it.
-        for (recordKey, entry) in deferred.pending {
+        for (recordKey, entry) in deferred.inputsByKey {
             plaintext.removeAll(keepingCapacity: true)
             PendingAuditRecords(recordKey, entry.origin, for: entry.outcome, of: entry.command, systemEvents: []).write(
                 to: &plaintext)
@@ -42,6 +42,6 @@ extension StateStore {
                     term: entry.keyTerm, into: row)
             }
         }
-        deferred.pending.removeAll(keepingCapacity: true)
+        deferred.inputsByKey.removeAll(keepingCapacity: true)
     }
 }

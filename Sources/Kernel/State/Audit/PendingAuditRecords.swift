@@ -4,42 +4,42 @@ package import Raft
 
 /// The source of a mutation: a node that keeps an audit trail, and possibly an API call. A class, so that it adds only
 /// one reference to each mutation.
-package final class Origin: Equatable, Sendable {
+package final class MutationOrigin: Equatable, Sendable {
     /// A longer audit record is logged without its parameters, since the command may be large too.
     private static let callByteCountMax = 8 << 10
 
     let node: NodeID
     /// The length of that node's trail at proposal time.
-    let recordCount: UInt64
-    package let call: AuditRecord?
+    let trailLength: UInt64
+    package let callRecord: AuditRecord?
 
-    package init(node: NodeID, recordCount: UInt64, call: AuditRecord?) {
+    package init(node: NodeID, trailLength: UInt64, callRecord: AuditRecord?) {
         self.node = node
-        self.recordCount = recordCount
-        self.call = call
+        self.trailLength = trailLength
+        self.callRecord = callRecord
     }
 
     /// The node and the record count are placeholders; the log that accepts the proposal fills them in.
-    package convenience init(_ call: AuditRecordBuilder) {
-        var record = call.record
+    package convenience init(_ callRecord: AuditRecordBuilder) {
+        var record = callRecord.record
         if record.fields.bytes.count > Self.callByteCountMax { record.fields = record.fields.without(.parameters) }
-        self.init(node: NodeID(0), recordCount: 0, call: record)
+        self.init(node: NodeID(0), trailLength: 0, callRecord: record)
     }
 
-    package static func == (a: Origin, b: Origin) -> Bool {
-        (a.node, a.recordCount, a.call) == (b.node, b.recordCount, b.call)
+    package static func == (a: MutationOrigin, b: MutationOrigin) -> Bool {
+        (a.node, a.trailLength, a.callRecord) == (b.node, b.trailLength, b.callRecord)
     }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(node.raw)
-        bytes.write(recordCount)
-        bytes.write(optional: call) { $1.write(to: &$0) }
+        bytes.write(trailLength)
+        bytes.write(optional: callRecord) { $1.write(to: &$0) }
     }
 
-    static func read(from reader: inout ByteReader) throws(DecodingFailure) -> Origin {
-        Origin(
-            node: NodeID(try reader.number()), recordCount: try reader.number(),
-            call: try reader.optional { reader throws(DecodingFailure) in try AuditRecord(from: &reader) })
+    static func read(from reader: inout ByteReader) throws(DecodingFailure) -> MutationOrigin {
+        MutationOrigin(
+            node: NodeID(try reader.number()), trailLength: try reader.number(),
+            callRecord: try reader.optional { reader throws(DecodingFailure) in try AuditRecord(from: &reader) })
     }
 }
 
@@ -48,7 +48,7 @@ package final class Origin: Equatable, Sendable {
 package struct PendingAuditRecords: Sendable {
     /// Encoded as `1 | node | index (8 bytes)` or `1 | node | request (16 bytes)`.
     package struct Key: Hashable, Sendable {
-        enum Subject: Hashable {
+        enum Source: Hashable {
             /// The index of a mutation in the log.
             case entry(UInt64)
             /// From ``FeatureLevel/v0_8`` on, pending records without system events are keyed by the call's request ID,
@@ -61,18 +61,18 @@ package struct PendingAuditRecords: Sendable {
         private static let typeByte: UInt8 = 1
 
         let node: NodeID
-        let subject: Subject
+        let source: Source
 
         init(node: NodeID, index: UInt64) {
             self.node = node
-            subject = .entry(index)
+            source = .entry(index)
         }
-        package init(node: NodeID, request: AuditID) {
+        package init(node: NodeID, requestID: AuditID) {
             self.node = node
-            subject = .call(request)
+            source = .call(requestID)
         }
 
-        package var isCallKey: Bool { if case .call = subject { true } else { false } }
+        package var isCallKey: Bool { if case .call = source { true } else { false } }
 
         static func prefix(_ node: NodeID) -> ShortBytes {
             ShortBytes {
@@ -91,15 +91,15 @@ package struct PendingAuditRecords: Sendable {
         /// Writes the key without its type byte.
         func write(to bytes: inout some ByteWriter) {
             bytes.write(node.raw)
-            switch subject {
+            switch source {
             case .entry(let index): bytes.write(index)
-            case .call(let request): request.write(to: &bytes)
+            case .call(let requestID): requestID.write(to: &bytes)
             }
         }
 
         init(from reader: inout ByteReader, isCallKey: Bool) throws(DecodingFailure) {
             node = NodeID(try reader.number())
-            subject = isCallKey ? .call(try AuditID(from: &reader)) : .entry(try reader.number())
+            source = isCallKey ? .call(try AuditID(from: &reader)) : .entry(try reader.number())
         }
 
         init(decoding bytes: RawSpan) throws(DecodingFailure) {
@@ -115,36 +115,36 @@ package struct PendingAuditRecords: Sendable {
 
     package let key: Key
     /// Trail length at proposal time; these records can only follow it.
-    package let recordCount: UInt64
+    package let trailLength: UInt64
     /// The call's record, without an outcome. The node normally writes its own record when it responds; this copy is
     /// the fallback.
-    package let call: AuditRecord?
+    package let callRecord: AuditRecord?
     package let systemEvents: [AuditRecord]
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
-        bytes.write(recordCount)
-        bytes.write(optional: call) { $1.write(to: &$0) }
+        bytes.write(trailLength)
+        bytes.write(optional: callRecord) { $1.write(to: &$0) }
         bytes.write(list: systemEvents) { $1.write(to: &$0) }
     }
 
     static func read(_ key: Key, from reader: inout ByteReader) throws(DecodingFailure) -> PendingAuditRecords {
         try reader.expect(format)
         return PendingAuditRecords(
-            key: key, recordCount: try reader.number(),
-            call: try reader.optional { reader throws(DecodingFailure) in try AuditRecord(from: &reader) },
+            key: key, trailLength: try reader.number(),
+            callRecord: try reader.optional { reader throws(DecodingFailure) in try AuditRecord(from: &reader) },
             systemEvents: try reader.list { reader throws(DecodingFailure) in try AuditRecord(from: &reader) })
     }
 }
 
 extension PendingAuditRecords {
-    init(_ key: Key, _ origin: Origin, for outcome: Outcome, of command: Command, systemEvents: [AuditRecord]) {
-        let call = origin.call.map { original in
+    init(_ key: Key, _ origin: MutationOrigin, for outcome: Outcome, of command: Command, systemEvents: [AuditRecord]) {
+        let call = origin.callRecord.map { original in
             var fields = AuditFields(capacity: original.fields.bytes.count + 320)
             fields.add(original.fields)
             fields.add(outcome, of: command)
-            return AuditRecord(fields, at: original.time, request: original.request)
+            return AuditRecord(fields, at: original.time, requestID: original.requestID)
         }
-        self.init(key: key, recordCount: origin.recordCount, call: call, systemEvents: systemEvents)
+        self.init(key: key, trailLength: origin.trailLength, callRecord: call, systemEvents: systemEvents)
     }
 }

@@ -4,30 +4,36 @@ internal import LMDB
 internal import Raft
 internal import Requests
 
-/// Applies audit anchors, and stores the pending audit records of a mutation. Their text is part of the replicated
-/// state; see ``FeatureLevel``.
+/// Applies audit anchors, and stores the pending audit records of a mutation. The text of those records is part of the
+/// replicated state, so changing it requires a new ``FeatureLevel``.
 extension Transition {
-    mutating func execute(_ command: AnchorTrail, in txn: inout WriteTransaction) throws -> Outcome {
+    mutating func execute(_ command: AnchorTrailCommand, in txn: inout WriteTransaction) throws -> Outcome {
         var anchor = try store.auditAnchor(of: command.node, in: txn)
         let extendsAnchor = command.head.count > anchor.head.count || command.head == anchor.head
-        guard anchor.head == command.previous, extendsAnchor || command.loss != nil else { throw StoreFailure.expired }
+        guard anchor.head == command.previousHead, extendsAnchor || command.missingRange != nil else {
+            throw StoreFailure.expired
+        }
         anchor.head = command.head
-        if let loss = command.loss { anchor.losses = anchor.losses.prefix(AuditAnchor.lossesMax - 1) + [loss] }
+        if let loss = command.missingRange {
+            anchor.losses = anchor.losses.prefix(AuditAnchor.missingRangesMax - 1) + [loss]
+        }
         try seal(tables.audit, key: AuditAnchor.key(command.node).span.bytes, in: &txn) { anchor.write(to: &$0) }
-        for key in command.cleared { try remove(pendingKey: key, in: &txn) }
+        for key in command.clearedKeys { try remove(pendingKey: key, in: &txn) }
         return .done
     }
 
     /// Stores the mutation's pending audit records. Called after a command that was not refused.
-    mutating func addPendingRecords(of origin: Origin, for outcome: Outcome, in txn: inout WriteTransaction) throws {
+    mutating func addPendingRecords(of origin: MutationOrigin, for outcome: Outcome, in txn: inout WriteTransaction)
+        throws
+    {
         mutation.command.value.recordSystemEvents(of: outcome, in: &self)
-        if mutation.level >= .v0_8, systemEvents.isEmpty, let call = origin.call {
-            let key = PendingAuditRecords.Key(node: origin.node, request: call.request)
-            deferred.pending[key] = .init(
+        if mutation.level >= .v0_8, systemEvents.isEmpty, let call = origin.callRecord {
+            let key = PendingAuditRecords.Key(node: origin.node, requestID: call.requestID)
+            deferredRecords.inputsByKey[key] = .init(
                 origin: origin, command: mutation.command, outcome: outcome, index: index, keyTerm: position.keyTerm)
             // Hashes only the key, since the log entry and its outcome determine the row.
             recordChange(.put, tables.audit, key.bytes.span.bytes, RawSpan())
-        } else if origin.call != nil || !systemEvents.isEmpty {
+        } else if origin.callRecord != nil || !systemEvents.isEmpty {
             let pendingRecords = PendingAuditRecords(
                 PendingAuditRecords.Key(node: origin.node, index: index), origin, for: outcome, of: mutation.command,
                 systemEvents: systemEvents)
@@ -38,7 +44,7 @@ extension Transition {
     private mutating func remove(pendingKey: PendingAuditRecords.Key, in txn: inout WriteTransaction) throws {
         let key = pendingKey.bytes
         // A call with several mutations may have both a deferred and a stored row.
-        let wasDeferred = deferred.pending.removeValue(forKey: pendingKey) != nil
+        let wasDeferred = deferredRecords.inputsByKey.removeValue(forKey: pendingKey) != nil
         let wasStored = try tables.audit.raw.delete(key.span.bytes, in: &txn)
         if wasDeferred || wasStored { recordChange(.delete, tables.audit, key.span.bytes, RawSpan()) }
     }
@@ -63,6 +69,7 @@ extension Transition {
         fields.add(.errorMessage, error)
         let id = AuditID(high: mutation.id.high, low: mutation.id.low &+ UInt64(systemEvents.count))
         systemEvents.append(
-            AuditRecord(fields.with(error == nil ? .ok : .failed), at: mutation.at.millisecondsSince1970, request: id))
+            AuditRecord(fields.with(error == nil ? .ok : .failed), at: mutation.at.millisecondsSince1970, requestID: id)
+        )
     }
 }

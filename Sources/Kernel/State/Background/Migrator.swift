@@ -1,6 +1,6 @@
 package import Logging
 
-/// Proposes the steps that migrate the state's rows to the layout of its feature level; see ``Migration``.
+/// Proposes the steps of each ``Migration`` that brings the state's rows to the layout of its feature level.
 package struct Migrator: LeaderTask {
     /// Steps proposed per round. Rounds are a second apart, which leaves most of the log's capacity to clients.
     private static let stepsPerRound = 20

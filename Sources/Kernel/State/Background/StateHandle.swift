@@ -89,7 +89,8 @@ package struct StateHandle: Sendable {
 
     /// Proposes a mutation unmodified, and returns its outcome.
     package func submit(_ mutation: Mutation) async throws(ProposalFailure) -> Outcome {
-        try await withCheckedContinuation { applied in log.propose(mutation) { applied.resume(returning: $0) } }.get()
+        try await withCheckedContinuation { continuation in log.propose(mutation) { continuation.resume(returning: $0) }
+        }.get()
     }
 
     // MARK: Waiting
@@ -108,19 +109,20 @@ package struct StateHandle: Sendable {
 
     /// Returns when queries see everything that this node has applied. This may take long if the disk is full.
     package func waitUntilVisible() async {
-        await withCheckedContinuation { seen in visibility.whenEverythingIsVisible { seen.resume() } }
+        await withCheckedContinuation { continuation in visibility.whenEverythingIsVisible { continuation.resume() } }
     }
 
     /// Like ``waitUntilVisible()``, but returns false if a full disk prevents the changes from being written.
     @discardableResult
     package func waitUntilVisibleOrStalled() async -> Bool {
-        await withCheckedContinuation { seen in
-            visibility.whenEverythingIsVisibleOrStalled { seen.resume(returning: $0) }
+        await withCheckedContinuation { continuation in
+            visibility.whenEverythingIsVisibleOrStalled { continuation.resume(returning: $0) }
         }
     }
 
     private func passReadBarrier() async throws(ProposalFailure) {
-        try await withCheckedContinuation { passed in log.readBarrier { passed.resume(returning: $0) } }.get()
+        try await withCheckedContinuation { continuation in log.readBarrier { continuation.resume(returning: $0) } }
+            .get()
     }
 }
 

@@ -1,6 +1,6 @@
 internal import Synchronization
 
-/// Caches the result of a scan over watched rows, so that later pages of a catch-up need no scan of their own.
+/// Caches the result of a scan over watched rows, so that a watcher who pages through old changes needs only one scan.
 /// Thread-safe.
 ///
 /// Cached rows need no invalidation: a row that has changed since the scan has a higher log index, where a later search
@@ -9,11 +9,11 @@ final class CatchUpCache: Sendable {
     /// Identifies what was scanned.
     struct Key: Equatable, Sendable {
         let watched: any WatchedResources
-        let reach: Set<[UInt8]>?
+        let readablePrefixes: Set<[UInt8]>?
 
         static func == (left: Key, right: Key) -> Bool {
             func isSame<Watched: WatchedResources>(_ watched: Watched) -> Bool { watched == right.watched as? Watched }
-            return left.reach == right.reach && isSame(left.watched)
+            return left.readablePrefixes == right.readablePrefixes && isSame(left.watched)
         }
     }
 
@@ -24,22 +24,22 @@ final class CatchUpCache: Sendable {
         private let keys: [UInt8]
 
         /// Keeps only the oldest rows if they would exceed half of the cache's size.
-        init(_ sorted: [(index: UInt64, key: [UInt8])], in logRange: ClosedRange<UInt64>) {
-            var places: [(index: UInt64, keyEnd: Int)] = []
+        init(_ sortedRows: [(index: UInt64, key: [UInt8])], in logRange: ClosedRange<UInt64>) {
+            var locators: [(index: UInt64, keyEnd: Int)] = []
             var keys: [UInt8] = []
-            var end: UInt64 = logRange.upperBound
-            for row in sorted {
-                if let last = places.last, last.index < row.index,
-                    16 * places.count + keys.count > CatchUpCache.byteCountMax / 2
+            var lastIndex: UInt64 = logRange.upperBound
+            for row in sortedRows {
+                if let last = locators.last, last.index < row.index,
+                    16 * locators.count + keys.count > CatchUpCache.byteCountMax / 2
                 {
-                    end = last.index
+                    lastIndex = last.index
                     break
                 }
                 keys += row.key
-                places.append((row.index, keys.count))
+                locators.append((row.index, keys.count))
             }
-            self.logRange = logRange.lowerBound...end
-            self.locators = places
+            self.logRange = logRange.lowerBound...lastIndex
+            self.locators = locators
             self.keys = keys
         }
 

@@ -4,9 +4,11 @@ package import LMDB
 
 /// A resource after its last change, with everything needed to decide who may see that change.
 package protocol ChangedResource: Equatable, Sendable {
-    /// The table that remembers removed resources: account -> sealed ``RemovalsHeader``; account, log index, resource
-    /// number -> sealed `Self`.
-    static var removals: TableDescription { get }
+    /// The table that remembers removed resources. Its rows are:
+    ///
+    /// - account -> sealed ``RemovalsHeader``
+    /// - account, log index, resource number -> sealed `Self`
+    static var removalsTable: TableDescription { get }
 
     /// The index of the log entry that made the change.
     var index: UInt64 { get }
@@ -18,7 +20,7 @@ package protocol ChangedResource: Equatable, Sendable {
     init(decodingRemoved bytes: RawSpan) throws(DecodingFailure)
 }
 
-/// The header row for one account in a ``ChangedResource/removals`` table. The rows of the removed resources follow it,
+/// The header row for one account in a ``ChangedResource/removalsTable`` table. The rows of the removed resources follow it,
 /// in log order.
 struct RemovalsHeader: Equatable {
     /// How long a removed resource is remembered: a day longer than a watcher's cursor is valid, to allow for clock
@@ -31,19 +33,19 @@ struct RemovalsHeader: Equatable {
 
     var count: UInt32 = 0
     /// Removals up to this log index have been pruned.
-    var prunedThrough: UInt64 = 0
+    var prunedUpToIndex: UInt64 = 0
 
     static func key(_ account: AccountID) -> [UInt8] { ShortBytes { $0.write(account) }.array }
 
-    /// - Parameter number: The resource's number, since one log entry may remove several resources.
-    static func key(_ account: AccountID, index: UInt64, number: UInt64) -> [UInt8] {
-        key(account) + StateKeys.number(index).array + StateKeys.number(number).array
+    /// - Parameter resourceNumber: Distinguishes the resources that one log entry removes.
+    static func key(_ account: AccountID, index: UInt64, resourceNumber: UInt64) -> [UInt8] {
+        key(account) + StateKeys.number(index).array + StateKeys.number(resourceNumber).array
     }
 
     func encode(to writer: inout some ByteWriter) {
         writer.write(Self.format)
         writer.write(count)
-        writer.write(prunedThrough)
+        writer.write(prunedUpToIndex)
     }
 }
 
@@ -51,13 +53,14 @@ extension RemovalsHeader {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            return RemovalsHeader(count: try reader.number(), prunedThrough: try reader.number())
+            return RemovalsHeader(count: try reader.number(), prunedUpToIndex: try reader.number())
         }
     }
 }
 
 extension StateStore {
-    func removals(of account: AccountID, in table: StateTable, _ txn: borrowing some Transaction & ~Copyable) throws
+    func removalsHeader(of account: AccountID, in table: StateTable, _ txn: borrowing some Transaction & ~Copyable)
+        throws
         -> RemovalsHeader
     {
         let key = RemovalsHeader.key(account)
@@ -71,9 +74,9 @@ extension StateStore {
         in txn: borrowing some Transaction & ~Copyable,
         _ visit: (_ key: RawSpan, Removed) throws -> Step
     ) throws {
-        let table = tables[Removed.removals]
+        let table = tables[Removed.removalsTable]
         let prefix = RemovalsHeader.key(account)
-        let start = RemovalsHeader.key(account, index: position, number: .max)
+        let start = RemovalsHeader.key(account, index: position, resourceNumber: .max)
         try table.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) { key, sealed in
             let row = try keyring.openRecord(sealed, table: table.name, key: key)
             return try visit(key, try decode(table) { try Removed(decodingRemoved: row.span.bytes) })
@@ -84,24 +87,24 @@ extension StateStore {
     package func expiredRemovals<Removed: ChangedResource>(of kind: Removed.Type, by time: Timestamp, limit: Int) throws
         -> [Removed]
     {
-        let table = tables[Removed.removals]
+        let table = tables[Removed.removalsTable]
         return try environment.read { txn in
             var expired = [Removed]()
             var start = Start<[UInt8]>.edge
             while expired.count < limit {
-                var next: AccountID?
+                var nextAccount: AccountID?
                 try table.raw.forEach(from: start, in: txn) { key, _ in
-                    next = try decode(table) {
+                    nextAccount = try decode(table) {
                         try ByteReader.decode(key) { reader throws(DecodingFailure) in try reader.account() }
                     }
                     return .stop
                 }
-                guard let account = next else { break }
+                guard let account = nextAccount else { break }
                 try forEachRemoved(kind, of: account, in: txn) { _, removed in
                     if removed.isExpired(at: time) { expired.append(removed) }
                     return .stop
                 }
-                start = .after(RemovalsHeader.key(account, index: .max, number: .max))
+                start = .after(RemovalsHeader.key(account, index: .max, resourceNumber: .max))
             }
             return expired
         }
@@ -118,18 +121,18 @@ extension ChangedResource {
 extension Transition {
     /// Records that this transition removes a resource, and notifies its watchers.
     package mutating func recordRemoval<Removed: ChangedResource>(
-        removed: Removed, number: UInt64, in txn: inout WriteTransaction
+        removed: Removed, resourceNumber: UInt64, in txn: inout WriteTransaction
     ) throws {
-        let table = tables[Removed.removals]
+        let table = tables[Removed.removalsTable]
         let account = removed.resource.account
-        var removals = try store.removals(of: account, in: table, txn)
-        if removals.count >= RemovalsHeader.countMax {
-            try prune(Removed.self, from: &removals, of: account, limit: 1, in: &txn) { _ in true }
+        var header = try store.removalsHeader(of: account, in: table, txn)
+        if header.count >= RemovalsHeader.countMax {
+            try prune(Removed.self, from: &header, of: account, limit: 1, in: &txn) { _ in true }
         }
-        let key = RemovalsHeader.key(account, index: index, number: number)
+        let key = RemovalsHeader.key(account, index: index, resourceNumber: resourceNumber)
         try seal(table, key: key.span.bytes, in: &txn) { removed.encode(to: &$0) }
-        removals.count += 1
-        try save(removals, of: account, in: table, &txn)
+        header.count += 1
+        try save(header, of: account, in: table, &txn)
         store.changeFeed.recordChange(removed.resource, at: index)
     }
 
@@ -137,39 +140,39 @@ extension Transition {
     package mutating func pruneExpiredRemovals<Removed: ChangedResource>(
         of kind: Removed.Type, in txn: inout WriteTransaction
     ) throws {
-        let table = tables[Removed.removals]
+        let table = tables[Removed.removalsTable]
         let account = mutation.account
         let now = mutation.at
-        let known = try store.removals(of: account, in: table, txn)
-        var removals = known
-        try prune(kind, from: &removals, of: account, limit: RemovalsHeader.prunedPerEntryMax, in: &txn) {
+        let originalHeader = try store.removalsHeader(of: account, in: table, txn)
+        var header = originalHeader
+        try prune(kind, from: &header, of: account, limit: RemovalsHeader.prunedPerEntryMax, in: &txn) {
             $0.isExpired(at: now)
         }
-        if removals != known { try save(removals, of: account, in: table, &txn) }
+        if header != originalHeader { try save(header, of: account, in: table, &txn) }
     }
 
     private mutating func prune<Removed: ChangedResource>(
-        _ kind: Removed.Type, from removals: inout RemovalsHeader, of account: AccountID, limit: Int,
+        _ kind: Removed.Type, from header: inout RemovalsHeader, of account: AccountID, limit: Int,
         in txn: inout WriteTransaction,
-        while isDue: (Removed) -> Bool
+        while shouldPrune: (Removed) -> Bool
     ) throws {
-        var due: [(key: [UInt8], index: UInt64)] = []
+        var rowsToPrune: [(key: [UInt8], index: UInt64)] = []
         try store.forEachRemoved(kind, of: account, in: txn) { key, removed in
-            guard isDue(removed) else { return .stop }
-            due.append((key.withUnsafeBytes { [UInt8]($0) }, removed.index))
-            return due.count < limit ? .continue : .stop
+            guard shouldPrune(removed) else { return .stop }
+            rowsToPrune.append((key.withUnsafeBytes { [UInt8]($0) }, removed.index))
+            return rowsToPrune.count < limit ? .continue : .stop
         }
-        for (key, index) in due {
-            try delete(tables[Removed.removals], key: key.span.bytes, in: &txn)
-            removals.count -= 1
-            removals.prunedThrough = index
+        for (key, index) in rowsToPrune {
+            try delete(tables[Removed.removalsTable], key: key.span.bytes, in: &txn)
+            header.count -= 1
+            header.prunedUpToIndex = index
         }
     }
 
     private mutating func save(
-        _ removals: RemovalsHeader, of account: AccountID, in table: StateTable, _ txn: inout WriteTransaction
+        _ header: RemovalsHeader, of account: AccountID, in table: StateTable, _ txn: inout WriteTransaction
     ) throws {
         let key = RemovalsHeader.key(account)
-        try seal(table, key: key.span.bytes, in: &txn) { removals.encode(to: &$0) }
+        try seal(table, key: key.span.bytes, in: &txn) { header.encode(to: &$0) }
     }
 }

@@ -14,9 +14,10 @@ package protocol WatchedResources: Equatable, Sendable {
     /// keys too.
     ///
     /// - Parameter prefixes: Name prefixes, all in one account.
-    /// - Parameter reach: Excludes what a caller with this `CallerPolicies.allowedResourcePrefixes(of:)` cannot read.
-    ///   Nil excludes nothing.
-    static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) throws
+    /// - Parameter readablePrefixes: The caller's `CallerPolicies.allowedResourcePrefixes(of:)`. Resources outside them
+    ///   are excluded; nil excludes nothing.
+    static func keys(startingWith prefixes: [ResourceKey], within readablePrefixes: Set<[UInt8]>?, in store: StateStore)
+        throws
         -> [[UInt8]]
     static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Change?
 
@@ -43,40 +44,42 @@ extension StateStore {
     /// - Parameter end: The last log index to include; at most ``Applier/visibleIndex``.
     /// - Parameter limit: Maximum number of resources, exceeded only to complete the last log entry. A result that
     ///   reaches the limit may end before `end`.
-    /// - Parameter reach: See ``WatchedResources/keys(startingWith:within:in:)``.
+    /// - Parameter readablePrefixes: The caller's `CallerPolicies.allowedResourcePrefixes(of:)`. Resources outside them
+    ///   need not be scanned; nil excludes nothing.
     /// - Parameter costMax: The search's budget, roughly in microseconds.
     package func changes<Watched: WatchedResources>(
-        of watched: Watched, after position: UInt64, through end: UInt64, limit: Int, reach: Set<[UInt8]>? = nil,
+        of watched: Watched, after position: UInt64, through end: UInt64, limit: Int,
+        readablePrefixes: Set<[UInt8]>? = nil,
         costMax: Int = .max
     ) throws -> Changes<Watched.Change> {
         guard position < end else { return .found([], through: position) }
         guard !watched.filter.isEmpty else { return .found([], through: end) }
-        let changed = changeFeed.changed(watched.filter, after: position)
-        guard changed?.isEmpty != true else { return .found([], through: end) }
+        let changedResources = changeFeed.changedResources(watched.filter, after: position)
+        guard changedResources?.isEmpty != true else { return .found([], through: end) }
         // If the change feed does not cover the range, all watched rows are scanned, unless an earlier page cached that
         // scan.
-        let filter = changed.map { ResourceFilter(names: $0, prefixes: []) } ?? watched.filter
-        let key = CatchUpCache.Key(watched: watched, reach: reach)
-        let cached = changed == nil ? changeFeed.catchUps.rows(for: key, from: position + 1) : nil
-        let entries = position + 1...min(end, cached?.logRange.upperBound ?? end)
+        let filter = changedResources.map { ResourceFilter(names: $0, prefixes: []) } ?? watched.filter
+        let key = CatchUpCache.Key(watched: watched, readablePrefixes: readablePrefixes)
+        let cached = changedResources == nil ? changeFeed.catchUpCache.rows(for: key, from: position + 1) : nil
+        let logRange = position + 1...min(end, cached?.logRange.upperBound ?? end)
         // Long name prefixes may map to the same key prefix, hence the set.
         let keyPrefixes =
             cached != nil || filter.prefixes.isEmpty
-            ? [] : Set(try Watched.keys(startingWith: filter.prefixes, within: reach, in: self))
+            ? [] : Set(try Watched.keys(startingWith: filter.prefixes, within: readablePrefixes, in: self))
         return try environment.read { txn in
             var search = ChangeSearch(
-                store: self, watched: watched, logRange: entries, limit: limit, remainingBudget: costMax)
+                store: self, watched: watched, logRange: logRange, limit: limit, remainingBudget: costMax)
             do {
                 guard try search.findRemoved(filter, in: txn) else { return .pruned }
                 if let cached {
-                    search.rows = cached.rows(in: entries, limit: limit)
+                    search.rows = cached.rows(in: logRange, limit: limit)
                 } else {
                     try search.findRows(filter, under: keyPrefixes, in: txn)
                 }
-                if changed == nil, cached == nil,
+                if changedResources == nil, cached == nil,
                     search.rows.count > limit || costMax - search.remainingBudget > SearchCost.cacheThreshold
                 {
-                    changeFeed.catchUps.insert(CatchUpCache.Rows(search.rows, in: entries), for: key)
+                    changeFeed.catchUpCache.insert(CatchUpCache.Rows(search.rows, in: logRange), for: key)
                 }
                 return try search.page(in: txn)
             } catch is BudgetExceeded {
@@ -116,8 +119,8 @@ private struct ChangeSearch<Watched: WatchedResources> {
     mutating func findRemoved(_ filter: ResourceFilter, in txn: borrowing ReadTransaction) throws -> Bool {
         for account in Set((filter.prefixes + filter.names).map(\.account)) {
             try spend(SearchCost.decryptRow)
-            let removals = try store.removals(of: account, in: store.tables[Watched.Change.removals], txn)
-            guard removals.prunedThrough < logRange.lowerBound else { return false }
+            let removals = try store.removalsHeader(of: account, in: store.tables[Watched.Change.removalsTable], txn)
+            guard removals.prunedUpToIndex < logRange.lowerBound else { return false }
             try findRemoved(of: account, in: txn)
         }
         return true
@@ -128,13 +131,13 @@ private struct ChangeSearch<Watched: WatchedResources> {
         throws
     {
         let table = store.tables[Watched.table].raw
-        let byPrefix = ResourceFilter(names: [], prefixes: filter.prefixes)
-        for resource in filter.names where !byPrefix.matches(resource) {
+        let prefixFilter = ResourceFilter(names: [], prefixes: filter.prefixes)
+        for resource in filter.names where !prefixFilter.matches(resource) {
             guard let key = Watched.key(of: resource) else { continue }
             if let sealed = try table.get(key.span.bytes, in: txn) { try visitRow(at: key.span.bytes, sealed) }
         }
-        for start in keyPrefixes {
-            try table.forEach(prefix: start.span.bytes, in: txn) { key, sealed in
+        for keyPrefix in keyPrefixes {
+            try table.forEach(prefix: keyPrefix.span.bytes, in: txn) { key, sealed in
                 try visitRow(at: key, sealed)
                 return .continue
             }
@@ -173,18 +176,18 @@ private struct ChangeSearch<Watched: WatchedResources> {
 
     mutating func page(in txn: borrowing ReadTransaction) throws -> Changes<Watched.Change> {
         let indexes = (rows.map(\.index) + removed.map(\.index)).sorted()
-        let through = indexes.count >= limit ? indexes[limit - 1] : logRange.upperBound
+        let lastIndex = indexes.count >= limit ? indexes[limit - 1] : logRange.upperBound
         try spend(min(indexes.count, limit) * SearchCost.loadChange)
         // One log entry may remove a resource and create another with the same name, so removals come first.
-        var changes = removed.filter { $0.index <= through }
-        for key in Set(rows.filter { $0.index <= through }.map(\.key)).sorted(by: { $0.lexicographicallyPrecedes($1) })
-        {
+        var changes = removed.filter { $0.index <= lastIndex }
+        for key in Set(rows.filter { $0.index <= lastIndex }.map(\.key)).sorted(by: { $0.lexicographicallyPrecedes($1) }
+        ) {
             // A row from the cache may have changed again. It then belongs to a later page.
-            if let change = try Watched.change(at: key, in: store, txn), change.index <= through {
+            if let change = try Watched.change(at: key, in: store, txn), change.index <= lastIndex {
                 changes.append(change)
             }
         }
-        return .found(changes.sorted { $0.index < $1.index }, through: through)
+        return .found(changes.sorted { $0.index < $1.index }, through: lastIndex)
     }
 
     private mutating func spend(_ cost: Int) throws(BudgetExceeded) {

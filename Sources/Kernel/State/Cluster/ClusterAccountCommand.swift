@@ -28,7 +28,7 @@ extension ClusterAccountCommand: StateCommand {
 
     package var level: FeatureLevel { .v0_9 }
     package func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer)
+        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }
     package var revocation: Revocation? { account == nil ? .credential : nil }
     package var requiresConfirmedTime: Bool { true }

@@ -90,7 +90,7 @@ extension ByteReader {
         case .removeNode: return .removeNode(NodeID(try number()))
         case .refoundBySurvivor: return .refound(by: .survivor(NodeID(try number())))
         case .refoundByNewcomer: return .refound(by: .newcomer(try newNode()))
-        case .authority: return .authority(try authorityCommand())
+        case .authority: return .authority(try caCommand())
         }
     }
 

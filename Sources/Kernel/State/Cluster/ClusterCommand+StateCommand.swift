@@ -29,9 +29,9 @@ extension ClusterCommand: StateCommand {
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        case .authority(.begin), .authority(.advance):
-            CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .withSync)
-        case .authority(.confirm), .authority(.trustPairedCluster): .none
+        case .authority(.beginRotation), .authority(.advancePhase):
+            CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .withSync)
+        case .authority(.confirmTrust), .authority(.trustPairedCluster): .none
         case .createCluster, .createJoinToken, .admitNode, .updateNode, .removeNode, .refound: .none
         }
     }
@@ -39,8 +39,9 @@ extension ClusterCommand: StateCommand {
     package var revocation: Revocation? {
         switch self {
         case .removeNode: .credential
-        case .authority(.confirm), .authority(.trustPairedCluster): .fromPairedCluster
-        case .authority(.begin), .authority(.advance), .createCluster, .createJoinToken, .admitNode, .updateNode,
+        case .authority(.confirmTrust), .authority(.trustPairedCluster): .fromPairedCluster
+        case .authority(.beginRotation), .authority(.advancePhase), .createCluster, .createJoinToken, .admitNode,
+            .updateNode,
             .refound:
             nil
         }
@@ -59,9 +60,9 @@ extension ClusterCommand: StateCommand {
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
-        case .admitNode(_, let new):
+        case .admitNode(_, let newNode):
             if case .node(let id) = outcome {
-                transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "address": "\(new.peerAddress)"])
+                transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "address": "\(newNode.peerAddress)"])
             }
         case .updateNode(let update):
             transition.recordSystemEvent(

@@ -17,7 +17,7 @@ package enum ClusterCommand: Equatable, Sendable {
     /// before lets anybody in. The answer is the node's id.
     case refound(by: Founder)
     /// From ``FeatureLevel/v0_9`` on.
-    case authority(AuthorityCommand)
+    case authority(CACommand)
 }
 
 /// The node that a cluster begins anew with.

@@ -18,7 +18,7 @@ package struct ClusterRecord: Equatable, Sendable {
     /// Grows with every change of a node: says whether a copy of the registry is old.
     package var generation: UInt64
     /// Nil unless the authority is being replaced.
-    package var rotation: AuthorityRotation?
+    package var rotation: CARotation?
 }
 
 extension ClusterRecord {
@@ -47,7 +47,7 @@ extension ClusterRecord {
                 region: try reader.text(max: StateLimits.regionBytesMax), createdAt: try reader.timestamp(),
                 authorityPEM: try reader.text(max: StateLimits.certificateBytesMax),
                 sealedAuthorityKey: try reader.field(max: StateLimits.sealedPrivateKeyBytesMax), nextNodeID: NodeID(try reader.number()),
-                generation: try reader.number(), rotation: format == Self.rotatingFormat ? try reader.authorityRotation() : nil)
+                generation: try reader.number(), rotation: format == Self.rotatingFormat ? try reader.caRotation() : nil)
         }
     }
 }

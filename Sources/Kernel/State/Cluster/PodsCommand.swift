@@ -19,14 +19,14 @@ package struct AdmitPod: Equatable, Sendable {
     /// The node to add. Its ``NewNode/name`` is `NAME/UID`, which identifies the pod so that it can join only once.
     package var node: NewNode
     /// The ``PodTrust/digest`` of the configuration that the token was verified against.
-    package var trust: Digest
+    package var trustDigest: Digest
     /// The unreachable node that had the same name, and that this pod replaces.
-    package var lost: NodeID?
+    package var replacedNode: NodeID?
 
-    package init(node: NewNode, trust: Digest, lost: NodeID? = nil) {
+    package init(node: NewNode, trustDigest: Digest, replacedNode: NodeID? = nil) {
         self.node = node
-        self.trust = trust
-        self.lost = lost
+        self.trustDigest = trustDigest
+        self.replacedNode = replacedNode
     }
 }
 
@@ -74,7 +74,7 @@ extension PodsCommand: StateCommand {
         case .admit(let pod):
             if case .node(let id) = outcome {
                 transition.recordSystemEvent(
-                    "NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.lost?.description])
+                    "NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.replacedNode?.description])
             }
         }
     }
@@ -99,8 +99,8 @@ extension ByteWriter {
         case .admit(let pod):
             write(PodsCommandTag.admit.rawValue)
             write(pod.node)
-            write(pod.trust)
-            write(optional: pod.lost) { $0.write($1.raw) }
+            write(pod.trustDigest)
+            write(optional: pod.replacedNode) { $0.write($1.raw) }
         }
     }
 }
@@ -118,8 +118,8 @@ extension ByteReader {
             let trust = try digest()
             return .admit(
                 AdmitPod(
-                    node: node, trust: trust,
-                    lost: try optional { reader throws(DecodingFailure) in NodeID(try reader.number()) }))
+                    node: node, trustDigest: trust,
+                    replacedNode: try optional { reader throws(DecodingFailure) in NodeID(try reader.number()) }))
         }
     }
 }

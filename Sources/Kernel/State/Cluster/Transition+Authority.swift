@@ -4,52 +4,56 @@ import Keyring
 internal import LMDB
 import Raft
 
-/// Applies the phases of an ``AuthorityRotation``, for this cluster and for paired clusters.
+/// Applies the phases of a ``CARotation``, for this cluster and for paired clusters.
 extension Transition {
-    mutating func execute(_ command: AuthorityCommand, in txn: inout WriteTransaction) throws -> Outcome {
+    mutating func execute(_ command: CACommand, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try cluster(in: txn)
         switch command {
-        case .begin(let next, let key):
+        case .beginRotation(let next, let key):
             // A key rotation may already have swept this row, and would not revisit it to reseal a CA key from an older
             // key term.
             guard record.rotation == nil, Keyring.term(ofRecord: key.span.bytes) == position.keyTerm else {
                 throw StoreFailure.expired
             }
-            record.rotation = AuthorityRotation(phase: .trusting(nextPEM: next, sealedNextKey: key), since: index)
+            record.rotation = CARotation(phase: .trusting(nextPEM: next, sealedNextKey: key), phaseStartIndex: index)
             recordSystemEvent("NewAuthorityTrusted")
-        case .advance(let since, let nextNode):
-            guard let rotation = record.rotation, rotation.since == since, record.nextNodeID == nextNode,
+        case .advancePhase(let since, let nextNode):
+            guard let rotation = record.rotation, rotation.phaseStartIndex == since, record.nextNodeID == nextNode,
                 try store.pairedClusters(in: txn).allSatisfy(rotation.isConfirmed)
             else { throw StoreFailure.expired }
-            try advance(rotation, of: &record, in: &txn)
-        case .confirm(let name, let bundle):
-            let confirming = try pairedClusters().clusterID(of: name, in: self, txn)
+            try advancePhase(rotation, of: &record, in: &txn)
+        case .confirmTrust(let name, let bundle):
+            let confirmingClusterID = try pairedClusterRegistry().clusterID(of: name, in: self, txn)
             guard var rotation = record.rotation else { throw StoreFailure.expired }
-            rotation.confirmedBy.removeAll { $0 == confirming }
-            if bundle == Digest(ofBundle: record.trustedPEM) { rotation.confirmedBy.append(confirming) }
+            rotation.confirmedClusterIDs.removeAll { $0 == confirmingClusterID }
+            if bundle == Digest(ofBundle: record.trustedPEM) {
+                rotation.confirmedClusterIDs.append(confirmingClusterID)
+            }
             record.rotation = rotation
-        case .trustPairedCluster(let name, let authorities, let known):
-            try pairedClusters().trust(authorities, for: name, replacing: known, in: &self, &txn)
+        case .trustPairedCluster(let name, let authorities, let expectedDigest):
+            try pairedClusterRegistry().setTrustedCAs(
+                authorities, for: name, replacing: expectedDigest, in: &self, &txn)
             return .done
         }
         try seal(tables.cluster, key: StateKeys.cluster.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
         return .done
     }
 
-    private mutating func advance(
-        _ rotation: AuthorityRotation, of record: inout ClusterRecord, in txn: inout WriteTransaction
+    private mutating func advancePhase(
+        _ rotation: CARotation, of record: inout ClusterRecord, in txn: inout WriteTransaction
     ) throws {
         switch rotation.phase {
         case .trusting(let next, let key):
-            record.rotation = AuthorityRotation(
-                phase: .switching(formerPEM: record.authorityPEM), since: index, confirmedBy: rotation.confirmedBy)
+            record.rotation = CARotation(
+                phase: .switching(formerPEM: record.authorityPEM), phaseStartIndex: index,
+                confirmedClusterIDs: rotation.confirmedClusterIDs)
             record.authorityPEM = next
             record.sealedAuthorityKey = key
-            // Unused tokens pin the old CA, and an old snapshot contains enough to use such a token or to deceive its
-            // holder.
+            // Revoke the unused tokens: they pin the old CA, and an old snapshot contains enough to use such a token or
+            // to deceive its holder.
             try revokeUnusedTokens(in: &txn)
             recordSystemEvent("NewAuthorityInUse")
-        case .switching: record.rotation = AuthorityRotation(phase: .dropping, since: index)
+        case .switching: record.rotation = CARotation(phase: .dropping, phaseStartIndex: index)
         case .dropping:
             record.rotation = nil
             recordSystemEvent("OldAuthorityDropped")
@@ -64,9 +68,9 @@ extension Transition {
         try notifyObservers(.unusedTokensRevoked, in: &txn)
     }
 
-    private func pairedClusters() throws(StoreFailure) -> any PairedClusters {
-        guard let paired = store.schema.pairedClusters else { throw .expired }
-        return paired
+    private func pairedClusterRegistry() throws(StoreFailure) -> any PairedClusterRegistry {
+        guard let registry = store.schema.pairedClusters else { throw .expired }
+        return registry
     }
 }
 

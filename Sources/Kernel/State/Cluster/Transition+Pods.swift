@@ -3,7 +3,7 @@ import Encodings
 import LMDB
 import Raft
 
-/// Applies the commands that let pods join with Kubernetes tokens; see ``PodTrust``.
+/// Applies the commands that let pods join with the Kubernetes tokens that a ``PodTrust`` describes.
 extension Transition {
     mutating func execute(_ command: PodsCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
@@ -23,7 +23,9 @@ extension Transition {
     }
 
     private mutating func admitPod(_ command: AdmitPod, in txn: inout WriteTransaction) throws -> Outcome {
-        guard try store.podTrust(in: txn)?.digest == command.trust else { throw StoreFailure.cluster(.podNotTrusted) }
+        guard try store.podTrust(in: txn)?.digest == command.trustDigest else {
+            throw StoreFailure.cluster(.podNotTrusted)
+        }
         let pod = command.node
         let nodes = try store.nodes(in: txn)
         let sameNameNodes = nodes.filter {
@@ -31,19 +33,22 @@ extension Transition {
         }
         // A known key means a retry after a lost response. Kubernetes may have recreated the pod since, with the same
         // volume.
-        if let known = sameNameNodes.first(where: { $0.publicKeys.contains(pod.publicKey) }) { return .node(known.id) }
+        if let existingNode = sameNameNodes.first(where: { $0.publicKeys.contains(pod.publicKey) }) {
+            return .node(existingNode.id)
+        }
         try checkUnused(pod.publicKey, in: txn)
         // The same pod with a different key means that someone else has its token.
-        if let known = nodes.first(where: { $0.name == pod.name }) {
-            throw StoreFailure.cluster(.podJoinedBefore(known.id))
+        if let existingNode = nodes.first(where: { $0.name == pod.name }) {
+            throw StoreFailure.cluster(.podJoinedBefore(existingNode.id))
         }
-        // A refusal must come before the first change.
-        if let other = sameNameNodes.first(where: { $0.id != command.lost }) {
-            throw StoreFailure.cluster(.podNameTaken(other.id))
+        // Check for a name conflict before removing anything, since a command must not be refused after its first
+        // change.
+        if let conflictingNode = sameNameNodes.first(where: { $0.id != command.replacedNode }) {
+            throw StoreFailure.cluster(.podNameTaken(conflictingNode.id))
         }
-        for var former in sameNameNodes {
-            former.state = .removed(at: mutation.at)
-            try save(former, in: try cluster(in: txn), in: &txn)
+        for var replacedNode in sameNameNodes {
+            replacedNode.state = .removed(at: mutation.at)
+            try save(replacedNode, in: try cluster(in: txn), in: &txn)
         }
         return .node(try add(pod, to: try cluster(in: txn), in: &txn))
     }

@@ -78,9 +78,9 @@ extension AccountCommand: StateCommand {
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        case .create: CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .whenDue)
+        case .create: CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .batched)
         case .putAccessKey, .changeIdentities:
-            CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
+            CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
         }
     }
 

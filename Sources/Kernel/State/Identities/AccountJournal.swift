@@ -20,22 +20,22 @@ package final class AccountJournal: Sendable {
     /// Counts the log entries that were refused because the account had changed since they were proposed.
     package struct Conflicts: Equatable, Sendable {
         /// Refused changes of the account itself.
-        package var changeCount = 0
+        package var accountChangeCount = 0
         /// Refused writes to the account's resources.
-        package var writeCount = 0
+        package var resourceWriteCount = 0
 
         package init() {}
     }
 
     private struct History {
         var rows: [(index: UInt64, row: any Hashable & Sendable)] = []
-        /// `rows` is complete between these two revisions.
-        var oldest: UInt64 = 0
-        var newest: UInt64 = 0
+        /// `rows` is complete between `oldestRevision` and `newestRevision`.
+        var oldestRevision: UInt64 = 0
+        var newestRevision: UInt64 = 0
         var conflicts = Conflicts()
     }
 
-    private let accounts = Mutex<[AccountID: History]>([:])
+    private let historyByAccount = Mutex<[AccountID: History]>([:])
 
     /// Records that the log entry at `index` writes or deletes a row. A call of ``recordRevision(_:after:of:)`` must
     /// follow.
@@ -44,7 +44,7 @@ package final class AccountJournal: Sendable {
             history.rows.append((index, row))
             guard history.rows.count > Self.rowCountMax else { return }
             let count = Self.rowCountMax / 2
-            history.oldest = history.rows.prefix(count).reduce(history.oldest) { max($0, $1.index) }
+            history.oldestRevision = history.rows.prefix(count).reduce(history.oldestRevision) { max($0, $1.index) }
             history.rows.removeFirst(count)
         }
     }
@@ -52,37 +52,43 @@ package final class AccountJournal: Sendable {
     func recordRevision(_ revision: UInt64, after previous: UInt64, of account: AccountID) {
         update(account) { history in
             // The journal missed the previous revision, so it has a gap up to there.
-            if previous > history.newest { history.oldest = max(history.oldest, previous) }
-            history.newest = max(history.newest, revision)
+            if previous > history.newestRevision { history.oldestRevision = max(history.oldestRevision, previous) }
+            history.newestRevision = max(history.newestRevision, revision)
         }
     }
 
     /// Returns a superset of the rows of one type that differ between two revisions; nil if the journal does not cover
     /// that range.
     package func rows<Row: Hashable & Sendable>(
-        _: Row.Type, of account: AccountID, after old: UInt64, through new: UInt64
+        _: Row.Type, of account: AccountID, after oldRevision: UInt64, through newRevision: UInt64
     ) -> Set<Row>? {
-        guard old != new else { return [] }
-        return accounts.withLock { accounts -> Set<Row>? in
-            guard let history = accounts[account], history.oldest <= old, old < new, new <= history.newest else {
+        guard oldRevision != newRevision else { return [] }
+        return historyByAccount.withLock { accounts -> Set<Row>? in
+            guard let history = accounts[account], history.oldestRevision <= oldRevision, oldRevision < newRevision,
+                newRevision <= history.newestRevision
+            else {
                 return nil
             }
-            return Set(history.rows.reversed().prefix(while: { $0.index > old }).compactMap { $0.row as? Row })
+            return Set(history.rows.reversed().prefix(while: { $0.index > oldRevision }).compactMap { $0.row as? Row })
         }
     }
 
     func recordConflict(in account: AccountID, isAccountChange: Bool) {
         update(account) { history in
-            if isAccountChange { history.conflicts.changeCount += 1 } else { history.conflicts.writeCount += 1 }
+            if isAccountChange {
+                history.conflicts.accountChangeCount += 1
+            } else {
+                history.conflicts.resourceWriteCount += 1
+            }
         }
     }
 
     /// Returns the account's conflicts since this node started, regardless of which node proposed the entries.
     package func conflicts(in account: AccountID) -> Conflicts {
-        accounts.withLock { $0[account]?.conflicts ?? Conflicts() }
+        historyByAccount.withLock { $0[account]?.conflicts ?? Conflicts() }
     }
 
     private func update(_ account: AccountID, _ change: (inout History) -> Void) {
-        accounts.withLock { change(&$0[account, default: History()]) }
+        historyByAccount.withLock { change(&$0[account, default: History()]) }
     }
 }

@@ -17,16 +17,17 @@ package struct ChangeIdentities: Equatable, Sendable {
         }
 
         /// Whether the row fits in a log entry, which holds 256 KiB both here and in regions that share the account.
-        package var fitsEntry: Bool { key.count + (content?.count ?? 0) <= 255 << 10 }
+        package var fitsInLogEntry: Bool { key.count + (content?.count ?? 0) <= 255 << 10 }
     }
 
     /// The account's revision as the proposer read it.
-    package var basis: AccessBasis
+    package var basis: AuthorizationRevision
     package var rows: [Row]
-    /// A hint from the proposer to its own node. It is not written to the log.
+    /// Why the change is allowed while a disk is low on space. It is a hint from the proposer to its own node, and is
+    /// not written to the log.
     package var revocation: Revocation?
 
-    package init(basis: AccessBasis, rows: [Row], revocation: Revocation? = nil) {
+    package init(basis: AuthorizationRevision, rows: [Row], revocation: Revocation? = nil) {
         self.basis = basis
         self.rows = rows
         self.revocation = revocation
@@ -46,7 +47,7 @@ package struct ChangeIdentities: Equatable, Sendable {
 /// The revision is the log index of the last change of the account itself, its identities, its root's access keys, or
 /// the keys that it encrypts under. Before release 0.5, changes of the policy or tags of any of its resources count
 /// too.
-package struct AccessBasis: Hashable, Sendable {
+package struct AuthorizationRevision: Hashable, Sendable {
     package var account: AccountID
     package var revision: UInt64
 
@@ -59,13 +60,13 @@ package struct AccessBasis: Hashable, Sendable {
 /// The preconditions under which a write was authorized. `apply` refuses the write if any of them no longer holds.
 package struct Permit: Hashable, Sendable {
     /// The revisions of the caller's account, and of other accounts that took part in the decision.
-    package var accounts: [AccessBasis]
+    package var accountRevisions: [AuthorizationRevision]
     /// A fingerprint of what policy evaluation saw of the written resource, so that changes of other resources cause no
     /// conflict. Nil for a resource that does not exist yet, and before release 0.5.
     package var resourceFingerprint: Digest?
 
-    package init(accounts: [AccessBasis], resourceFingerprint: Digest? = nil) {
-        self.accounts = accounts
+    package init(accountRevisions: [AuthorizationRevision], resourceFingerprint: Digest? = nil) {
+        self.accountRevisions = accountRevisions
         self.resourceFingerprint = resourceFingerprint
     }
 }

@@ -5,12 +5,12 @@ package import LMDB
 extension StateStore {
     /// An account's identity rows, with the contents of those that changed after a revision.
     package struct IdentityRows: Sendable {
-        /// The account's revision, which increases with every identity change. See ``AccessBasis``.
+        /// The account's revision, which increases with every identity change.
         package var revision: UInt64
         /// The applied index of the state that was read; the rows reflect every entry up to it.
         package var appliedIndex: UInt64
         /// Rows that are new or were written again.
-        package var changed: [(key: [UInt8], content: [UInt8])] = []
+        package var changedRows: [(key: [UInt8], content: [UInt8])] = []
         /// The keys of all current rows. A row that is not listed has been deleted.
         package var keys: Set<[UInt8]> = []
     }
@@ -19,15 +19,18 @@ extension StateStore {
     /// - Returns: Nil if there is no such account.
     package func identities(of account: AccountID, after revision: UInt64) throws -> IdentityRows? {
         try environment.read { txn in
-            guard let latestRevision = try accessRevision(of: account, in: txn) else { return nil }
+            guard let latestRevision = try accountRevision(of: account, in: txn) else { return nil }
             var rows = IdentityRows(revision: latestRevision, appliedIndex: try position(in: txn).appliedIndex)
             guard latestRevision != revision else { return rows }
             let prefix = StateKeys.account(account)
             try tables.identities.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
-                let name = key.extracting(droppingFirst: prefix.count).withUnsafeBytes { [UInt8]($0) }
-                rows.keys.insert(name)
-                if let written = keyring.recordRevision(sealed), written <= revision { return .continue }
-                rows.changed.append((name, try keyring.openRecord(sealed, table: tables.identities.name, key: key)))
+                let rowKey = key.extracting(droppingFirst: prefix.count).withUnsafeBytes { [UInt8]($0) }
+                rows.keys.insert(rowKey)
+                if let writtenRevision = keyring.recordRevision(sealed), writtenRevision <= revision {
+                    return .continue
+                }
+                rows.changedRows.append(
+                    (rowKey, try keyring.openRecord(sealed, table: tables.identities.name, key: key)))
                 return .continue
             }
             return rows
@@ -49,17 +52,19 @@ extension StateStore {
     ///   all rows from ``identities(of:after:)``.
     package func identityChanges(of account: AccountID, after revision: UInt64) throws -> IdentityChanges? {
         try environment.read { txn -> IdentityChanges? in
-            guard let newest = try accessRevision(of: account, in: txn),
-                let changed = journal.rows(
-                    AccountJournal.IdentityRow.self, of: account, after: revision, through: newest)
+            guard let latestRevision = try accountRevision(of: account, in: txn),
+                let changedRows = journal.rows(
+                    AccountJournal.IdentityRow.self, of: account, after: revision, through: latestRevision)
             else { return nil }
             var rows: [ChangeIdentities.Row] = []
-            for name in changed.map(\.key) {
-                let key = StateKeys.identity(account: account, name)
+            for rowKey in changedRows.map(\.key) {
+                let key = StateKeys.identity(account: account, rowKey)
                 rows.append(
-                    ChangeIdentities.Row(key: name, content: try open(tables.identities, key: key.span.bytes, in: txn)))
+                    ChangeIdentities.Row(
+                        key: rowKey, content: try open(tables.identities, key: key.span.bytes, in: txn)))
             }
-            return IdentityChanges(revision: newest, appliedIndex: try position(in: txn).appliedIndex, rows: rows)
+            return IdentityChanges(
+                revision: latestRevision, appliedIndex: try position(in: txn).appliedIndex, rows: rows)
         }
     }
 
@@ -72,9 +77,10 @@ extension StateStore {
         }
     }
 
-    /// Returns the account's revision; see ``AccessBasis``. The account's row is rewritten whenever anything in the
-    /// account changes, so this is that row's revision.
-    package func accessRevision(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64?
+    /// Returns the account's revision, which an ``AuthorizationRevision`` is compared with. The account's row is
+    /// rewritten whenever anything in the account changes, so this is that row's revision.
+    package func accountRevision(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> UInt64?
     {
         guard let row = try tables.accounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else { return nil }
         guard let revision = keyring.recordRevision(row) else {

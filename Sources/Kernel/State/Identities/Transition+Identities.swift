@@ -6,19 +6,19 @@ extension Transition {
     /// Refuses a command whose authorization was based on state that has since changed.
     func checkAccess(in txn: borrowing WriteTransaction) throws {
         guard let permit = mutation.permit else { return }
-        // A node that does not know the new level yet sends no resource fingerprint, and account revisions no longer
-        // cover resource changes.
+        // Refuse a permit from before level `v0_5` once the state is at that level: it has no resource fingerprint, and
+        // account revisions no longer cover resource changes.
         if mutation.level < .v0_5, try store.level(in: txn) >= .v0_5 { throw StoreFailure.accessChanged }
-        for basis in permit.accounts { try check(basis, in: txn) }
+        for basis in permit.accountRevisions { try requireCurrent(basis, in: txn) }
         // If the resource no longer exists, the command itself reports that.
-        guard let known = permit.resourceFingerprint,
-            let current = try mutation.command.value.resourceFingerprint(in: self, txn)
+        guard let expectedFingerprint = permit.resourceFingerprint,
+            let currentFingerprint = try mutation.command.value.resourceFingerprint(in: self, txn)
         else { return }
-        guard current == known else { throw StoreFailure.accessChanged }
+        guard currentFingerprint == expectedFingerprint else { throw StoreFailure.accessChanged }
     }
 
-    package func check(_ basis: AccessBasis, in txn: borrowing WriteTransaction) throws {
-        guard let revision = try store.accessRevision(of: basis.account, in: txn) else {
+    package func requireCurrent(_ basis: AuthorizationRevision, in txn: borrowing WriteTransaction) throws {
+        guard let revision = try store.accountRevision(of: basis.account, in: txn) else {
             throw StoreFailure.accountNotFound
         }
         guard revision == basis.revision else {
@@ -29,7 +29,7 @@ extension Transition {
     }
 
     mutating func changeIdentities(_ change: ChangeIdentities, in txn: inout WriteTransaction) throws -> Outcome {
-        try check(change.basis, in: txn)
+        try requireCurrent(change.basis, in: txn)
         if change.rows.contains(where: { ChangeIdentities.isShared($0.key) }) {
             try notifyObservers(.accountWillChange, in: &txn)
         }
@@ -53,14 +53,16 @@ extension Transition {
         try advanceAccountRevision(in: &txn)
     }
 
-    /// Advances the revision of the mutation's account, or of `other`, so that decisions based on an earlier revision
-    /// must be made again.
-    package mutating func advanceAccountRevision(_ other: AccountID? = nil, in txn: inout WriteTransaction) throws {
-        let account = other ?? mutation.account
+    /// Advances the revision of the mutation's account, or of `otherAccount`, so that decisions based on an earlier
+    /// revision must be made again.
+    package mutating func advanceAccountRevision(_ otherAccount: AccountID? = nil, in txn: inout WriteTransaction)
+        throws
+    {
+        let account = otherAccount ?? mutation.account
         guard mutation.level >= .v0_4 else { return }
         let key = StateKeys.account(account)
         guard let record = try store.open(tables.accounts, key: key.span.bytes, in: txn) else { return }
-        if let previous = try store.accessRevision(of: account, in: txn) {
+        if let previous = try store.accountRevision(of: account, in: txn) {
             store.journal.recordRevision(index, after: previous, of: account)
         }
         try seal(tables.accounts, key: key.span.bytes, plaintext: record.span.bytes, in: &txn)

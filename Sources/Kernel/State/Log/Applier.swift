@@ -48,15 +48,15 @@ package final class Applier: Sendable {
     package struct Listener: Sendable {
         /// Called with each mutation's outcome when it is applied. Readers may still have to wait for the commit; see
         /// ``isVisible(_:)``.
-        package var applied: @Sendable (ProposalID, Outcome) -> Void
-        /// Called when ``appliedIndex`` or ``removableIndex`` has grown, at most once until the next ``acknowledge()``.
-        /// Calls are batched unless ``Applier/isAwaited`` is set.
-        package var advanced: @Sendable () -> Void
+        package var onApplied: @Sendable (ProposalID, Outcome) -> Void
+        /// Called when ``appliedIndex`` or ``removableIndex`` has grown, at most once until the next ``acknowledgeProgress()``.
+        /// Calls are batched unless ``Applier/hasWaiter`` is set.
+        package var onProgress: @Sendable () -> Void
         /// Called with the state's hash after every ``Applier/hashInterval``th entry.
-        package var hashed: @Sendable (UInt64, Digest) -> Void
+        package var onStateHash: @Sendable (UInt64, Digest) -> Void
         /// Called with the checksum of all rows after an entry: at each commit, and every few seconds at an entry that
         /// is the same on all nodes.
-        package var checksummed: @Sendable (_ index: UInt64, _ checksum: UInt64, _ isPeriodic: Bool) -> Void = {
+        package var onChecksum: @Sendable (_ index: UInt64, _ checksum: UInt64, _ isPeriodic: Bool) -> Void = {
             _, _, _ in
         }
         /// Called when applying has failed permanently. Returns true if it has handled the cause; otherwise the failure
@@ -64,25 +64,25 @@ package final class Applier: Sendable {
         package var handleFailure: @Sendable (any Error) -> Bool = { _ in false }
 
         package init(
-            applied: @escaping @Sendable (ProposalID, Outcome) -> Void = { _, _ in },
+            onApplied: @escaping @Sendable (ProposalID, Outcome) -> Void = { _, _ in },
             advanced: @escaping @Sendable () -> Void = {},
             hashed: @escaping @Sendable (UInt64, Digest) -> Void = { _, _ in }
         ) {
-            self.applied = applied
-            self.advanced = advanced
-            self.hashed = hashed
+            self.onApplied = onApplied
+            self.onProgress = advanced
+            self.onStateHash = hashed
         }
     }
 
-    /// A snapshot image that replaces the state.
-    struct Image: Sendable {
+    /// A snapshot file that replaces the state.
+    struct SnapshotToInstall: Sendable {
         let path: String
         let completion: @Sendable (SnapshotSummary) -> Void
     }
 
     enum Work: Sendable {
         case entry(Entry)
-        case install(Image)
+        case install(SnapshotToInstall)
     }
 
     /// Nodes compare their state hashes at log indexes that are multiples of this.
@@ -91,18 +91,18 @@ package final class Applier: Sendable {
     private let queue = WorkQueue<Work>(countMax: .max, byteCountMax: .max)
     private let listener: Listener
     private let isNotificationPending = Atomic<Bool>(false)
-    private let isAwaitedStorage = Atomic<Bool>(false)
+    private let hasWaiterStorage = Atomic<Bool>(false)
     private let appliedIndexStorage: Atomic<UInt64>
-    private let accessIndexStorage: Atomic<UInt64>
-    private let accountIndexStorage: Atomic<UInt64>
-    private let policyIndexStorage: Atomic<UInt64>
+    private let permissionChangeIndexStorage: Atomic<UInt64>
+    private let accountChangeIndexStorage: Atomic<UInt64>
+    private let policyChangeIndexStorage: Atomic<UInt64>
     /// The log index of the last mutation that stored access dates.
     private let accessDatesIndex = Atomic<UInt64>(0)
     private let visibility: Visibility
     private let isClosing = Atomic<Bool>(false)
     private let isStalledStorage = Atomic<Bool>(false)
     private let removableIndexStorage: Atomic<UInt64>
-    /// When the thread started its current apply or commit. Nil while it waits for work or installs an image.
+    /// When the thread started its current apply or commit. Nil while it waits for work or installs a snapshot.
     private let busySince = Mutex<ContinuousClock.Instant?>(nil)
     private let isInstallingStorage = Atomic<Bool>(false)
     private let thread = Mutex<WorkerThread?>(nil)
@@ -118,16 +118,16 @@ package final class Applier: Sendable {
     ) {
         self.listener = listener
         appliedIndexStorage = Atomic(appliedIndex)
-        accessIndexStorage = Atomic(appliedIndex)
-        accountIndexStorage = Atomic(appliedIndex)
-        policyIndexStorage = Atomic(appliedIndex)
+        permissionChangeIndexStorage = Atomic(appliedIndex)
+        accountChangeIndexStorage = Atomic(appliedIndex)
+        policyChangeIndexStorage = Atomic(appliedIndex)
         visibility = Visibility(visibleIndex: appliedIndex)
         removableIndexStorage = Atomic(appliedIndex)
         let worker = WorkerThread("apply") { [unowned self] in
             // `unowned` is safe, since `close` joins this thread before the last reference is released.
             do {
                 var loop = ApplyLoop(
-                    stateMachine: stateMachine, lastCommitted: appliedIndex, logger: logger, owner: self)
+                    stateMachine: stateMachine, lastCommittedIndex: appliedIndex, logger: logger, applier: self)
                 try loop.run()
             } catch {
                 if !listener.handleFailure(error) { fatal("the state cannot be written: \(error)") }
@@ -146,24 +146,24 @@ package final class Applier: Sendable {
 
     /// The log index of the last permission change in any account. A read that was authorized before it, and is not
     /// answered yet, is authorized again.
-    package var accessIndex: UInt64 { accessIndexStorage.load(ordering: .acquiring) }
+    package var permissionChangeIndex: UInt64 { permissionChangeIndexStorage.load(ordering: .acquiring) }
 
-    /// Like ``accessIndex``, but only for changes that advanced an account's revision (``AccessBasis``), not for
-    /// changes of single resources.
-    package var accountIndex: UInt64 { accountIndexStorage.load(ordering: .acquiring) }
+    /// The log index of the last permission change that advanced an account's revision. Changes of single resources do
+    /// not count.
+    package var accountChangeIndex: UInt64 { accountChangeIndexStorage.load(ordering: .acquiring) }
 
     /// The log index of the last change of a resource's own policy.
-    package var policyIndex: UInt64 { policyIndexStorage.load(ordering: .acquiring) }
+    package var policyChangeIndex: UInt64 { policyChangeIndexStorage.load(ordering: .acquiring) }
 
-    /// Whether someone waits for ``appliedIndex`` to grow, and so needs prompt notifications. Set it before reading the
-    /// index: then either the read shows the applied entry, or ``Listener/advanced`` is called for it.
-    package var isAwaited: Bool {
-        get { isAwaitedStorage.load(ordering: .sequentiallyConsistent) }
-        set { isAwaitedStorage.store(newValue, ordering: .sequentiallyConsistent) }
+    /// Whether a request waits for ``appliedIndex`` to grow, and so needs prompt notifications. Set it before reading
+    /// the index: then either the read shows the applied entry, or ``Listener/onProgress`` is called for it.
+    package var hasWaiter: Bool {
+        get { hasWaiterStorage.load(ordering: .sequentiallyConsistent) }
+        set { hasWaiterStorage.store(newValue, ordering: .sequentiallyConsistent) }
     }
 
-    /// Re-arms ``Listener/advanced`` for future progress. Call it before reading the indexes.
-    package func acknowledge() { isNotificationPending.store(false, ordering: .sequentiallyConsistent) }
+    /// Re-arms ``Listener/onProgress`` for future progress. Call it before reading the indexes.
+    package func acknowledgeProgress() { isNotificationPending.store(false, ordering: .sequentiallyConsistent) }
 
     /// Whether a full disk prevents the state from being written. No new entries should enter the log meanwhile.
     package var isStalled: Bool { isStalledStorage.load(ordering: .relaxed) }
@@ -172,8 +172,8 @@ package final class Applier: Sendable {
     /// reports no error.
     package var busySeconds: Double { busySince.withLock { $0 }.map { (.now - $0) / .seconds(1) } ?? 0 }
 
-    /// Whether a snapshot image is replacing the state. That may take minutes on a healthy disk, so ``busySeconds``
-    /// excludes it.
+    /// Whether a snapshot is replacing the state. That may take minutes on a healthy disk, so ``busySeconds`` excludes
+    /// it.
     package var isInstalling: Bool { isInstallingStorage.load(ordering: .relaxed) }
 
     /// Queues durable entries. Call it in log order, from a single thread.
@@ -186,14 +186,14 @@ package final class Applier: Sendable {
         }
     }
 
-    /// Replaces the state with that of an image file, after the work that is already queued. Entries that the image
-    /// covers are then skipped.
+    /// Replaces the state with that of a snapshot file, after the work that is already queued. Entries that the
+    /// snapshot covers are then skipped.
     ///
     /// - Parameter completion: Called on the apply thread when the new state is durable. A failure is fatal, since the
-    ///   log has already been reset to the image.
+    ///   log has already been reset to the snapshot.
     package func install(_ path: String, completion: @escaping @Sendable (SnapshotSummary) -> Void) {
-        // After `close` the image is installed at the next start.
-        try? queue.add(.install(Image(path: path, completion: completion)))
+        // After `close` the snapshot is installed at the next start.
+        try? queue.add(.install(SnapshotToInstall(path: path, completion: completion)))
     }
 
     /// Applies and commits what is queued, then ends the thread.
@@ -250,7 +250,7 @@ package final class Applier: Sendable {
 
     /// A handle for cancelling a wait for the next commit.
     package struct Watch: Sendable {
-        fileprivate let number: UInt64?
+        fileprivate let id: UInt64?
     }
 
     /// A read transaction that starts now shows all entries up to this index.
@@ -261,20 +261,20 @@ package final class Applier: Sendable {
     ///
     /// - Parameter index: The value of ``visibleIndex`` from before the query that found nothing.
     package func watch(beyond index: UInt64, _ body: @escaping @Sendable () -> Void) -> Watch {
-        let number = visibility.watch(beyond: index, body)
-        if number == nil { body() }
-        return Watch(number: number)
+        let watchID = visibility.watch(beyond: index, body)
+        if watchID == nil { body() }
+        return Watch(id: watchID)
     }
 
     /// Does nothing if the watch has already fired.
     package func cancel(_ watch: Watch) {
-        if let number = watch.number { visibility.cancel(watch: number) }
+        if let watchID = watch.id { visibility.cancel(watch: watchID) }
     }
 
     // MARK: For the apply thread
 
-    /// Waits for entries; see `WorkQueue.takeAll`.
-    func take(waiting milliseconds: Int?) -> (elements: [Work], isClosed: Bool) {
+    /// Takes all queued work, waiting up to `milliseconds` for some to arrive; without a limit if nil.
+    func takeWork(waiting milliseconds: Int?) -> (elements: [Work], isClosed: Bool) {
         busySince.withLock { $0 = nil }
         defer { recordProgress() }
         return queue.takeAll(waiting: milliseconds)
@@ -289,48 +289,48 @@ package final class Applier: Sendable {
         if let (mutation, effects) = change {
             // Order matters: a reader that sees the permission change must also wait for its commit, or it would cache
             // the old permissions as current.
-            visibility.applied(
+            visibility.recordApplied(
                 index, touching: effects.resource.map { ResourceKey(account: mutation.account, name: $0) },
-                effects.others)
+                effects.otherResources)
             invalidatePermissions(at: index, by: effects, at: mutation.level)
             if effects.commit == .accessDates { accessDatesIndex.store(index, ordering: .sequentiallyConsistent) }
         } else {
-            visibility.applied(index, touching: nil)
+            visibility.recordApplied(index, touching: nil)
         }
         appliedIndexStorage.store(index, ordering: .sequentiallyConsistent)
     }
     /// Invalidates cached permissions. Call it before ``appliedIndex`` advances, since they must not be used after
     /// that.
     func invalidatePermissions(at index: UInt64, by effects: CommandEffects, at level: FeatureLevel) {
-        if effects.rights == .resourcePolicy { policyIndexStorage.store(index, ordering: .releasing) }
-        if effects.changesAccount(at: level) { accountIndexStorage.store(index, ordering: .releasing) }
-        if effects.rights != .unchanged { accessIndexStorage.store(index, ordering: .releasing) }
+        if effects.permissions == .resourcePolicy { policyChangeIndexStorage.store(index, ordering: .releasing) }
+        if effects.changesAccount(at: level) { accountChangeIndexStorage.store(index, ordering: .releasing) }
+        if effects.permissions != .unchanged { permissionChangeIndexStorage.store(index, ordering: .releasing) }
     }
-    /// Invalidates all cached permissions, since an image may change anything. Call it before the commit, so that no
+    /// Invalidates all cached permissions, since a snapshot may change anything. Call it before the commit, so that no
     /// read of the new state uses old permissions.
-    func willShowImage(at index: UInt64) {
-        // This must come first, as in `didApply`.
-        visibility.applied(index, touching: nil)
-        policyIndexStorage.store(index, ordering: .releasing)
-        accountIndexStorage.store(index, ordering: .releasing)
-        accessIndexStorage.store(index, ordering: .releasing)
+    func willCommitSnapshot(at index: UInt64) {
+        // Update the visibility first: a reader that sees the permission change must also wait for its commit.
+        visibility.recordApplied(index, touching: nil)
+        policyChangeIndexStorage.store(index, ordering: .releasing)
+        accountChangeIndexStorage.store(index, ordering: .releasing)
+        permissionChangeIndexStorage.store(index, ordering: .releasing)
     }
-    func notifyApplied(_ mutation: Mutation, _ outcome: Outcome) { listener.applied(mutation.id, outcome) }
-    func notifyHash(_ hash: Digest, at index: UInt64) { listener.hashed(index, hash) }
+    func notifyApplied(_ mutation: Mutation, _ outcome: Outcome) { listener.onApplied(mutation.id, outcome) }
+    func notifyHash(_ hash: Digest, at index: UInt64) { listener.onStateHash(index, hash) }
     func notifyChecksum(_ checksum: UInt64, at index: UInt64, isPeriodic: Bool = false) {
-        listener.checksummed(index, checksum, isPeriodic)
+        listener.onChecksum(index, checksum, isPeriodic)
     }
 
-    func notifyAdvanced() {
-        if !isNotificationPending.exchange(true, ordering: .sequentiallyConsistent) { listener.advanced() }
+    func notifyProgress() {
+        if !isNotificationPending.exchange(true, ordering: .sequentiallyConsistent) { listener.onProgress() }
     }
-    func didCommit() { visibility.committed() }
-    var isCommitWanted: Bool { visibility.isCommitWanted }
+    func didCommit() { visibility.recordCommit() }
+    var isCommitRequested: Bool { visibility.isCommitRequested }
     var isStopRequested: Bool { isClosing.load(ordering: .relaxed) }
     func setRemovableIndex(_ index: UInt64) { removableIndexStorage.store(index, ordering: .relaxed) }
     /// Returns whether the value changed.
     func setStalled(_ isStalled: Bool) -> Bool {
-        if isStalled { visibility.stalled() }
+        if isStalled { visibility.recordStall() }
         return isStalledStorage.exchange(isStalled, ordering: .relaxed) != isStalled
     }
 }

@@ -25,19 +25,19 @@ struct ApplyLoop: ~Copyable {
     private let stateMachine: any ReplicatedStateMachine
     private let schema: Schema
     private let logger: Logger
-    private unowned let owner: Applier
+    private unowned let applier: Applier
 
     private var transaction: WriteTransaction?
     /// Pending audit records that belong to the open transaction but are not written to it yet.
-    private var deferred = DeferredPendingRecords()
-    private var lastCommitted: UInt64
+    private var deferredAuditRecords = DeferredPendingRecords()
+    private var lastCommittedIndex: UInt64
     /// Entries applied since the last progress notification.
     private var entriesSinceNotification = 0
     /// Taken from the queue, not applied yet.
     private var backlog: ArraySlice<Applier.Work> = []
     /// Entries applied since the last commit, to be reapplied if the commit fails. They stay sealed until then, so that
     /// they share memory with the log.
-    private var uncommitted: [Applier.Entry] = []
+    private var uncommittedEntries: [Applier.Entry] = []
     private var uncommittedByteCount = 0
     /// When the first uncommitted entry was applied.
     private var uncommittedSince = ContinuousClock.now
@@ -48,117 +48,119 @@ struct ApplyLoop: ~Copyable {
     private var completion: (@Sendable (Result<Outcome, ProposalFailure>) -> Void)?
     /// Set if the node stops while the disk is full. The remaining entries stay in the log until the next start.
     private var isAbandoned = false
-    private var comparedPeriod: Int64 = 0
+    private var lastComparisonPeriod: Int64 = 0
 
-    init(stateMachine: any ReplicatedStateMachine, lastCommitted: UInt64, logger: Logger, owner: Applier) {
+    init(stateMachine: any ReplicatedStateMachine, lastCommittedIndex: UInt64, logger: Logger, applier: Applier) {
         self.stateMachine = stateMachine
         schema = stateMachine.schema
-        self.lastCommitted = lastCommitted
+        self.lastCommittedIndex = lastCommittedIndex
         self.logger = logger
-        self.owner = owner
+        self.applier = applier
     }
 
     mutating func run() throws {
-        owner.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
+        applier.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommittedIndex)
         while !isAbandoned {
-            let idleTimeout = min(Self.idleMilliseconds.min + uncommitted.count, Self.idleMilliseconds.max)
-            let (works, isClosed) = owner.take(waiting: uncommitted.isEmpty ? nil : idleTimeout)
-            backlog = works[...]
+            let idleTimeout = min(Self.idleMilliseconds.min + uncommittedEntries.count, Self.idleMilliseconds.max)
+            let (workItems, isClosed) = applier.takeWork(waiting: uncommittedEntries.isEmpty ? nil : idleTimeout)
+            backlog = workItems[...]
             while !isAbandoned, let work = backlog.popFirst() {
                 switch work {
                 case .entry(let entry): try apply(entry)
-                case .install(let image): try install(image)
+                case .install(let snapshot): try install(snapshot)
                 }
-                owner.recordProgress()
+                applier.recordProgress()
                 entriesSinceNotification += 1
-                if backlog.isEmpty && owner.isAwaited || entriesSinceNotification >= Self.entriesPerNotification {
+                if backlog.isEmpty && applier.hasWaiter || entriesSinceNotification >= Self.entriesPerNotification {
                     entriesSinceNotification = 0
-                    owner.notifyAdvanced()
+                    applier.notifyProgress()
                 }
-                if uncommitted.count >= Self.entriesPerCommitMax || uncommittedByteCount >= Self.bytesPerCommitMax {
+                if uncommittedEntries.count >= Self.entriesPerCommitMax
+                    || uncommittedByteCount >= Self.bytesPerCommitMax
+                {
                     try commit()
                 }
             }
-            if works.isEmpty || owner.isCommitWanted || .now - uncommittedSince >= Self.transactionAgeMax {
+            if workItems.isEmpty || applier.isCommitRequested || .now - uncommittedSince >= Self.transactionAgeMax {
                 try commit()
             }
-            if isClosed && works.isEmpty { return }
+            if isClosed && workItems.isEmpty { return }
         }
-        // If the remaining work includes an image, it is installed at the next start.
-        try deferUntilSpace(backlog + owner.take(waiting: 0).elements)
+        // If the remaining work includes a snapshot, it is installed at the next start.
+        try deferUntilSpace(backlog + applier.takeWork(waiting: 0).elements)
     }
 
-    private mutating func apply(_ sealed: Applier.Entry) throws {
-        // Skips an entry that is covered by an image installed in the meantime.
-        guard sealed.index > owner.appliedIndex else { return }
-        let entry = try decrypted(sealed)
-        let effects = trackUncommitted(sealed, opened: entry)
+    private mutating func apply(_ sealedEntry: Applier.Entry) throws {
+        // Skips an entry that is covered by a snapshot installed in the meantime.
+        guard sealedEntry.index > applier.appliedIndex else { return }
+        let entry = try decrypted(sealedEntry)
+        let effects = trackUncommitted(sealedEntry, decryptedEntry: entry)
         completion = entry.completion
         if effects.commit == .concurrentWithReads {
             // Reads of single resources continue meanwhile. Readers that must see everything wait for the next commit,
             // which follows this command.
-            owner.didApply(entry.index)
-            owner.notifyAdvanced()
+            applier.didApply(entry.index)
+            applier.notifyProgress()
         }
         var outcome: Outcome?
         var isUncommitted = true
         do {
-            var open = if let open = transaction.take() { open } else { try stateMachine.environment.beginWrite() }
-            outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
+            var txn = if let txn = transaction.take() { txn } else { try stateMachine.environment.beginWrite() }
+            outcome = try stateMachine.apply(entry, in: &txn, deferring: deferredAuditRecords)
             if entry.index % Applier.hashInterval == 0 {
-                owner.notifyHash(try stateMachine.stateHash(in: open), at: entry.index)
+                applier.notifyHash(try stateMachine.stateHash(in: txn), at: entry.index)
             }
             if beginsComparisonPeriod(entry) {
-                try stateMachine.store(deferred, in: &open)
-                owner.notifyChecksum(
-                    stateMachine.environment.contentChecksum(in: open), at: entry.index, isPeriodic: true)
+                try stateMachine.store(deferredAuditRecords, in: &txn)
+                applier.notifyChecksum(
+                    stateMachine.environment.contentChecksum(in: txn), at: entry.index, isPeriodic: true)
             }
-            transaction = consume open
+            transaction = consume txn
         } catch let error as LMDBError {
             // Keeps the decrypted entry: its keys may be destroyed before it is reapplied, and it must still get its
             // own outcome.
-            uncommitted[uncommitted.count - 1].content = entry.content
+            uncommittedEntries[uncommittedEntries.count - 1].content = entry.content
             (outcome, isUncommitted) = try recover(from: error)
         }
         guard isUncommitted else { return }
         if case .mutation(let mutation) = entry.content, let outcome {
-            owner.didApply(entry.index, (mutation, effects))
-            if effects.commit == .beforeAnswer { try commit() }
-            answer(.success(outcome))
-            owner.notifyApplied(mutation, outcome)
+            applier.didApply(entry.index, (mutation, effects))
+            if effects.commit == .beforeResponse { try commit() }
+            completeCurrentEntry(.success(outcome))
+            applier.notifyApplied(mutation, outcome)
         } else {
-            owner.didApply(entry.index)
+            applier.didApply(entry.index)
         }
     }
 
     private mutating func beginsComparisonPeriod(_ entry: Applier.Entry) -> Bool {
         guard case .mutation(let mutation) = entry.content else { return false }
         let period = mutation.at.millisecondsSince1970 / Self.comparisonMilliseconds
-        return exchange(&comparedPeriod, with: max(period, comparedPeriod)) < period
+        return exchange(&lastComparisonPeriod, with: max(period, lastComparisonPeriod)) < period
     }
 
-    private mutating func install(_ image: Applier.Image) throws {
+    private mutating func install(_ snapshot: Applier.SnapshotToInstall) throws {
         try commit()
         guard !isAbandoned else { return }
-        owner.setInstalling(true)
-        let summary = try stateMachine.installFromPeer(snapshot: image.path, willShow: owner.willShowImage)
-        owner.setInstalling(false)
-        lastCommitted = summary.head.header.position.appliedIndex
-        owner.setRemovableIndex(lastCommitted)
-        owner.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
-        owner.didApply(lastCommitted)
-        owner.didCommit()
-        image.completion(summary)
+        applier.setInstalling(true)
+        let summary = try stateMachine.installFromPeer(snapshot: snapshot.path, willShow: applier.willCommitSnapshot)
+        applier.setInstalling(false)
+        lastCommittedIndex = summary.head.header.position.appliedIndex
+        applier.setRemovableIndex(lastCommittedIndex)
+        applier.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommittedIndex)
+        applier.didApply(lastCommittedIndex)
+        applier.didCommit()
+        snapshot.completion(summary)
     }
 
     private mutating func commit() throws {
-        while !uncommitted.isEmpty, !isAbandoned {
+        while !uncommittedEntries.isEmpty, !isAbandoned {
             do {
-                guard var open = transaction.take() else {
+                guard var txn = transaction.take() else {
                     preconditionFailure("what is not committed was applied in an open transaction")
                 }
-                try stateMachine.store(deferred, in: &open)
-                try open.commit()
+                try stateMachine.store(deferredAuditRecords, in: &txn)
+                try txn.commit()
                 didCommit()
             } catch let error as LMDBError {
                 _ = try recover(from: error)
@@ -167,26 +169,28 @@ struct ApplyLoop: ~Copyable {
     }
 
     private mutating func didCommit() {
-        owner.setRemovableIndex(lastCommitted)
-        if let last = uncommitted.last { lastCommitted = last.index }
-        owner.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommitted)
+        applier.setRemovableIndex(lastCommittedIndex)
+        if let last = uncommittedEntries.last { lastCommittedIndex = last.index }
+        applier.notifyChecksum(stateMachine.environment.contentChecksum, at: lastCommittedIndex)
         // A sync error is ignored here, since the next write then fails too.
-        if needsSync, (try? stateMachine.environment.synchronize()) != nil { owner.setRemovableIndex(lastCommitted) }
+        if needsSync, (try? stateMachine.environment.synchronize()) != nil {
+            applier.setRemovableIndex(lastCommittedIndex)
+        }
         needsSync = false
-        uncommitted.removeAll(keepingCapacity: true)
+        uncommittedEntries.removeAll(keepingCapacity: true)
         uncommittedByteCount = 0
-        owner.didCommit()
-        owner.notifyAdvanced()
+        applier.didCommit()
+        applier.notifyProgress()
     }
 
-    private mutating func answer(_ result: Result<Outcome, ProposalFailure>) {
+    private mutating func completeCurrentEntry(_ result: Result<Outcome, ProposalFailure>) {
         completion?(result)
         completion = nil
     }
 
-    private func decrypted(_ sealed: Applier.Entry) throws -> Applier.Entry {
-        guard case .sealed(let bytes) = sealed.content else { return sealed }
-        var entry = sealed
+    private func decrypted(_ sealedEntry: Applier.Entry) throws -> Applier.Entry {
+        guard case .sealed(let bytes) = sealedEntry.content else { return sealedEntry }
+        var entry = sealedEntry
         do { entry.content = .mutation(try stateMachine.openMutation(bytes)) } catch is RetiredEntry {
             entry.content = .noop
         }
@@ -197,13 +201,13 @@ struct ApplyLoop: ~Copyable {
     ///
     /// - Returns: The effects of the entry's command.
     @discardableResult
-    private mutating func trackUncommitted(_ entry: Applier.Entry, opened: Applier.Entry) -> CommandEffects {
-        var durable = entry
-        durable.completion = nil
-        if uncommitted.isEmpty { uncommittedSince = .now }
-        uncommitted.append(durable)
+    private mutating func trackUncommitted(_ entry: Applier.Entry, decryptedEntry: Applier.Entry) -> CommandEffects {
+        var retainedEntry = entry
+        retainedEntry.completion = nil
+        if uncommittedEntries.isEmpty { uncommittedSince = .now }
+        uncommittedEntries.append(retainedEntry)
         uncommittedByteCount += entry.byteCount
-        guard case .mutation(let mutation) = opened.content else { return .none }
+        guard case .mutation(let mutation) = decryptedEntry.content else { return .none }
         let effects = mutation.command.value.effects(in: schema)
         if effects.commit == .withSync { needsSync = true }
         return effects
@@ -211,10 +215,10 @@ struct ApplyLoop: ~Copyable {
 
     /// Keeps entries to apply once the disk has space. Their callers, and the current entry's, get `outcomeUnknown`
     /// instead of waiting.
-    private mutating func deferUntilSpace(_ works: ArraySlice<Applier.Work>) throws {
-        answer(.failure(.outcomeUnknown))
-        for case .entry(let entry) in works where entry.index > owner.appliedIndex {
-            trackUncommitted(entry, opened: try decrypted(entry))
+    private mutating func deferUntilSpace(_ workItems: ArraySlice<Applier.Work>) throws {
+        completeCurrentEntry(.failure(.outcomeUnknown))
+        for case .entry(let entry) in workItems where entry.index > applier.appliedIndex {
+            trackUncommitted(entry, decryptedEntry: try decrypted(entry))
             entry.completion?(.failure(.outcomeUnknown))
         }
     }
@@ -228,8 +232,8 @@ struct ApplyLoop: ~Copyable {
     /// - Returns: The outcome of the last entry, if it has one, and whether that entry is still uncommitted. After a
     ///   stall on a full disk, `isUncommitted` is false: everything is then committed, or abandoned because the node is
     ///   stopping.
-    private mutating func recover(from first: LMDBError) throws -> (outcome: Outcome?, isUncommitted: Bool) {
-        var error = first
+    private mutating func recover(from initialError: LMDBError) throws -> (outcome: Outcome?, isUncommitted: Bool) {
+        var error = initialError
         var hasStalled = false
         while true {
             switch error.code {
@@ -246,51 +250,53 @@ struct ApplyLoop: ~Copyable {
                 let outcomes = try reapplyUncommitted()
                 guard hasStalled else { return (outcomes.last?.outcome, true) }
                 try commitAfterStall()
-                for (mutation, outcome) in outcomes { owner.notifyApplied(mutation, outcome) }
+                for (mutation, outcome) in outcomes { applier.notifyApplied(mutation, outcome) }
                 return (nil, false)
-            } catch let next as LMDBError {
-                error = next
+            } catch let nextError as LMDBError {
+                error = nextError
             }
         }
     }
 
     private mutating func reapplyUncommitted() throws -> [(mutation: Mutation, outcome: Outcome)] {
         var outcomes: [(Mutation, Outcome)] = []
-        for position in uncommitted.indices { uncommitted[position] = try decrypted(uncommitted[position]) }
-        var open = try stateMachine.environment.beginWrite()
-        deferred = DeferredPendingRecords()
-        for entry in uncommitted {
-            let outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
+        for position in uncommittedEntries.indices {
+            uncommittedEntries[position] = try decrypted(uncommittedEntries[position])
+        }
+        var txn = try stateMachine.environment.beginWrite()
+        deferredAuditRecords = DeferredPendingRecords()
+        for entry in uncommittedEntries {
+            let outcome = try stateMachine.apply(entry, in: &txn, deferring: deferredAuditRecords)
             if case .mutation(let mutation) = entry.content, let outcome { outcomes.append((mutation, outcome)) }
         }
-        try stateMachine.store(deferred, in: &open)
-        transaction = consume open
+        try stateMachine.store(deferredAuditRecords, in: &txn)
+        transaction = consume txn
         return outcomes
     }
 
     private mutating func waitForSpace() throws {
-        if owner.setStalled(true) {
+        if applier.setStalled(true) {
             logger.warning("the disk is full: the state waits for space, new writes are refused")
         }
-        let works = backlog + owner.take(waiting: Self.retryMilliseconds).elements
-        // An image, and all work after it, stays in the backlog.
-        let end = works.firstIndex { if case .install = $0 { true } else { false } } ?? works.endIndex
-        try deferUntilSpace(works[..<end])
-        backlog = works[end...]
-        isAbandoned = owner.isStopRequested
+        let workItems = backlog + applier.takeWork(waiting: Self.retryMilliseconds).elements
+        // A snapshot, and all work after it, stays in the backlog.
+        let end = workItems.firstIndex { if case .install = $0 { true } else { false } } ?? workItems.endIndex
+        try deferUntilSpace(workItems[..<end])
+        backlog = workItems[end...]
+        isAbandoned = applier.isStopRequested
     }
 
     /// Commits immediately, so that the stall ends only once the disk has really accepted the data.
     private mutating func commitAfterStall() throws(LMDBError) {
-        guard let open = transaction.take() else { preconditionFailure("a transaction was opened a line above") }
-        try open.commit()
-        for entry in uncommitted where entry.index > owner.appliedIndex {
+        guard let txn = transaction.take() else { preconditionFailure("a transaction was opened a line above") }
+        try txn.commit()
+        for entry in uncommittedEntries where entry.index > applier.appliedIndex {
             guard case .mutation(let mutation) = entry.content else { continue }
-            owner.invalidatePermissions(
+            applier.invalidatePermissions(
                 at: entry.index, by: mutation.command.value.effects(in: schema), at: mutation.level)
         }
-        if let last = uncommitted.last { owner.didApply(last.index) }
+        if let last = uncommittedEntries.last { applier.didApply(last.index) }
         didCommit()
-        if owner.setStalled(false) { logger.notice("the disk has room again: the state is written") }
+        if applier.setStalled(false) { logger.notice("the disk has room again: the state is written") }
     }
 }

@@ -78,8 +78,8 @@ extension StateStore: ReplicatedStateMachine {
 
     package func openMutation(_ sealed: [UInt8]) throws -> Mutation {
         var encoded: [UInt8] = []
-        applyBuffers.withLock { swap(&encoded, &$0.entry) }
-        defer { applyBuffers.withLock { swap(&encoded, &$0.entry) } }
+        applyBuffers.withLock { swap(&encoded, &$0.decryptedEntry) }
+        defer { applyBuffers.withLock { swap(&encoded, &$0.decryptedEntry) } }
         let term: UInt32
         do throws(KeyringError) {
             term = try keyring.openLogEntry(sealed.span.bytes, into: &encoded)

@@ -10,20 +10,20 @@ package struct ReserveAllowance: Sendable {
     /// A node with less free space proposes nothing at all, since it could not apply the entry.
     package static let freeByteCountMin = 8 << 20
 
-    private var used: [Revocation: Int] = [:]
-    private var usedByAccount: [Revocation: [AccountID: Int]] = [:]
+    private var usedBytes: [Revocation: Int] = [:]
+    private var usedBytesByAccount: [Revocation: [AccountID: Int]] = [:]
 
     package init() {}
 
     /// - Returns: Whether enough allowance was left. If not, none is used.
-    package mutating func take(entryByteCount: Int, for kind: Revocation, of account: AccountID) -> Bool {
+    package mutating func tryCharge(entryByteCount: Int, for kind: Revocation, of account: AccountID) -> Bool {
         guard kind != .pairedLink else { return true }
         let cost = entryByteCount + Self.overheadByteCount
-        let total = (used[kind] ?? 0) + cost
-        let own = (usedByAccount[kind]?[account] ?? 0) + cost
-        guard total <= Self.byteCountMax, own <= Self.accountByteCountMax else { return false }
-        used[kind] = total
-        usedByAccount[kind, default: [:]][account] = own
+        let total = (usedBytes[kind] ?? 0) + cost
+        let accountTotal = (usedBytesByAccount[kind]?[account] ?? 0) + cost
+        guard total <= Self.byteCountMax, accountTotal <= Self.accountByteCountMax else { return false }
+        usedBytes[kind] = total
+        usedBytesByAccount[kind, default: [:]][account] = accountTotal
         return true
     }
 }

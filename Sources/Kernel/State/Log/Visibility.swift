@@ -16,12 +16,12 @@ final class Visibility: Sendable {
     private struct State {
         /// Hashes of the resources that have changed since the last commit. A collision only makes a reader wait
         /// needlessly.
-        var touched: Set<Int> = []
+        var changedResourceHashes: Set<Int> = []
         var appliedIndex: UInt64 = 0
         var waiters: [PendingRead] = []
-        /// Callbacks for the next commit, whatever it contains, by watch number.
+        /// Callbacks for the next commit, whatever it contains, by watch ID.
         var watchers: [UInt64: Waiter] = [:]
-        var nextWatch: UInt64 = 1
+        var nextWatchID: UInt64 = 1
         /// When a commit last woke watchers.
         var watchersWokenAt: ContinuousClock.Instant?
         /// Whether a full disk is blocking the next commit.
@@ -53,39 +53,39 @@ final class Visibility: Sendable {
 
     /// Records that the mutation at `index` has been applied and is about to be acknowledged.
     ///
-    /// - Parameter others: Resources that it changed in addition to `resource`.
-    func applied(_ index: UInt64, touching resource: ResourceKey?, _ others: [ResourceKey] = []) {
+    /// - Parameter otherResources: Resources that it changed in addition to `resource`.
+    func recordApplied(_ index: UInt64, touching resource: ResourceKey?, _ otherResources: [ResourceKey] = []) {
         state.withLock {
             $0.appliedIndex = index
-            if let resource { touch(resource, in: &$0) }
-            for resource in others { touch(resource, in: &$0) }
+            if let resource { markChanged(resource, in: &$0) }
+            for resource in otherResources { markChanged(resource, in: &$0) }
             hasUncommittedChanges.store(true, ordering: .sequentiallyConsistent)
         }
     }
 
-    private func touch(_ resource: ResourceKey, in state: inout State) {
+    private func markChanged(_ resource: ResourceKey, in state: inout State) {
         let hash = resource.hashValue
-        state.touched.insert(hash)
+        state.changedResourceHashes.insert(hash)
         slots[hash & (Self.slotCount - 1)].store(state.appliedIndex, ordering: .sequentiallyConsistent)
     }
 
     /// Records that everything applied so far is committed, and wakes all waiters and watchers.
-    func committed() {
+    func recordCommit() {
         let ready = state.withLock { state in
             visibleIndexStorage.store(state.appliedIndex, ordering: .sequentiallyConsistent)
-            state.touched.removeAll(keepingCapacity: state.touched.count < Self.slotCount)
+            state.changedResourceHashes.removeAll(keepingCapacity: state.changedResourceHashes.count < Self.slotCount)
             hasUncommittedChanges.store(false, ordering: .sequentiallyConsistent)
             state.isStalled = false
             if !state.watchers.isEmpty { state.watchersWokenAt = .now }
             return (waiters: exchange(&state.waiters, with: []), watchers: exchange(&state.watchers, with: [:]))
         }
-        for waiting in ready.waiters { waiting.waiter() }
+        for pendingRead in ready.waiters { pendingRead.waiter() }
         for watcher in ready.watchers.values { watcher() }
     }
 
     /// Records that the next commit is waiting for disk space, and releases the waiters that have an `onStall`
     /// callback.
-    func stalled() {
+    func recordStall() {
         let stallCallbacks = state.withLock { state in
             state.isStalled = true
             defer { state.waiters.removeAll { $0.onStall != nil } }
@@ -98,7 +98,7 @@ final class Visibility: Sendable {
     var visibleIndex: UInt64 { visibleIndexStorage.load(ordering: .sequentiallyConsistent) }
 
     /// Whether a reader waits for a commit, or a watcher has waited long enough.
-    var isCommitWanted: Bool {
+    var isCommitRequested: Bool {
         state.withLock { state in
             !state.waiters.isEmpty
                 || !state.watchers.isEmpty && state.watchersWokenAt.map { $0 + Self.watchInterval <= .now } ?? true
@@ -107,17 +107,17 @@ final class Visibility: Sendable {
 
     /// Registers `watcher` for the next commit.
     ///
-    /// - Returns: The watch number; nil, without registering, if readers already see entries after `index`.
+    /// - Returns: The watch ID; nil, without registering, if readers already see entries after `index`.
     func watch(beyond index: UInt64, _ watcher: @escaping Waiter) -> UInt64? {
         state.withLock { state in
             guard visibleIndex <= index else { return nil }
-            defer { state.nextWatch += 1 }
-            state.watchers[state.nextWatch] = watcher
-            return state.nextWatch
+            defer { state.nextWatchID += 1 }
+            state.watchers[state.nextWatchID] = watcher
+            return state.nextWatchID
         }
     }
 
-    func cancel(watch number: UInt64) { _ = state.withLock { $0.watchers.removeValue(forKey: number) } }
+    func cancel(watch watchID: UInt64) { _ = state.withLock { $0.watchers.removeValue(forKey: watchID) } }
 
     /// Whether a transaction that starts now shows every acknowledged change of `resource`, or of all resources if it
     /// is nil.
@@ -157,7 +157,7 @@ final class Visibility: Sendable {
 
     /// - Parameter hash: A resource's hash; nil to check for any change.
     private func isPending(_ hash: Int?, in state: State) -> Bool {
-        if let hash { return state.touched.contains(hash) }
+        if let hash { return state.changedResourceHashes.contains(hash) }
         return state.appliedIndex > visibleIndex
     }
 }

@@ -40,8 +40,8 @@ package protocol StateCommand: TaggedValue {
     /// command was not refused.
     func recordSystemEvents(of outcome: Outcome, in transition: inout Transition)
 
-    /// Adds the command's result to the audit record of its call. `apply` stores these fields too, so the rules of
-    /// ``FeatureLevel`` apply to them.
+    /// Adds the command's result to the audit record of its call. `apply` stores these fields in the state too, so
+    /// changing them requires a new ``FeatureLevel``.
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields)
 }
 

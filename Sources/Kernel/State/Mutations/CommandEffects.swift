@@ -4,19 +4,19 @@ package struct CommandEffects: Equatable, Sendable {
     package enum PermissionChange: Sendable {
         case unchanged
         /// An attribute of one resource that policies can test, such as its tags.
-        case ofResource
-        /// The policy of a resource; see ``Applier/policyIndex``.
+        case resourceAttributes
+        /// The policy of a resource.
         case resourcePolicy
-        /// The account's revision advances; see ``AccessBasis``.
-        case ofAccount
+        /// The account's revision advances, which invalidates every decision that was based on it.
+        case accountRevision
     }
 
     package enum CommitMode: Sendable {
         /// Committed on the applier's normal schedule, or when a reader waits.
-        case whenDue
+        case batched
         /// The command is answered only after its commit. Used for data that is read without waiting, such as access
         /// keys, so that a new key works immediately and a revoked one fails immediately.
-        case beforeAnswer
+        case beforeResponse
         /// The commit is synced: the cluster waits until every node has the command in a state that survives any crash.
         case withSync
         /// The command is slow, and does not change the result of any single-resource read, so those reads do not wait
@@ -28,29 +28,29 @@ package struct CommandEffects: Equatable, Sendable {
     }
 
     let resource: String?
-    let others: [ResourceKey]
-    let rights: PermissionChange
+    let otherResources: [ResourceKey]
+    let permissions: PermissionChange
     let commit: CommitMode
 
     /// - Parameters:
     ///   - resource: The name of the resource, in the mutation's account, whose readers wait until the command is
     ///     committed.
-    ///   - others: More such resources, of any account.
-    package init(resource: String?, others: [ResourceKey], rights: PermissionChange, commit: CommitMode) {
+    ///   - otherResources: More such resources, of any account.
+    package init(resource: String?, otherResources: [ResourceKey], permissions: PermissionChange, commit: CommitMode) {
         self.resource = resource
-        self.others = others
-        self.rights = rights
+        self.otherResources = otherResources
+        self.permissions = permissions
         self.commit = commit
     }
 
     /// The effects of a command that changes no permissions, and nothing that a reader of a single resource would see.
     package static var none: CommandEffects {
-        CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .whenDue)
+        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
     }
 
     /// Whether the account's revision may advance. Before release 0.5, every permission change advanced it.
     func changesAccount(at level: FeatureLevel) -> Bool {
-        rights == .ofAccount || level < .v0_5 && rights != .unchanged
+        permissions == .accountRevision || level < .v0_5 && permissions != .unchanged
     }
 }
 

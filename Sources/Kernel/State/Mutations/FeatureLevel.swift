@@ -36,7 +36,7 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     static let v0_4 = Self(rawValue: 3)
     /// Secrets are rotated and have replicas in other regions, the cluster saves snapshots automatically, and
     /// Kubernetes pods join automatically. A write carries a fingerprint of its secret as it was authorized, and a
-    /// session names the key that started it. Audit trails are anchored.
+    /// session names the key that started it. The head of each audit trail is stored in the state.
     package static let v0_5 = Self(rawValue: 4)
     /// Accounts have KMS keys of their own, and secrets have replicas in other accounts. The cluster's keys are
     /// rotated, and have several seals.
@@ -60,12 +60,14 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package var release: String? { Self.releases.indices.contains(Int(rawValue)) ? Self.releases[Int(rawValue)] : nil }
 
     /// Whether the given release, such as "0.2.0", supports the level.
-    package func isKnown(to version: String) -> Bool { release.map { !Self.isVersion(version, before: $0) } ?? false }
+    package func isSupported(to version: String) -> Bool {
+        release.map { !Self.isVersion(version, before: $0) } ?? false
+    }
 
     /// Compares versions numerically. As text, "0.10.0" would sort before "0.9.0".
-    package static func isVersion(_ version: String, before other: String) -> Bool {
+    package static func isVersion(_ version: String, before otherVersion: String) -> Bool {
         func numbers(_ version: String) -> [Int] { version.split(separator: ".").map { Int($0) ?? 0 } }
-        return numbers(version).lexicographicallyPrecedes(numbers(other))
+        return numbers(version).lexicographicallyPrecedes(numbers(otherVersion))
     }
 
     // MARK: Formats

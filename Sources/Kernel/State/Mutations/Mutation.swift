@@ -27,7 +27,7 @@ package struct Mutation: Equatable, Sendable {
     /// effect.
     package var keyTerm: UInt32
     /// The proposer's applied index when it first proposed the mutation; a retry carries the same value. `apply`
-    /// refuses a mutation that is more than ``StateLimits/proposalsRemembered`` entries past this index, so a retry is
+    /// refuses a mutation that is more than ``StateLimits/deduplicationEntryCount`` entries past this index, so a retry is
     /// either recognised or refused, however late it arrives. 0 sets no bound, for a log in which nothing is ever
     /// proposed twice.
     package var basis: UInt64
@@ -39,7 +39,7 @@ package struct Mutation: Equatable, Sendable {
     package var permit: Permit?
     /// The node that must write the mutation's audit records. Nil if a running node without an audit trail proposed it,
     /// and before release 0.5.
-    package var origin: Origin?
+    package var origin: MutationOrigin?
     package var command: Command
 
     package init(

@@ -14,13 +14,13 @@ extension Mutation {
     private static let formatWithLevel: UInt8 = 3
     private static let formatWithAccounts: UInt8 = 4
     private static let formatWithPermit: UInt8 = 5
-    private static let originMark: UInt8 = 6
+    private static let originPrefix: UInt8 = 6
 
     /// Returns the plaintext that the log encrypts.
     package func encode() -> [UInt8] {
         var writer = [UInt8](capacity: origin == nil ? 768 : 1_280)
         if let origin, level >= .v0_5 {
-            writer.write(Self.originMark)
+            writer.write(Self.originPrefix)
             origin.write(to: &writer)
         }
         writer.write(format)
@@ -32,7 +32,7 @@ extension Mutation {
         if basis > 0 || level > .v0_1 { writer.write(basis) }
         if level > .v0_1 { writer.write(level.rawValue) }
         if let permit, level >= .v0_4 {
-            writer.write(list: permit.accounts) { $0.write($1) }
+            writer.write(list: permit.accountRevisions) { $0.write($1) }
             if level >= .v0_5 { writer.write(optional: permit.resourceFingerprint) { $0.write($1) } }
         }
         command.value.write(to: &writer)
@@ -50,7 +50,7 @@ extension Mutation {
     package init(decoding bytes: RawSpan, schema: Schema) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             var format = try reader.number(UInt8.self)
-            let origin = format == Self.originMark ? try Origin.read(from: &reader) : nil
+            let origin = format == Self.originPrefix ? try MutationOrigin.read(from: &reader) : nil
             if origin != nil { format = try reader.number() }
             guard (Self.formatWithoutBasis...Self.formatWithPermit).contains(format) else { throw .unknownValue }
             var mutation = Mutation(
@@ -75,7 +75,7 @@ extension Mutation {
 }
 
 extension ByteWriter {
-    package mutating func write(_ basis: AccessBasis) {
+    package mutating func write(_ basis: AuthorizationRevision) {
         write(basis.account)
         write(basis.revision)
     }
@@ -96,16 +96,16 @@ extension ByteReader {
     }
 
     fileprivate mutating func permit(at level: FeatureLevel) throws(DecodingFailure) -> Permit {
-        let accounts = try list(max: StateLimits.accessBasesMax) { reader throws(DecodingFailure) in
+        let accounts = try list(max: StateLimits.permitAccountsMax) { reader throws(DecodingFailure) in
             try reader.accessBasis()
         }
-        guard level >= .v0_5 else { return Permit(accounts: accounts) }
+        guard level >= .v0_5 else { return Permit(accountRevisions: accounts) }
         return Permit(
-            accounts: accounts,
+            accountRevisions: accounts,
             resourceFingerprint: try optional { reader throws(DecodingFailure) in try reader.digest() })
     }
 
-    package mutating func accessBasis() throws(DecodingFailure) -> AccessBasis {
-        AccessBasis(account: try account(), revision: try number())
+    package mutating func accessBasis() throws(DecodingFailure) -> AuthorizationRevision {
+        AuthorizationRevision(account: try account(), revision: try number())
     }
 }

@@ -8,7 +8,7 @@ package enum Outcome: Equatable, Sendable {
     case done
     /// The ID of a node that is now a member of the cluster.
     case node(NodeID)
-    /// A capability's own result.
+    /// A result whose type a capability defines.
     case answer(any StateAnswer)
     /// The command was refused, and nothing changed.
     case failed(StoreFailure)
@@ -34,7 +34,7 @@ extension Outcome {
         case node = 6
     }
 
-    static let ownTags = Tag.allCases.map { Int($0.rawValue) }
+    static let kernelTags = Tag.allCases.map { Int($0.rawValue) }
 
     /// Encodes the outcome for a CLI command that proposed the mutation through a running node.
     package func encode() -> [UInt8] {

@@ -13,14 +13,14 @@ package enum StoreFailure: Error, Equatable, Sendable {
     /// and it is no longer known whether it was executed earlier.
     case expired
     case cluster(ClusterFailure)
-    /// A capability's own refusal.
+    /// A refusal whose type a capability defines.
     case refusal(any StateRefusal)
 
     package static func == (a: StoreFailure, b: StoreFailure) -> Bool {
         switch (a, b) {
         case (.cluster(let a), .cluster(let b)): a == b
         case (.refusal(let a), .refusal(let b)): a.isEqual(to: b)
-        default: a.ownTag == b.ownTag
+        default: a.kernelTag == b.kernelTag
         }
     }
 }
@@ -30,7 +30,7 @@ extension StoreFailure: CustomStringConvertible {
         switch self {
         case .cluster(let failure): "cluster(\(String(reflecting: failure)))"
         case .refusal(let refusal): "\(refusal)"
-        default: ownTag.map { "\($0)" } ?? ""
+        default: kernelTag.map { "\($0)" } ?? ""
         }
     }
 }
@@ -49,10 +49,10 @@ extension StoreFailure {
         case accessChanged = 23
     }
 
-    static let ownTags =
+    static let kernelTags =
         Tag.allCases.map { Int($0.rawValue) } + ClusterFailure.tags.map { Int(Tag.cluster.rawValue) << 8 | $0 }
 
-    private var ownTag: Tag? {
+    private var kernelTag: Tag? {
         switch self {
         case .accountNotFound: .accountNotFound
         case .accountAlreadyExists: .accountAlreadyExists
@@ -65,14 +65,15 @@ extension StoreFailure {
     }
 
     func write(to bytes: inout [UInt8]) {
-        if let ownTag { bytes.write(ownTag.rawValue) }
+        if let kernelTag { bytes.write(kernelTag.rawValue) }
         if case .cluster(let failure) = self { bytes.write(failure) }
         if case .refusal(let refusal) = self { refusal.write(to: &bytes) }
     }
 
     init(from reader: inout ByteReader, schema: Schema) throws(DecodingFailure) {
         var lookahead = reader
-        if let tag = (try? lookahead.number(UInt16.self)).map(Int.init), tag > 255, schema.refusalDecoders.has(tag) {
+        if let tag = (try? lookahead.number(UInt16.self)).map(Int.init), tag > 255, schema.refusalDecoders.contains(tag)
+        {
             reader = lookahead
             self = .refusal(try schema.refusalDecoders.read(tag, from: &reader))
             return

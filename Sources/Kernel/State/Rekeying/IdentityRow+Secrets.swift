@@ -26,12 +26,14 @@ extension ChangeIdentities.Row {
 
     /// Replaces the Base64 text of each wrapped secret and no other byte, so that the result does not depend on a JSON
     /// encoder.
-    mutating func replaceSecrets(_ replace: (_ id: String, _ wrapped: [UInt8]) throws -> [UInt8]) throws {
+    mutating func replaceSecrets(_ transform: (_ id: String, _ wrapped: [UInt8]) throws -> [UInt8]) throws {
         for key in try accessKeys() {
-            let old = [UInt8](key.wrappedSecret.base64EncodedData())
-            guard let range = content?.firstRange(of: old) else { throw StoreError.corrupted(table: "identities") }
+            let oldBase64 = [UInt8](key.wrappedSecret.base64EncodedData())
+            guard let range = content?.firstRange(of: oldBase64) else {
+                throw StoreError.corrupted(table: "identities")
+            }
             content?.replaceSubrange(
-                range, with: Data(try replace(key.id, [UInt8](key.wrappedSecret))).base64EncodedData())
+                range, with: Data(try transform(key.id, [UInt8](key.wrappedSecret))).base64EncodedData())
         }
     }
 }

@@ -20,26 +20,26 @@ extension RekeyCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .request, .reserve, .sweep, .advance: .v0_6
+        case .requestRotation, .reserveKeyTerm, .sweep, .advancePhase: .v0_6
         case .requestWithSessionKey: .v0_9
         }
     }
 
     /// Invalidates cached permissions whenever the keys that verify requests, or their wrapping, may change.
     package func effects(in schema: Schema) -> CommandEffects {
-        let (rights, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
+        let (permissions, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {
-            case .request, .requestWithSessionKey: (.unchanged, .whenDue)
-            case .reserve: (.unchanged, .withSync)
-            case .advance: (.ofAccount, .withSync)
-            case .sweep(let table) where table == .accounts: (.ofAccount, .beforeAnswer)
+            case .requestRotation, .requestWithSessionKey: (.unchanged, .batched)
+            case .reserveKeyTerm: (.unchanged, .withSync)
+            case .advancePhase: (.accountRevision, .withSync)
+            case .sweep(let table) where table == .accounts: (.accountRevision, .beforeResponse)
             case .sweep(let table):
                 (
                     .unchanged,
-                    schema.sweep(of: table)?.rule.allowsConcurrentReads == true ? .concurrentWithReads : .whenDue
+                    schema.sweep(of: table)?.rule.allowsConcurrentReads == true ? .concurrentWithReads : .batched
                 )
             }
-        return CommandEffects(resource: nil, others: [], rights: rights, commit: commit)
+        return CommandEffects(resource: nil, otherResources: [], permissions: permissions, commit: commit)
     }
 
     package var revocation: Revocation? { nil }

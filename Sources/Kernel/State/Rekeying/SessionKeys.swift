@@ -11,7 +11,7 @@ package struct SessionKeys: Equatable, Sendable {
     package struct Key: Equatable, Sendable {
         /// The number by which tokens refer to the key.
         package var number: UInt32
-        /// See `Keyring.sessionKey(seed:)`.
+        /// The input from which `Keyring.sessionKey(seed:)` derives the signing key.
         package var seed: [UInt8]
     }
 
@@ -23,7 +23,7 @@ package struct SessionKeys: Equatable, Sendable {
     }
 
     /// An operator's request for a new key.
-    struct Request: Equatable, Sendable {
+    struct NewKeyRequest: Equatable, Sendable {
         /// The newest key term when the request was made. Its keys may be in a snapshot, so only a later term fulfils
         /// the request.
         var afterTerm: UInt32
@@ -33,27 +33,28 @@ package struct SessionKeys: Equatable, Sendable {
     /// The maximum session duration, which is that of GetSessionToken.
     package static let sessionSecondsMax: Int64 = 129_600
     /// Allows for nodes that learn of a new key late, and for clock skew.
-    private static let slackMilliseconds: Int64 = 300_000
+    private static let graceMilliseconds: Int64 = 300_000
 
     package var current = Key(number: 1, seed: Keyring.firstSessionSeed)
     /// The upcoming key. It already verifies, but signs only once every node knows it, so that no node rejects a token
     /// that another has just issued.
     package var next: Key?
     package var retired: [RetiredKey] = []
-    var request: Request?
+    var pendingRequest: NewKeyRequest?
 
     /// Records a request for a new key. A request to end all sessions stays in force until it is fulfilled, regardless
     /// of later requests.
     mutating func requestNewKey(afterTerm term: UInt32, endsSessions: Bool) {
-        request = Request(afterTerm: term, endsSessions: endsSessions || request?.endsSessions == true)
+        pendingRequest = NewKeyRequest(
+            afterTerm: term, endsSessions: endsSessions || pendingRequest?.endsSessions == true)
     }
 
     /// Fulfils a pending request. Called once every node has the keys of `term`, from which `seed` is derived.
-    mutating func introduce(seed: [UInt8], of term: UInt32) {
-        guard let request, term > request.afterTerm else { return }
+    mutating func introduceKey(seed: [UInt8], of term: UInt32) {
+        guard let pendingRequest, term > pendingRequest.afterTerm else { return }
         let key = Key(number: current.number + 1, seed: seed)
-        self.request = nil
-        if request.endsSessions {
+        self.pendingRequest = nil
+        if pendingRequest.endsSessions {
             current = key
             retired = []
         } else {
@@ -62,10 +63,10 @@ package struct SessionKeys: Equatable, Sendable {
     }
 
     /// Starts signing with ``next``. Called once every node knows it.
-    mutating func switchToNext(at now: Timestamp) {
+    mutating func switchToNextKey(at now: Timestamp) {
         guard let key = next else { return }
         retired.removeAll { $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) < now }
-        retired.append(RetiredKey(key: current, signedUntil: now.adding(milliseconds: Self.slackMilliseconds)))
+        retired.append(RetiredKey(key: current, signedUntil: now.adding(milliseconds: Self.graceMilliseconds)))
         current = key
         next = nil
     }
@@ -84,7 +85,7 @@ extension SessionKeys {
             $0.write(sessionKey: $1.key)
             $0.write($1.signedUntil)
         }
-        writer.write(optional: request) {
+        writer.write(optional: pendingRequest) {
             $0.write($1.afterTerm)
             $0.write($1.endsSessions)
         }
@@ -100,7 +101,7 @@ extension SessionKeys {
                 RetiredKey(key: try reader.sessionKey(), signedUntil: try reader.timestamp())
             }
             if try reader.flag() {
-                keys.request = Request(afterTerm: try reader.number(), endsSessions: try reader.flag())
+                keys.pendingRequest = NewKeyRequest(afterTerm: try reader.number(), endsSessions: try reader.flag())
             }
             return keys
         }

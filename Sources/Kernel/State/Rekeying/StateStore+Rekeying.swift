@@ -32,7 +32,7 @@ extension StateStore {
     func rekeying(in txn: borrowing some Transaction & ~Copyable) throws -> Rekeying {
         guard let row = try open(tables.cluster, key: StateKeys.rekeying.span.bytes, in: txn) else { return Rekeying() }
         let state = try decode(tables.cluster) { try Rekeying(decoding: row.span.bytes) }
-        if let place = state.sweep, !schema.sweptTables.contains(place.table) {
+        if let cursor = state.sweepCursor, !schema.sweptTables.contains(cursor.table) {
             throw StoreError.corrupted(table: tables.cluster.name)
         }
         return state
@@ -40,10 +40,10 @@ extension StateStore {
 
     /// Sets the keyring's current term to that of a newly opened state.
     func activateStoredKeyTerm() throws {
-        keyring.use(term: try environment.read { txn in try position(in: txn).keyTerm })
+        keyring.activate(term: try environment.read { txn in try position(in: txn).keyTerm })
     }
 
-    /// Whether the committed state has retired the key of an entry. A node never destroys a key before that.
+    /// Whether the committed state has retired the key of a log entry. A node destroys only retired keys.
     func isRetired(entry sealed: [UInt8]) throws -> Bool {
         try Keyring.term(ofWrapped: sealed.span.bytes) ?? .max < rekeying().oldestTerm
     }

@@ -15,7 +15,8 @@ package struct SweepRule: Sendable {
     let describeRow: DescribeRow?
     let rewrap: Rewrap
 
-    /// - Parameter allowsConcurrentReads: See ``CommandEffects/CommitMode/concurrentWithReads``.
+    /// - Parameter allowsConcurrentReads: Whether rewrapping leaves the result of every single-resource read unchanged,
+    ///   so that those reads need not wait for it.
     /// - Parameter countsAsProgress: False if the table's rows are processed together with those of another table.
     package init(
         _ number: SweptTable, allowsConcurrentReads: Bool = false, countsAsProgress: Bool = true,
@@ -31,19 +32,20 @@ package struct SweepRule: Sendable {
     /// The rule for sealed rows that contain no wrapped keys.
     package static func sealed(_ number: SweptTable, allowsConcurrentReads: Bool = false) -> SweepRule {
         SweepRule(number, allowsConcurrentReads: allowsConcurrentReads) { row, transition, txn in
-            try transition.reseal(row, in: &txn).effort
+            try transition.reseal(row, in: &txn).cost
         }
     }
 
     /// The rule for sealed rows that contain wrapped keys.
     ///
-    /// - Parameter renew: Returns the decrypted row with its keys rewrapped under the current keys.
+    /// - Parameter rewrapKeys: Returns the decrypted row with its keys rewrapped under the current keys.
     package static func sealed(
         _ number: SweptTable,
-        renewingKeys renew: @escaping @Sendable (_ plaintext: [UInt8], _ key: [UInt8], Transition) throws -> [UInt8]
+        rewrappingKeys rewrapKeys:
+            @escaping @Sendable (_ plaintext: [UInt8], _ key: [UInt8], Transition) throws -> [UInt8]
     ) -> SweepRule {
         SweepRule(number) { row, transition, txn in
-            try transition.reseal(row, in: &txn) { try renew($0, row.key, $1) }.effort
+            try transition.reseal(row, in: &txn) { try rewrapKeys($0, row.key, $1) }.cost
         }
     }
 }

@@ -8,30 +8,30 @@ extension Transition {
     mutating func execute(_ command: RekeyCommand, in txn: inout WriteTransaction) throws -> Outcome {
         var state = try store.rekeying(in: txn)
         switch command {
-        case .request: state.request(at: index)
+        case .requestRotation: state.requestRotation(at: index)
         case .requestWithSessionKey(let endsSessions):
-            state.request(at: index)
+            state.requestRotation(at: index)
             try requestSessionKey(after: state, endsSessions: endsSessions, in: &txn)
-        case .reserve(let term):
-            guard state.reserve(term, at: index) else { throw StoreFailure.expired }
+        case .reserveKeyTerm(let term):
+            guard state.reserveKeyTerm(term, at: index) else { throw StoreFailure.expired }
         case .sweep(let table):
-            guard let place = state.sweep, place.table == table, state.obstacle == nil else {
+            guard let cursor = state.sweepCursor, cursor.table == table, state.undecryptableRow == nil else {
                 throw StoreFailure.expired
             }
-            (state.sweep, state.obstacle) = try sweep(from: place, in: &txn)
-            if let obstacle = state.obstacle {
+            (state.sweepCursor, state.undecryptableRow) = try sweep(from: cursor, in: &txn)
+            if let obstacle = state.undecryptableRow {
                 recordSystemEvent("KeyRotationStopped", error: "\(obstacle) does not open")
             }
-        case .advance(let since, let nextNode):
-            let ended = state.phase
-            let isCurrent = try store.clusterRecord(in: txn)?.nextNodeID == nextNode && since == state.since
-            guard isCurrent, state.advance(at: index, time: mutation.at) else { throw StoreFailure.expired }
-            if ended == .spreading {
+        case .advancePhase(let since, let nextNode):
+            let endedPhase = state.phase
+            let isCurrent = try store.clusterRecord(in: txn)?.nextNodeID == nextNode && since == state.phaseStartIndex
+            guard isCurrent, state.advancePhase(at: index, time: mutation.at) else { throw StoreFailure.expired }
+            if endedPhase == .spreading {
                 useKeys(of: state.newestTerm)
                 recordSystemEvent("NewKeysInUse", ["term": "\(state.newestTerm)"])
             }
-            try advanceSessionKeys(after: ended, term: state.newestTerm, in: &txn)
-            if ended == .forgetting { recordSystemEvent("OldKeysDestroyed", ["term": "\(state.newestTerm)"]) }
+            try advanceSessionKeys(after: endedPhase, term: state.newestTerm, in: &txn)
+            if endedPhase == .forgetting { recordSystemEvent("OldKeysDestroyed", ["term": "\(state.newestTerm)"]) }
         }
         try save(state, in: &txn)
         return .done
@@ -40,7 +40,7 @@ extension Transition {
     /// Requests a key rotation, for data that must be erased permanently: a deleted row lingers in the log and in free
     /// pages, encrypted under the current keys.
     package mutating func requestKeyRotation(in txn: inout WriteTransaction) throws {
-        _ = try execute(RekeyCommand.request, in: &txn)
+        _ = try execute(RekeyCommand.requestRotation, in: &txn)
     }
 
     /// Called before a command is applied. Returns the position that the sweep must rewind to if the command succeeds;
@@ -49,16 +49,18 @@ extension Transition {
     /// - Throws: ``StoreFailure/accessChanged`` if that term is retired, so that the command must be rebuilt.
     func sweepRewindTarget(in txn: borrowing WriteTransaction) throws -> SweepCursor? {
         guard position.keyTerm > 1 else { return nil }
-        let old = mutation.command.value.wrappedKeys(of: mutation.account).filter { $0.term < position.keyTerm }
-        guard let first = old.map(\.sweepPosition).min(by: { $0.precedes($1) }) else { return nil }
+        let outdatedKeys = mutation.command.value.wrappedKeys(of: mutation.account).filter {
+            $0.term < position.keyTerm
+        }
+        guard let earliestPosition = outdatedKeys.map(\.sweepPosition).min(by: { $0.precedes($1) }) else { return nil }
         let state = try store.rekeying(in: txn)
-        guard old.allSatisfy({ $0.term >= state.oldestTerm }) else { throw StoreFailure.accessChanged }
-        return state.sweep.map(first.precedes) ?? true ? first : nil
+        guard outdatedKeys.allSatisfy({ $0.term >= state.oldestTerm }) else { throw StoreFailure.accessChanged }
+        return state.sweepCursor.map(earliestPosition.precedes) ?? true ? earliestPosition : nil
     }
 
     mutating func rewindSweep(to cursor: SweepCursor, in txn: inout WriteTransaction) throws {
         var state = try store.rekeying(in: txn)
-        state.sweep = cursor
+        state.sweepCursor = cursor
         try save(state, in: &txn)
     }
 

@@ -10,18 +10,19 @@ extension Transition {
         keys.requestNewKey(afterTerm: state.newestTerm, endsSessions: endsSessions)
         try save(sessionKeys: keys, in: &txn)
         guard endsSessions else { return }
-        // The state holds enough of a token to use it, so anyone with a snapshot could join and obtain the new keys.
+        // Revokes unused tokens too: the state holds enough of a join token to use it, so anyone with a snapshot could
+        // join and obtain the new keys.
         try revokeUnusedTokens(in: &txn)
     }
 
     /// Called when a phase has ended, at which point rows are sealed under the round's new keys.
     mutating func advanceSessionKeys(after phase: Rekeying.Phase, term: UInt32, in txn: inout WriteTransaction) throws {
-        let old = try store.sessionKeys(in: txn)
-        var keys = old
-        if phase == .spreading { keys.introduce(seed: try store.keyring.sessionSeed(term: term), of: term) }
-        if phase == .rewrapping { keys.switchToNext(at: mutation.at) }
-        if keys != old { try save(sessionKeys: keys, in: &txn) }
-        if keys.current != old.current {
+        let previousKeys = try store.sessionKeys(in: txn)
+        var keys = previousKeys
+        if phase == .spreading { keys.introduceKey(seed: try store.keyring.sessionSeed(term: term), of: term) }
+        if phase == .rewrapping { keys.switchToNextKey(at: mutation.at) }
+        if keys != previousKeys { try save(sessionKeys: keys, in: &txn) }
+        if keys.current != previousKeys.current {
             recordSystemEvent("SessionKeyReplaced", ["sessionsEnded": "\(keys.retired.isEmpty)"])
         }
     }

@@ -16,20 +16,22 @@ extension Transition {
         let table = tables[description]
         var cursor = start
         var cost = 0
-        var next = Start<[UInt8]>.edge
-        if !start.key.isEmpty { next = .at(start.key) }
-        while let row = try firstRow(of: table, from: next, in: txn) {
+        var scanStart = Start<[UInt8]>.edge
+        if !start.key.isEmpty { scanStart = .at(start.key) }
+        while let row = try firstRow(of: table, from: scanStart, in: txn) {
             cursor.key = row.key
             guard cost < SweepCost.stepBudget else { return (cursor, nil) }
             do {
                 cost +=
                     SweepCost.visitRow + row.bytes.count / SweepCost.bytesPerUnit + (try rule.rewrap(row, &self, &txn))
             } catch  where error is KeyringError || error is StoreError || error is DecodingFailure {
-                if let nameRow = rule.describeRow, let name = nameRow(row.key, store, txn) { return (cursor, name) }
+                if let describeRow = rule.describeRow, let name = describeRow(row.key, store, txn) {
+                    return (cursor, name)
+                }
                 return (cursor, "a row of the table '\(table.name)'")
             }
             cursor.rowCount += 1
-            next = .after(row.key)
+            scanStart = .after(row.key)
         }
         return (cursor.nextTable(in: store.schema, at: mutation.level), nil)
     }
@@ -37,13 +39,13 @@ extension Transition {
     private func firstRow(of table: StateTable, from start: Start<[UInt8]>, in txn: borrowing WriteTransaction) throws
         -> SweptRow?
     {
-        var found: SweptRow?
+        var result: SweptRow?
         try table.raw.forEach(from: start, in: txn) { key, row in
-            found = SweptRow(
+            result = SweptRow(
                 table: table, key: key.withUnsafeBytes { [UInt8]($0) }, bytes: row.withUnsafeBytes { [UInt8]($0) })
             return .stop
         }
-        return found
+        return result
     }
 
     /// The current key term.
@@ -56,21 +58,21 @@ extension Transition {
 
     /// Reseals a row under the current keys.
     ///
-    /// - Parameter renew: Returns the decrypted row with its keys rewrapped under the current keys.
+    /// - Parameter rewrapKeys: Returns the decrypted row with its keys rewrapped under the current keys.
     /// - Returns: The row's original plaintext, and the cost in ``SweepCost`` units.
     package mutating func reseal(
         _ row: SweptRow, in txn: inout WriteTransaction,
-        renewingKeys renew: ([UInt8], Transition) throws -> [UInt8] = { plaintext, _ in plaintext }
-    ) throws -> (plaintext: [UInt8], effort: Int) {
+        rewrappingKeys rewrapKeys: ([UInt8], Transition) throws -> [UInt8] = { plaintext, _ in plaintext }
+    ) throws -> (plaintext: [UInt8], cost: Int) {
         let table = row.table
         let key = row.key
         let bytes = row.bytes
         let keyring = store.keyring
         let plaintext = try keyring.openRecord(bytes.span.bytes, table: table.name, key: key.span.bytes)
-        let renewed = try renew(plaintext, self)
+        let rewrapped = try rewrapKeys(plaintext, self)
         // Uses a new revision, so that nodes reload what they have cached.
-        if renewed != plaintext || table.name == tables.accounts.name {
-            try seal(table, key: key.span.bytes, plaintext: renewed.span.bytes, in: &txn)
+        if rewrapped != plaintext || table.name == tables.accounts.name {
+            try seal(table, key: key.span.bytes, plaintext: rewrapped.span.bytes, in: &txn)
             return (plaintext, SweepCost.resealRow + SweepCost.rewrapKey)
         }
         // Keeps the row's revision, so that cached copies stay valid.

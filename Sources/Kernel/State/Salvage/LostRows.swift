@@ -24,25 +24,25 @@ package struct LostRows {
 
 /// Records the gaps between the kept rows while one table is being read.
 struct GapTracker {
-    private(set) var keptCount: UInt64 = 0
+    private(set) var keptRowCount: UInt64 = 0
     private var gaps: [LostRows.Gap] = []
     private var lastKey: [UInt8]?
     private var isInGap = false
 
-    mutating func skip() { isInGap = true }
+    mutating func recordSkippedRow() { isInGap = true }
 
-    mutating func keep(_ key: [UInt8]) {
+    mutating func recordKeptRow(_ key: [UInt8]) {
         if isInGap { gaps.append(LostRows.Gap(after: lastKey, before: key)) }
         lastKey = key
         isInGap = false
-        keptCount += 1
+        keptRowCount += 1
     }
 
     /// - Parameter isComplete: Whether the source's counts or checksums show that every row was read; nil if it has
     ///   neither.
     func finish(isComplete: Bool?) -> LostRows {
-        let found = gaps + (isInGap ? [LostRows.Gap(after: lastKey)] : [])
-        guard let isComplete else { return LostRows(gaps: found) }
-        return LostRows(gaps: isComplete ? [] : found.isEmpty ? [LostRows.Gap()] : found)
+        let allGaps = gaps + (isInGap ? [LostRows.Gap(after: lastKey)] : [])
+        guard let isComplete else { return LostRows(gaps: allGaps) }
+        return LostRows(gaps: isComplete ? [] : allGaps.isEmpty ? [LostRows.Gap()] : allGaps)
     }
 }

@@ -40,8 +40,8 @@ extension Salvage {
                 accounts.insert(account)
             }
         }
-        lost(store.tables.accounts).keys.forEach(collectAccount)
-        try update(store.tables.identities) { key, _ in collectAccount(key) }
+        missingRows(store.tables.accounts).keys.forEach(collectAccount)
+        try forEachKey(store.tables.identities) { key, _ in collectAccount(key) }
         try store.environment.write { txn in for account in accounts { try recreateAccountRow(account, in: &txn) } }
     }
 
@@ -58,13 +58,14 @@ extension Salvage {
     package func replaceAuthority(pem: String, sealedKey: [UInt8], at time: Timestamp) throws {
         // If node rows are lost, skips far past the known IDs: the newest nodes may be among them, and an ID must never
         // be reused.
-        let next = NodeID((try store.nodes().last?.id.raw ?? 0) + (lost(store.tables.nodes).isEmpty ? 1 : 1_000))
+        let nextNodeID = NodeID(
+            (try store.nodes().last?.id.raw ?? 0) + (missingRows(store.tables.nodes).isEmpty ? 1 : 1_000))
         let record = ClusterRecord(
             region: store.scope.region, createdAt: time, authorityPEM: pem, sealedAuthorityKey: sealedKey,
-            nextNodeID: next, generation: 1)
+            nextNodeID: nextNodeID, generation: 1)
         try store.environment.write { txn in
             try seal(record.encode(), in: store.tables.cluster, key: StateKeys.cluster.array, &txn)
         }
-        report("certificate authority", "is lost and was replaced; clients must trust the new one")
+        reportLoss("certificate authority", "is lost and was replaced; clients must trust the new one")
     }
 }

@@ -16,96 +16,103 @@ extension Salvage {
         let writer = BatchWriter(store)
         // A damaged table name makes that table look empty. Without checksums, any empty table could be the affected
         // one.
-        let hasStrayTable =
+        let hasUnknownTable =
             !reader.hasChecksums && reader.nonEmptyTables.contains { store.schema.table(named: $0) == nil }
         for table in store.schema.tables where table !== TableDescription.meta {
-            if hasStrayTable, !reader.nonEmptyTables.contains(table.name) {
+            if hasUnknownTable, !reader.nonEmptyTables.contains(table.name) {
                 lostRows[table.name] = GapTracker().finish(isComplete: false)
                 continue
             }
             let isIntact = try reader.salvageRows(of: table.name, skip: {}) { _, _ in }
-            // The checksum mirror lists exactly the rows that should exist, even where a stale page has reappeared.
-            var expected = isIntact == false ? try reader.mirror(of: table.name) : nil
+            // The per-row checksums list exactly the rows that should exist, even where a stale page has reappeared.
+            var expectedChecksums = isIntact == false ? try reader.rowChecksums(of: table.name) : nil
             var tracker = GapTracker()
-            var failures = 0
+            var failedCorrections = 0
             var hasUnreadRows = false
-            _ = try reader.salvageRows(of: table.name, skip: { tracker.skip() }) { key, value in
-                guard let row = authenticated(key, value, of: table, failures: &failures),
-                    expected == nil
-                        || expected?[row.key]
+            _ = try reader.salvageRows(of: table.name, skip: { tracker.recordSkippedRow() }) { key, value in
+                guard let row = authenticatedRow(key, value, of: table, failedCorrections: &failedCorrections),
+                    expectedChecksums == nil
+                        || expectedChecksums?[row.key]
                             == FileReader.checksum(key: row.key.span.bytes, value: row.value.span.bytes)
                 else {
                     hasUnreadRows = true
-                    return tracker.skip()
+                    return tracker.recordSkippedRow()
                 }
-                expected?[row.key] = nil
-                tracker.keep(row.key)
+                expectedChecksums?[row.key] = nil
+                tracker.recordKeptRow(row.key)
                 try writer.put(row.key.span.bytes, row.value.span.bytes, in: table)
             }
             lostRows[table.name] =
-                expected.map { LostRows(keys: Set($0.keys)) }
+                expectedChecksums.map { LostRows(keys: Set($0.keys)) }
                 ?? tracker.finish(isComplete: hasUnreadRows ? false : isIntact)
         }
         try writer.commit()
-        var stored: MachinePosition?
+        var storedPosition: MachinePosition?
         let isMetaIntact = try reader.salvageRows(of: TableDescription.meta.name, skip: {}) { key, value in
-            if key.array == MachinePosition.key { stored = try? MachinePosition(decoding: value) }
+            if key.array == MachinePosition.key { storedPosition = try? MachinePosition(decoding: value) }
         }
-        try repair(storedPosition: isMetaIntact == false ? nil : stored)
+        try repair(storedPosition: isMetaIntact == false ? nil : storedPosition)
     }
 
     /// Returns the partition and region of a backup's cluster, from its authenticated header.
     package static func scope(of backup: Backup) throws -> ARNScope {
-        try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring).head.header.scope
+        try SnapshotReader(path: backup.path, offset: backup.snapshotOffset, keyring: backup.keyring).head.header.scope
     }
 
     /// Reads a backup that was altered or truncated, or that holds a damaged state.
     package func read(_ backup: Backup) throws {
-        let reader = try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring)
+        let reader = try SnapshotReader(path: backup.path, offset: backup.snapshotOffset, keyring: backup.keyring)
         try store.schema.checkTables(ofSnapshot: reader.tables)
         let tables = reader.tables.compactMap(store.schema.table(named:))
         let writer = BatchWriter(store)
         var trackers = Array(repeating: GapTracker(), count: tables.count)
-        var current = 0
-        var failures = 0
+        var currentTableIndex = 0
+        var failedCorrections = 0
         var isInGap = false
-        var stored = MachinePosition?.none
+        var storedPosition = MachinePosition?.none
         // A gap may span several tables.
-        func closeGap(at number: Int) {
-            if isInGap { for spanned in min(current, number)...max(current, number) { trackers[spanned].skip() } }
-            current = number
+        func closeGap(at tableIndex: Int) {
+            if isInGap {
+                for spanned in min(currentTableIndex, tableIndex)...max(currentTableIndex, tableIndex) {
+                    trackers[spanned].recordSkippedRow()
+                }
+            }
+            currentTableIndex = tableIndex
             isInGap = false
         }
-        let counts = try reader.salvageRows(skip: { isInGap = true }) { number, key, value, isAuthentic in
-            let table = tables[number]
+        let counts = try reader.salvageRows(skip: { isInGap = true }) { tableIndex, key, value, isAuthentic in
+            let table = tables[tableIndex]
             // Among unsealed rows, only values and indexes are accepted from an altered frame, since the salvage steps
             // check or rebuild those.
-            let isCheckedLater = table.isSealed || !table.isMirrored && table !== TableDescription.meta
-            guard isAuthentic || isCheckedLater, let row = authenticated(key, value, of: table, failures: &failures)
+            let isCheckedLater = table.isSealed || !table.hasRowChecksums && table !== TableDescription.meta
+            guard isAuthentic || isCheckedLater,
+                let row = authenticatedRow(key, value, of: table, failedCorrections: &failedCorrections)
             else {
                 isInGap = true
                 return
             }
-            if table.isSealed || isAuthentic { closeGap(at: number) }
-            trackers[number].keep(row.key)
+            if table.isSealed || isAuthentic { closeGap(at: tableIndex) }
+            trackers[tableIndex].recordKeptRow(row.key)
             if table !== TableDescription.meta {
                 return try writer.put(row.key.span.bytes, row.value.span.bytes, in: table)
             }
-            if row.key == MachinePosition.key { stored = try? MachinePosition(decoding: value) }
+            if row.key == MachinePosition.key { storedPosition = try? MachinePosition(decoding: value) }
         }
         closeGap(at: tables.count - 1)
         try writer.commit()
-        for (number, table) in tables.enumerated() {
-            let isComplete = counts.map { $0.indices.contains(number) && $0[number] == trackers[number].keptCount }
-            lostRows[table.name] = trackers[number].finish(isComplete: isComplete)
+        for (tableIndex, table) in tables.enumerated() {
+            let isComplete = counts.map {
+                $0.indices.contains(tableIndex) && $0[tableIndex] == trackers[tableIndex].keptRowCount
+            }
+            lostRows[table.name] = trackers[tableIndex].finish(isComplete: isComplete)
         }
-        try repair(storedPosition: stored)
+        try repair(storedPosition: storedPosition)
     }
 
     /// - Returns: The row, with a single flipped bit corrected if that makes it authenticate. Nil for a sealed row that
     ///   cannot be decrypted.
-    private func authenticated(
-        _ key: RawSpan, _ value: RawSpan, of table: TableDescription, failures: inout Int
+    private func authenticatedRow(
+        _ key: RawSpan, _ value: RawSpan, of table: TableDescription, failedCorrections: inout Int
     ) -> (key: [UInt8], value: [UInt8])? {
         guard (1...RawTable.keyByteCountMax).contains(key.byteCount) else { return nil }
         var key = key.array
@@ -123,17 +130,17 @@ extension Salvage {
                 value[bit / 8 - key.count] ^= 1 << (bit % 8)
             }
         }
-        func correct() -> Bool {
-            guard failures < Self.failedCorrectionsMax else { return false }
+        func correctBitFlip() -> Bool {
+            guard failedCorrections < Self.failedCorrectionsMax else { return false }
             for bit in 0..<8 * (key.count + (value.count <= Self.correctedByteCountMax ? value.count : 0)) {
                 flip(bit)
                 if decrypts() { return true }
                 flip(bit)
             }
-            failures += 1
+            failedCorrections += 1
             return false
         }
-        guard decrypts() || correct() else { return nil }
+        guard decrypts() || correctBitFlip() else { return nil }
         revisionMax = max(revisionMax, store.keyring.recordRevision(value.span.bytes) ?? 0)
         keyTermMax = max(keyTermMax, Keyring.term(ofRecord: value.span.bytes) ?? 1)
         return (key, value)

@@ -19,19 +19,20 @@ package final class Salvage {
 
     package let store: StateStore
     package private(set) var losses: [Loss] = []
-    /// The numbers of the resources, and below of the appended rows, that the steps have kept so far.
+    /// The numbers of the resources that the steps have kept so far.
     package var resourceNumbers: Set<UInt64> = []
+    /// The numbers of the appended rows, such as values, that the steps have kept so far.
     package var valueNumbers: Set<UInt64> = []
 
     /// Whether ``position`` is known to be exact, so that later log entries can be replayed.
-    private(set) var hasPosition = false
+    private(set) var hasExactPosition = false
     var position = MachinePosition.initial
     var lostRows: [String: LostRows] = [:]
     /// The highest log index and key term among the sealed rows.
     var revisionMax = UInt64(0)
     var keyTermMax = UInt32(1)
 
-    private var reported: Set<Loss> = []
+    private var reportedLosses: Set<Loss> = []
     private var finalSteps: [() throws -> Void] = []
 
     /// - Parameter store: A new, empty store.
@@ -46,18 +47,20 @@ package final class Salvage {
             max(stored.appliedIndex, stored.appliedTerm, stored.nextResourceNumber, stored.nextValueNumber) < 1 << 48
         {
             position = stored
-            hasPosition = true
+            hasExactPosition = true
         } else {
             position.appliedIndex = max(revisionMax, 1)
             position.appliedTerm = 1
             position.keyTerm = keyTermMax
         }
-        store.keyring.use(term: position.keyTerm)
+        store.keyring.activate(term: position.keyTerm)
         try store.environment.write { txn in
             try store.setPosition(position, in: &txn)
             try store.setLevel(.newest, in: &txn)
             // Restarting the migrations is safe, since they skip rows that already have the new layout.
-            if !store.migrations.isEmpty { try store.setMigrationProgress(Migration.Progress(number: 0), in: &txn) }
+            if !store.migrations.isEmpty {
+                try store.setMigrationProgress(Migration.Progress(migrationIndex: 0), in: &txn)
+            }
         }
         try runSteps()
     }
@@ -76,7 +79,7 @@ package final class Salvage {
 
     /// The last log entry that the state includes. Nil if it is unknown, in which case no entry can be replayed.
     package var lastEntry: (index: UInt64, term: UInt64)? {
-        hasPosition ? (position.appliedIndex, position.appliedTerm) : nil
+        hasExactPosition ? (position.appliedIndex, position.appliedTerm) : nil
     }
 
     /// Applies an entry of the source's log that its state had not committed.
@@ -88,12 +91,12 @@ package final class Salvage {
             }
             // Other refusals are not reported, since the client most likely got the same one.
             if outcome == .failed(.accessChanged), !losses.isEmpty {
-                report("log entry \(index)", "was not applied, because rights have changed")
+                reportLoss("log entry \(index)", "was not applied, because rights have changed")
             }
         } catch is RetiredEntry {
             return
         } catch {
-            report("log entry \(index)", "could not be applied")
+            reportLoss("log entry \(index)", "could not be applied")
         }
     }
 
@@ -102,36 +105,38 @@ package final class Salvage {
     package func finish() throws {
         // These rows were needed only during the replay, to keep a duplicate proposal from being applied twice.
         try clear(store.tables.proposals)
-        let replayed = try store.environment.read { txn in try store.position(in: txn) }
-        guard exchange(&position, with: replayed) != replayed else { return }
+        let replayedPosition = try store.environment.read { txn in try store.position(in: txn) }
+        guard exchange(&position, with: replayedPosition) != replayedPosition else { return }
         try runSteps()
     }
 
     // MARK: For the steps
 
-    package func lost(_ table: StateTable) -> LostRows { lostRows[table.name] ?? LostRows() }
+    /// Returns the rows of the table that could not be read from the source.
+    package func missingRows(_ table: StateTable) -> LostRows { lostRows[table.name] ?? LostRows() }
 
-    package func report(_ subject: String, _ text: String) {
+    package func reportLoss(_ subject: String, _ text: String) {
         let loss = Loss(subject: subject, text: text)
-        if reported.insert(loss).inserted { losses.append(loss) }
+        if reportedLosses.insert(loss).inserted { losses.append(loss) }
     }
 
     /// Reports a table's lost rows by key, for tables that no step can describe more precisely.
     ///
     /// - Parameter content: A description of what the table holds.
     package func reportLostRows(of table: StateTable, content: String) {
-        let lost = lost(table)
+        let lost = missingRows(table)
         for key in lost.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            report(content, "the entry \(StateKeys.describe(key)) is lost")
+            reportLoss(content, "the entry \(StateKeys.describe(key)) is lost")
         }
-        if !lost.gaps.isEmpty { report(content, "entries of unknown names may be lost") }
+        if !lost.gaps.isEmpty { reportLoss(content, "entries of unknown names may be lost") }
     }
 
     /// Runs `body` after all capabilities have recorded their resource and value numbers.
     package func afterAllSteps(_ body: @escaping () throws -> Void) { finalSteps.append(body) }
 
     /// Visits the rows of a table in batches, one transaction per batch. `body` may change any row.
-    package func update(_ table: StateTable, _ body: (_ key: [UInt8], inout WriteTransaction) throws -> Void) throws {
+    package func forEachKey(_ table: StateTable, _ body: (_ key: [UInt8], inout WriteTransaction) throws -> Void) throws
+    {
         var start = Start<[UInt8]>.edge
         while true {
             var keys: [[UInt8]] = []
@@ -150,7 +155,7 @@ package final class Salvage {
 
     /// Deletes the rows whose key begins with a number that is not among `numbers`.
     package func deleteRows(of table: StateTable, exceptNumbers numbers: Set<UInt64>) throws {
-        try update(table) { key, txn in
+        try forEachKey(table) { key, txn in
             if !numbers.contains(key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }) {
                 try table.raw.delete(key.span.bytes, in: &txn)
             }

@@ -5,7 +5,7 @@ internal import ByteCodec
 package final class Schema: Sendable {
     /// All tables, in snapshot order.
     package let tables: [TableDescription]
-    /// In the order of their capabilities. This order affects the state hash.
+    /// The observers, in the order of their capabilities. This order affects the state hash.
     package let observers: [any StateObserver]
     package let refusals: [any StateRefusal.Type]
     /// The tables that hold data under the cluster's keys, in sweep order.
@@ -14,10 +14,10 @@ package final class Schema: Sendable {
     let sweptTables: Set<SweptTable>
     /// Sorted by level.
     let migrations: [Migration]
-    let pairedClusters: (any PairedClusters)?
+    let pairedClusters: (any PairedClusterRegistry)?
     /// In the order of their capabilities.
     let salvageSteps: [Salvage.Step]
-    let overdueListers: [OverdueDeletion.Lister]
+    let overdueDeletionListers: [OverdueDeletion.Lister]
     let commandDecoders: TagDecoders<any StateCommand>
     let answerDecoders: TagDecoders<any StateAnswer>
     let refusalDecoders: TagDecoders<any StateRefusal>
@@ -25,8 +25,8 @@ package final class Schema: Sendable {
 
     /// - Precondition: Tags are unique, as are the tables' names, snapshot orders and sweep numbers.
     package init(_ capabilities: [StateDescription]) {
-        let all = [.kernel] + capabilities
-        tables = all.flatMap(\.tables).sorted { $0.snapshotOrder < $1.snapshotOrder }
+        let descriptions = [.kernel] + capabilities
+        tables = descriptions.flatMap(\.tables).sorted { $0.snapshotOrder < $1.snapshotOrder }
         sweeps = tables.compactMap { table in table.sweep.map { (table, $0) } }.sorted {
             $0.rule.number < $1.rule.number
         }
@@ -34,18 +34,18 @@ package final class Schema: Sendable {
         precondition(Set(tables.map(\.snapshotOrder)).count == tables.count, "two tables have the same snapshot order")
         precondition(Set(sweeps.map(\.rule.number)).count == sweeps.count, "two tables have the same sweep number")
         sweptTables = Set(sweeps.map(\.rule.number) + [SweepCursor.start.table])
-        migrations = all.flatMap(\.migrations).sorted { $0.level < $1.level }
-        observers = all.flatMap(\.observers)
-        pairedClusters = observers.lazy.compactMap { $0 as? any PairedClusters }.first
-        contexts = all.compactMap(\.context)
-        salvageSteps = all.compactMap(\.salvage)
-        overdueListers = all.compactMap(\.overdue)
-        refusals = all.flatMap(\.refusals)
+        migrations = descriptions.flatMap(\.migrations).sorted { $0.level < $1.level }
+        observers = descriptions.flatMap(\.observers)
+        pairedClusters = observers.lazy.compactMap { $0 as? any PairedClusterRegistry }.first
+        contexts = descriptions.compactMap(\.context)
+        salvageSteps = descriptions.compactMap(\.salvage)
+        overdueDeletionListers = descriptions.compactMap(\.listOverdueDeletions)
+        refusals = descriptions.flatMap(\.refusals)
 
         var commands = TagDecoders<any StateCommand>()
-        var answers = TagDecoders<any StateAnswer>(reserved: Outcome.ownTags)
-        var failures = TagDecoders<any StateRefusal>(reserved: StoreFailure.ownTags)
-        for type in all.flatMap(\.commands) where type != RekeyCommand.self {
+        var answers = TagDecoders<any StateAnswer>(reserved: Outcome.kernelTags)
+        var failures = TagDecoders<any StateRefusal>(reserved: StoreFailure.kernelTags)
+        for type in descriptions.flatMap(\.commands) where type != RekeyCommand.self {
             commands.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) }
         }
         // A sweep command names a table, which only the schema can validate.
@@ -54,7 +54,7 @@ package final class Schema: Sendable {
             if case .sweep(let table) = command, !sweptTables.contains(table) { throw .unknownValue }
             return command
         }
-        for type in all.flatMap(\.answers) {
+        for type in descriptions.flatMap(\.answers) {
             answers.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) }
         }
         for type in refusals {

@@ -8,17 +8,18 @@ package struct StateDescription: Sendable {
     let observers: [any StateObserver]
     let context: (any AnyObject & Sendable)?
     let salvage: Salvage.Step?
-    let overdue: OverdueDeletion.Lister?
+    let listOverdueDeletions: OverdueDeletion.Lister?
 
     /// - Parameter context: What the capability's rules need from the running program; see ``Schema/context(_:)``.
     /// - Parameter salvage: Makes the capability's rows consistent again when some are lost.
-    /// - Parameter overdue: Lists overdue deletions, for a capability that schedules deletions. Its leader task must
-    ///   respect ``StateStore/deletionHold(at:)``.
+    /// - Parameter listOverdueDeletions: Needed by a capability that schedules deletions. The capability's leader task
+    ///   must respect ``StateStore/deletionHold(at:)``.
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [],
         refusals: [any StateRefusal.Type] = [],
         tables: [TableDescription] = [], migrations: [Migration] = [], observers: [any StateObserver] = [],
-        context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil, overdue: OverdueDeletion.Lister? = nil
+        context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil,
+        listOverdueDeletions: OverdueDeletion.Lister? = nil
     ) {
         self.commands = commands
         self.answers = answers
@@ -28,7 +29,7 @@ package struct StateDescription: Sendable {
         self.observers = observers
         self.context = context
         self.salvage = salvage
-        self.overdue = overdue
+        self.listOverdueDeletions = listOverdueDeletions
     }
 
     /// The description of a capability without state.
@@ -36,8 +37,8 @@ package struct StateDescription: Sendable {
 
     static let kernel = StateDescription(
         commands: [
-            AccountCommand.self, ClusterCommand.self, PodsCommand.self, RekeyCommand.self, AnchorTrail.self,
-            SwitchAudit.self, MigrationStep.self,
+            AccountCommand.self, ClusterCommand.self, PodsCommand.self, RekeyCommand.self, AnchorTrailCommand.self,
+            SetAuditSwitch.self, MigrationStep.self,
             ClusterAccountCommand.self,
         ],
         tables: [

@@ -9,7 +9,7 @@ package final class TableDescription: Sendable {
     let sweep: SweepRule?
     package let verify: Verify?
     let isSealed: Bool
-    let isMirrored: Bool
+    let hasRowChecksums: Bool
 
     /// - Parameter snapshotOrder: The table's position in snapshots. A new table takes the lowest free number, and must
     ///   have no rows below its feature level.
@@ -17,15 +17,15 @@ package final class TableDescription: Sendable {
     /// - Parameter verify: What ``StateStore/checkRows()`` does besides decrypting each sealed row. Nil if that is
     ///   enough.
     /// - Parameter isSealed: Whether each row is a sealed record. Defaults to true for tables with a sweep.
-    /// - Parameter isMirrored: Whether each read is checked against a checksum of its row. Disable it only for a table
-    ///   that is written very often, and whose missing rows cannot grant access. Verification covers the table either
-    ///   way.
+    /// - Parameter hasRowChecksums: Whether each read is checked against a checksum of its row. Disable it only for a
+    ///   table that is written very often, and whose missing rows cannot grant access. Verification covers the table
+    ///   either way.
     package init(
         _ name: String, snapshotOrder: UInt8, sweep: SweepRule?, verify: Verify?, isSealed: Bool? = nil,
-        isMirrored: Bool = true
+        hasRowChecksums: Bool = true
     ) {
         self.isSealed = isSealed ?? (sweep != nil)
-        self.isMirrored = isMirrored
+        self.hasRowChecksums = hasRowChecksums
         self.name = name
         self.snapshotOrder = snapshotOrder
         self.sweep = sweep
@@ -39,11 +39,11 @@ package struct TableCheck: Equatable, Sendable {
     /// The number of values, each of which was decrypted.
     package var valueCount: Int
     /// The number of values whose keys were destroyed on purpose.
-    package var lostValueCount: Int
+    package var destroyedValueCount: Int
 
-    package init(rowCount: Int, valueCount: Int, lostValueCount: Int) {
+    package init(rowCount: Int, valueCount: Int, destroyedValueCount: Int) {
         self.rowCount = rowCount
         self.valueCount = valueCount
-        self.lostValueCount = lostValueCount
+        self.destroyedValueCount = destroyedValueCount
     }
 }

@@ -27,19 +27,19 @@ struct TagDecoders<Value>: Sendable {
     typealias Decode = @Sendable (Int, inout ByteReader) throws(DecodingFailure) -> Value
 
     private var decoders: [Int: Decode] = [:]
-    private var taken: Set<Int>
+    private var usedTags: Set<Int>
 
     /// - Parameter reserved: Tags that the caller decodes itself.
-    init(reserved: [Int] = []) { taken = Set(reserved) }
+    init(reserved: [Int] = []) { usedTags = Set(reserved) }
 
     mutating func add(_ tags: [Int], _ decode: @escaping Decode) {
         for tag in tags {
-            precondition(taken.insert(tag).inserted, "the tag \(tag) is registered twice for \(Value.self)")
+            precondition(usedTags.insert(tag).inserted, "the tag \(tag) is registered twice for \(Value.self)")
             decoders[tag] = decode
         }
     }
 
-    func has(_ tag: Int) -> Bool { decoders[tag] != nil }
+    func contains(_ tag: Int) -> Bool { decoders[tag] != nil }
 
     func read(_ tag: Int, from reader: inout ByteReader) throws(DecodingFailure) -> Value {
         guard let decode = decoders[tag] else { throw .unknownValue }

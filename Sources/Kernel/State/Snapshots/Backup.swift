@@ -1,10 +1,10 @@
 internal import Files
 package import Keyring
 
-/// A cluster's backup in one file: its keyrings, as stored on its nodes' disks, and an image of its state.
+/// A cluster's backup in one file: its keyrings, as stored on its nodes' disks, and a snapshot of its state.
 ///
-///     "conclave-backup-2\n" | length (4) | keyring file | ... | 0 (4) | image
-///     "conclave-backup-1\n" | length (4) | keyring file | image
+///     "conclave-backup-2\n" | length (4) | keyring file | ... | 0 (4) | snapshot
+///     "conclave-backup-1\n" | length (4) | keyring file | snapshot
 ///
 /// The keys are wrapped, so nothing can be decrypted without the seal key of one of those nodes. The first keyring is
 /// that of the node that saved the backup. If that node knows no other seal, it writes the single-keyring format, which
@@ -20,35 +20,35 @@ package struct Backup: Sendable {
     package let path: String
     /// The keys of the cluster.
     package let keyring: Keyring
-    let imageOffset: Int
+    let snapshotOffset: Int
 
     /// Unwraps and authenticates the keys. The rest of the file is not verified.
     ///
     /// - Throws: ``SnapshotError``; `KeyringError`: `wrongSeal`, or `notAuthentic` for keys that were altered.
     package init(path: String, seal: SealKey) throws {
-        let (keyrings, offset) = try Self.readKeys(path)
-        self.init(path: path, keyring: try Self.open(keyrings, from: path, seal), imageOffset: offset)
+        let (keyrings, offset) = try Self.readKeyrings(path)
+        self.init(path: path, keyring: try Self.open(keyrings, from: path, seal), snapshotOffset: offset)
     }
 
     /// Opens a backup for a caller that already has the cluster's keys, and so needs no seal key.
     ///
     /// - Throws: ``SnapshotError``; ``SnapshotError/foreign(what:found:expected:)`` for a backup of another cluster.
     package init(path: String, keyring: Keyring) throws(SnapshotError) {
-        let (_, offset) = try Self.readKeys(path)
-        // Reading the image's header checks that it belongs to this cluster.
+        let (_, offset) = try Self.readKeyrings(path)
+        // Reading the snapshot's header checks that it belongs to this cluster.
         _ = try SnapshotReader(path: path, offset: offset, keyring: keyring)
-        self.init(path: path, keyring: keyring, imageOffset: offset)
+        self.init(path: path, keyring: keyring, snapshotOffset: offset)
     }
 
-    private init(path: String, keyring: Keyring, imageOffset: Int) {
+    private init(path: String, keyring: Keyring, snapshotOffset: Int) {
         self.path = path
         self.keyring = keyring
-        self.imageOffset = imageOffset
+        self.snapshotOffset = snapshotOffset
     }
 
     /// Returns the file's keyrings, which show the seals that can open it.
     package static func keyrings(path: String) throws -> [SealedKeyring] {
-        try readKeys(path).keyrings.compactMap { try? SealedKeyring($0, from: path) }
+        try readKeyrings(path).keyrings.compactMap { try? SealedKeyring($0, from: path) }
     }
 
     /// Opens the keyring that matches the seal key. Each keyring is wrapped under a different key, possibly with a
@@ -64,8 +64,8 @@ package struct Backup: Sendable {
         throw failure
     }
 
-    /// Returns the wrapped keyrings, and the offset at which the image starts.
-    private static func readKeys(_ path: String) throws(SnapshotError) -> (keyrings: [[UInt8]], imageOffset: Int) {
+    /// Returns the wrapped keyrings, and the offset at which the snapshot starts.
+    private static func readKeyrings(_ path: String) throws(SnapshotError) -> (keyrings: [[UInt8]], imageOffset: Int) {
         let input = try SnapshotInput(path: path)
         let fileMagic = try input.read(magic.count)
         guard fileMagic == magic || fileMagic == multiKeyringMagic else { throw .notASnapshot }
@@ -91,22 +91,23 @@ package struct Backup: Sendable {
 
     /// Reads and verifies the whole file, as a restore does.
     ///
-    /// - Parameter opensRows: Whether to decrypt every sealed row. Pass false if only some rows will be read, so that
-    ///   damage to others does not matter.
-    package func verify(schema: Schema, opensRows: Bool = true) throws(SnapshotError) -> SnapshotSummary {
+    /// - Parameter decryptsRows: Whether to decrypt every sealed row. Pass false if only some rows will be read, so
+    ///   that damage to others does not matter.
+    package func verify(schema: Schema, decryptsRows: Bool = true) throws(SnapshotError) -> SnapshotSummary {
         try SnapshotFile.verify(
-            try SnapshotReader(path: path, offset: imageOffset, keyring: keyring), schema: schema, opensRows: opensRows)
+            try SnapshotReader(path: path, offset: snapshotOffset, keyring: keyring), schema: schema,
+            decryptsRows: decryptsRows)
     }
 
-    /// Streams an image as a backup to a destination that cannot be read back, and verifies it on the way.
+    /// Streams a snapshot as a backup to a destination that cannot be read back, and verifies it on the way.
     ///
-    /// - Parameter image: The descriptor to read the image from.
-    /// - Parameter output: A pipe, a device, or a file that someone else opened.
+    /// - Parameter snapshot: The descriptor to read the snapshot from.
+    /// - Parameter output: A pipe, a device, or a file that is already open.
     /// - Parameter seals: The seals that can open the backup, besides the keyring's own.
     package static func send(
-        image: CInt, to output: CInt, keyring: Keyring, seals: [RootSeal], schema: Schema
+        snapshot: CInt, to output: CInt, keyring: Keyring, seals: [RootSeal], schema: Schema
     ) throws(SnapshotError) -> SnapshotSummary {
-        let input = try SnapshotInput(stream: image, copyingTo: output, after: preamble(keyring, seals))
+        let input = try SnapshotInput(stream: snapshot, copyingTo: output, after: preamble(keyring, seals))
         return try SnapshotFile.verify(try SnapshotReader(input, keyring: keyring), schema: schema)
     }
 
@@ -114,17 +115,17 @@ package struct Backup: Sendable {
     package func readRows(_ visit: (_ table: Int, _ key: RawSpan, _ value: RawSpan) throws -> Void) throws
         -> SnapshotSummary
     {
-        try SnapshotReader(path: path, offset: imageOffset, keyring: keyring).readRows(visit)
+        try SnapshotReader(path: path, offset: snapshotOffset, keyring: keyring).readRows(visit)
     }
 
-    /// Returns the bytes that precede the image: the magic and the keyrings.
+    /// Returns the bytes that precede the snapshot: the magic and the keyrings.
     fileprivate static func preamble(_ keyring: Keyring, _ seals: [RootSeal]) -> [UInt8] {
         func field(_ bytes: [UInt8]) -> [UInt8] {
             withUnsafeBytes(of: UInt32(bytes.count).bigEndian) { [UInt8]($0) } + bytes
         }
-        let others = seals.filter { $0 != keyring.rootSeal }
-        guard !others.isEmpty else { return magic + field(keyring.encoded) }
-        return multiKeyringMagic + field(keyring.encoded) + others.flatMap { field(keyring.encoded(under: $0)) }
+        let otherSeals = seals.filter { $0 != keyring.rootSeal }
+        guard !otherSeals.isEmpty else { return magic + field(keyring.encoded) }
+        return multiKeyringMagic + field(keyring.encoded) + otherSeals.flatMap { field(keyring.encoded(under: $0)) }
             + field([])
     }
 }
@@ -135,7 +136,7 @@ extension StateStore {
     /// - Throws: Also ``StateDamage``, after the installation, if an earlier release saved a damaged state.
     @discardableResult
     package func install(_ backup: Backup) throws -> SnapshotSummary {
-        try checkRows(installedFrom: try install(snapshot: backup.path, offset: backup.imageOffset))
+        try checkRows(installedFrom: try install(snapshot: backup.path, offset: backup.snapshotOffset))
     }
 }
 
@@ -161,7 +162,7 @@ package final class BackupWriter {
         } catch { throw .file(error) }
     }
 
-    /// Appends the next bytes of the image.
+    /// Appends the next bytes of the snapshot.
     ///
     /// - Throws: ``SnapshotError/file(_:)``.
     package func write(_ bytes: [UInt8]) throws(SnapshotError) {
@@ -175,11 +176,12 @@ package final class BackupWriter {
         output.dropCache()
         let summary: SnapshotSummary
         do {
-            let draft = output.temporaryPath
-            guard try SnapshotInput(path: draft).read(preamble.count) == preamble else {
+            let temporaryPath = output.temporaryPath
+            guard try SnapshotInput(path: temporaryPath).read(preamble.count) == preamble else {
                 throw SnapshotError.altered(frame: 0)
             }
-            summary = try (seal.map { try Backup(path: draft, seal: $0) } ?? Backup(path: draft, keyring: keyring))
+            summary = try
+                (seal.map { try Backup(path: temporaryPath, seal: $0) } ?? Backup(path: temporaryPath, keyring: keyring))
                 .verify(schema: schema)
         } catch SnapshotError.file(let failure) {
             // Reports the final path, since the user does not know the temporary one.

@@ -9,7 +9,7 @@ extension StateStore {
     ///
     /// - Parameter directory: A directory with enough space for the state. The files are encrypted like those of a
     ///   node.
-    /// - Parameter spareByteCount: The space that must remain free, since a node refuses writes when its disk is nearly
+    /// - Parameter reserveFreeByteCount: The space that must remain free, since a node refuses writes when its disk is nearly
     ///   full.
     /// - Throws: ``InsufficientScratchSpace``; ``SnapshotError``, `LMDBError`, ``StoreError``.
     package static func scratch(_ backup: Backup, in directory: String, keepingFree spareByteCount: Int, schema: Schema)
@@ -17,28 +17,30 @@ extension StateStore {
             store: StateStore, saved: SnapshotSummary
         )
     {
-        // Requires twice the file's size: a database stores rows less densely than an image, and pages that a growing
+        // Requires twice the file's size: a database stores rows less densely than a snapshot, and pages that a growing
         // tree releases are not reusable at once.
-        let saved = try backup.verify(schema: schema, opensRows: false)
-        try InsufficientScratchSpace.check(directory, for: 2 * Int(saved.fileByteCount), keepingFree: spareByteCount)
+        let verifiedSummary = try backup.verify(schema: schema, decryptsRows: false)
+        try InsufficientScratchSpace.check(
+            directory, for: 2 * Int(verifiedSummary.fileByteCount), keepingFree: spareByteCount)
         var path = Array("\(directory)/scratch-XXXXXX".utf8CString)
         guard mkdtemp(&path) != nil else {
-            throw SnapshotError.file(.init(operation: .createBeside, path: directory, errno: errno))
+            throw SnapshotError.file(.init(operation: .createTemporaryFile, path: directory, errno: errno))
         }
         let scratch = String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         var configuration = Environment.Configuration(path: scratch)
         configuration.durability = .noMetaSync
-        let opened = Result { try Environment(configuration) }
+        let openResult = Result { try Environment(configuration) }
         // The unlinked files remain usable while they are open.
         for name in ["data.mdb", "lock.mdb"] { unlink("\(scratch)/\(name)") }
         rmdir(scratch)
         let store = try StateStore(
-            environment: try opened.get(), keyring: backup.keyring, scope: saved.head.header.scope, schema: schema)
-        let read = try store.fill(
-            from: try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring))
+            environment: try openResult.get(), keyring: backup.keyring, scope: verifiedSummary.head.header.scope,
+            schema: schema)
+        let restoredSummary = try store.fill(
+            from: try SnapshotReader(path: backup.path, offset: backup.snapshotOffset, keyring: backup.keyring))
         // The file may have been replaced since it was verified.
-        guard read.contentHash == saved.contentHash else { throw SnapshotError.altered(frame: 0) }
-        return (store, saved)
+        guard restoredSummary.contentHash == verifiedSummary.contentHash else { throw SnapshotError.altered(frame: 0) }
+        return (store, verifiedSummary)
     }
 
     /// Like ``install(snapshot:willShow:)``, but in many transactions, for a state that has no readers yet. The state
@@ -50,11 +52,13 @@ extension StateStore {
 
     private func fill(from reader: SnapshotReader) throws -> SnapshotSummary {
         try schema.checkTables(ofSnapshot: reader.tables)
-        let targets = reader.tables.compactMap(schema.table(named:))
+        let targetTables = reader.tables.compactMap(schema.table(named:))
         try environment.write { txn in for table in tables.all { try table.raw.deleteAll(in: &txn) } }
-        keyring.use(term: reader.head.header.keyTerm)
+        keyring.activate(term: reader.head.header.keyTerm)
         let writer = BatchWriter(self)
-        let summary = try reader.readRows { number, key, value in try writer.append(key, value, to: targets[number]) }
+        let summary = try reader.readRows { number, key, value in
+            try writer.append(key, value, to: targetTables[number])
+        }
         try writer.commit()
         return summary
     }

@@ -2,43 +2,43 @@ import Files
 import Keyring
 import LMDB
 
-/// Snapshot images of the whole state, for followers that lag too far and for backups.
+/// Writes and installs snapshots of the whole state, for followers that lag too far and for backups.
 extension StateStore {
-    /// Writes an image of the last commit to a new file, replacing any existing file of that name.
+    /// Writes a snapshot of the last commit to a new file, replacing any existing file of that name.
     ///
     /// Callable from any thread; writers and other readers continue. One read transaction stays open throughout, so
     /// pages freed meanwhile are not reused: the data file grows under writes, and resizing the memory map has to wait.
     ///
-    /// - Parameter path: The file appears there once the image is complete and durable. An error leaves nothing new
+    /// - Parameter path: The file appears there once the snapshot is complete and durable. An error leaves nothing new
     ///   behind.
     /// - Parameter isCancelled: Polled about once per MiB.
-    /// - Parameter attachment: Given the image's origin, returns bytes for the image's reader, at most
+    /// - Parameter attachment: Given the snapshot's origin, returns bytes for the snapshot's reader, at most
     ///   ``StateLimits/snapshotAttachmentBytesMax``.
     /// - Throws: ``SnapshotError``, `LMDBError`, ``StoreError``, or an error from `attachment`.
     @discardableResult
     package func writeSnapshot(
         to path: String, isCancelled: @escaping () -> Bool = { false }, attachment: (SnapshotOrigin) throws -> [UInt8]
     ) throws -> SnapshotSummary {
-        try writeImage(isCancelled: isCancelled, attachment: attachment) { () throws(FileFailure) in
+        try writeSnapshotReportingDamage(isCancelled: isCancelled, attachment: attachment) { () throws(FileFailure) in
             try SnapshotOutput(path: path)
         }
     }
 
-    /// Like ``writeSnapshot(to:isCancelled:attachment:)``, but passes the image to `send` in chunks, in order, on this
-    /// thread. The read transaction stays open for as long as `send` takes.
+    /// Like ``writeSnapshot(to:isCancelled:attachment:)``, but passes the snapshot to `send` in chunks, in order, on
+    /// this thread. The read transaction stays open for as long as `send` takes.
     @discardableResult
     package func sendSnapshot(isCancelled: @escaping () -> Bool, to send: @escaping ([UInt8]) -> Void) throws
         -> SnapshotSummary
     {
-        try writeImage(isCancelled: isCancelled, attachment: { _ in [] }) { SnapshotStream(send) }
+        try writeSnapshotReportingDamage(isCancelled: isCancelled, attachment: { _ in [] }) { SnapshotStream(send) }
     }
 
-    private func writeImage(
+    private func writeSnapshotReportingDamage(
         isCancelled: @escaping () -> Bool, attachment: (SnapshotOrigin) throws -> [UInt8],
         to destination: () throws(FileFailure) -> any SnapshotDestination
     ) throws -> SnapshotSummary {
         do {
-            return try writeVerifiedImage(isCancelled: isCancelled, attachment: attachment, to: destination)
+            return try writeVerifiedSnapshot(isCancelled: isCancelled, attachment: attachment, to: destination)
         } catch {
             guard let damage = StateDamage(error) else { throw error }
             suspectDamage()
@@ -46,22 +46,23 @@ extension StateStore {
         }
     }
 
-    /// Checks each table against its checksum while reading it. An image that fails the check gets no trailer, so no
+    /// Checks each table against its checksum while reading it. A snapshot that fails the check gets no trailer, so no
     /// reader accepts it.
-    private func writeVerifiedImage(
+    private func writeVerifiedSnapshot(
         isCancelled: @escaping () -> Bool, attachment: (SnapshotOrigin) throws -> [UInt8],
         to destination: () throws(FileFailure) -> any SnapshotDestination
     ) throws -> SnapshotSummary {
         try environment.readFile { reader, txn in
             let position = try position(in: txn).snapshotPosition
-            let bytes = try attachment(SnapshotOrigin(position: position, membership: try membership(in: txn)))
+            let attachmentBytes = try attachment(
+                SnapshotOrigin(position: position, membership: try membership(in: txn)))
             let output: any SnapshotDestination
             do throws(FileFailure) { output = try destination() } catch { throw SnapshotError.file(error) }
             let level = try level(in: txn)
-            let tables = try tablesInImage(at: level, in: txn)
+            let tables = try tablesInSnapshot(at: level, in: txn)
             let writer = try SnapshotWriter(
                 to: output, keyring: keyring, scope: scope, position: position, level: level,
-                tables: tables.map(\.name), attachment: bytes,
+                tables: tables.map(\.name), attachment: attachmentBytes,
                 isCancelled: isCancelled)
             guard reader.hasChecksums else { throw StateDamage(cause: "its checksums are missing or outdated") }
             for (number, table) in tables.enumerated() {
@@ -78,27 +79,27 @@ extension StateStore {
     }
 
     /// Returns the tables that have rows. At the level of release 0.1, returns all tables of that release, since it
-    /// expects them in an image.
-    private func tablesInImage(at level: FeatureLevel, in txn: borrowing ReadTransaction) throws -> [StateTable] {
-        var filled: [StateTable] = []
-        for table in tables.all where try !table.raw.isEmpty(in: txn) { filled.append(table) }
-        guard level == .v0_1 else { return filled }
+    /// expects them in a snapshot.
+    private func tablesInSnapshot(at level: FeatureLevel, in txn: borrowing ReadTransaction) throws -> [StateTable] {
+        var nonEmptyTables: [StateTable] = []
+        for table in tables.all where try !table.raw.isEmpty(in: txn) { nonEmptyTables.append(table) }
+        guard level == .v0_1 else { return nonEmptyTables }
         precondition(
-            filled.allSatisfy { SnapshotFormat.tablesOfFirst.contains($0.name) },
+            nonEmptyTables.allSatisfy { SnapshotFormat.tablesOfFirst.contains($0.name) },
             "a table has rows only from its level on")
         return SnapshotFormat.tablesOfFirst.compactMap { table(named: $0) }
     }
 
     private func table(named name: String) -> StateTable? { tables.all.first { $0.name == name } }
 
-    /// Replaces the whole state with an image, in one transaction. Readers see the old state until the commit and the
+    /// Replaces the whole state with a snapshot, in one transaction. Readers see the old state until the commit and the
     /// new one afterwards; a crash leaves one or the other.
     ///
     /// Call this only on the applier's thread, while it has no open transaction. It may move the state back to an
     /// earlier entry; the caller decides whether that is acceptable. The caller must also drop what it holds in memory
-    /// about the old state, such as caches and visibility. The image is reread if the memory map has to grow.
+    /// about the old state, such as caches and visibility. The snapshot is reread if the memory map has to grow.
     ///
-    /// - Parameter willShow: Called with the applied index of the image just before the commit.
+    /// - Parameter willShow: Called with the applied index of the snapshot just before the commit makes it visible.
     /// - Throws: ``SnapshotError``, `LMDBError`. The old state is then untouched, unless the final sync failed
     ///   (`LMDBError` during "sync", after which the environment accepts no more writes). In that case only a restart
     ///   shows which state is on disk.
@@ -107,17 +108,17 @@ extension StateStore {
         try install(snapshot: path, offset: 0, willShow: willShow)
     }
 
-    /// - Parameter offset: The image's offset in the file.
+    /// - Parameter offset: The snapshot's offset in the file.
     @discardableResult
     func install(snapshot path: String, offset: Int, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
         let summary = try environment.write { txn in
             let reader = try SnapshotReader(path: path, offset: offset, keyring: keyring)
             try schema.checkTables(ofSnapshot: reader.tables)
-            try check(reader.head.header.scope)
+            try checkScope(reader.head.header.scope)
             for table in tables.all { try table.raw.deleteAll(in: &txn) }
-            // Switches the key term before the rows become visible. No row in an image uses a newer term than the image
-            // itself.
-            keyring.use(term: reader.head.header.keyTerm)
+            // Switches the key term before the rows become visible. No row in a snapshot uses a newer term than the
+            // snapshot itself.
+            keyring.activate(term: reader.head.header.keyTerm)
             let tables = reader.tables.compactMap { table(named: $0) }
             let summary = try reader.readRows { number, key, value in
                 try tables[number].raw.append(key, value, in: &txn)
@@ -132,8 +133,9 @@ extension StateStore {
         return summary
     }
 
-    /// Installs an image that was created by a node of any release.
+    /// Installs a snapshot that was created by a node of any release.
     ///
+    /// - Parameter willShow: Called with the applied index of the snapshot just before the commit makes it visible.
     /// - Throws: Also ``StateDamage``, after the installation.
     @discardableResult
     package func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary
@@ -141,8 +143,8 @@ extension StateStore {
         try checkRows(installedFrom: try install(snapshot: path, willShow: willShow))
     }
 
-    /// Checks the installed rows if the image is from below level 0.10, since releases before 0.10.0 do not verify the
-    /// state that they snapshot.
+    /// Checks the installed rows if the snapshot is from below level 0.10, since releases before 0.10.0 do not verify
+    /// the state that they snapshot.
     func checkRows(installedFrom summary: SnapshotSummary) throws -> SnapshotSummary {
         guard summary.head.header.level < .v0_10 else { return summary }
         try checkRows()
@@ -155,12 +157,12 @@ extension StateStore {
         try SnapshotFile.verify(path, keyring: keyring, schema: schema)
     }
 
-    private func check(_ found: ARNScope) throws(SnapshotError) {
-        guard found.partition == scope.partition else {
-            throw .foreign(what: "partition", found: found.partition, expected: scope.partition)
+    private func checkScope(_ snapshotScope: ARNScope) throws(SnapshotError) {
+        guard snapshotScope.partition == scope.partition else {
+            throw .foreign(what: "partition", found: snapshotScope.partition, expected: scope.partition)
         }
-        guard found.region == scope.region else {
-            throw .foreign(what: "region", found: found.region, expected: scope.region)
+        guard snapshotScope.region == scope.region else {
+            throw .foreign(what: "region", found: snapshotScope.region, expected: scope.region)
         }
     }
 }

@@ -27,9 +27,10 @@ final class BatchWriter {
     }
 
     private func write(byteCount count: Int, _ body: (inout WriteTransaction) throws -> Void) throws {
-        var open = if let open = transaction.take() { open } else { try store.environment.beginWrite() }
-        try body(&open)
-        transaction = consume open
+        var currentTxn =
+            if let currentTxn = transaction.take() { currentTxn } else { try store.environment.beginWrite() }
+        try body(&currentTxn)
+        transaction = consume currentTxn
         byteCount += count
         if byteCount >= Self.batchByteCount { try commit() }
     }

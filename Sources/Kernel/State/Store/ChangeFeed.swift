@@ -7,14 +7,14 @@ package struct ResourceFilter: Equatable, Sendable {
     package let prefixes: [ResourceKey]
 
     package init(names: some Sequence<ResourceKey>, prefixes: some Sequence<ResourceKey>) {
-        var shortest: [ResourceKey] = []
+        var shortestPrefixes: [ResourceKey] = []
         for prefix in prefixes.sorted(by: { $0.name.utf8.count < $1.name.utf8.count })
-        where !shortest.contains(where: prefix.starts) {
-            shortest.append(prefix)
+        where !shortestPrefixes.contains(where: prefix.starts) {
+            shortestPrefixes.append(prefix)
         }
         // `Set(names)` would reserve room for every repetition of a name.
         self.names = names.reduce(into: []) { $0.insert($1) }
-        self.prefixes = shortest
+        self.prefixes = shortestPrefixes
     }
 
     package func matches(_ resource: ResourceKey) -> Bool {
@@ -54,14 +54,14 @@ package final class ChangeFeed: Sendable {
     /// Tells a watcher that it should read the state, and for which range of the log.
     package struct ChangeNotice: Equatable, Sendable {
         /// No watched resource has changed up to this log index.
-        package let unchangedThrough: UInt64
+        package let unchangedUpToIndex: UInt64
         /// A watched resource may have changed up to this log index, which may not be committed yet.
         package let index: UInt64
     }
 
     private struct Subscriber {
         let filter: ResourceFilter
-        var waiting: (position: UInt64, wake: @Sendable (ChangeNotice) -> Void)?
+        var pendingWait: (position: UInt64, wake: @Sendable (ChangeNotice) -> Void)?
     }
 
     private struct State {
@@ -70,12 +70,12 @@ package final class ChangeFeed: Sendable {
         var byPrefix: [ResourceKey: Set<Subscription>] = [:]
         /// For each account: the lengths of its keys in `byPrefix`, and how many keys have each.
         var prefixLengths: [AccountID: [Int: Int]] = [:]
-        var lastNumber: UInt64 = 0
+        var lastSubscriptionNumber: UInt64 = 0
         var idleTicks = 0
         /// Oldest first.
         var changes: [(index: UInt64, resource: ResourceKey)] = []
         /// `changes` is complete after this log index. Nil while the feed is not recording.
-        var start: UInt64?
+        var completeAfterIndex: UInt64?
         var lastIndex: UInt64 = 0
 
         func changes(after position: UInt64) -> ArraySlice<(index: UInt64, resource: ResourceKey)> {
@@ -83,12 +83,12 @@ package final class ChangeFeed: Sendable {
         }
 
         func subscriptions(to resource: ResourceKey) -> [Subscription] {
-            var found = byName[resource].map(Array.init) ?? []
+            var matches = byName[resource].map(Array.init) ?? []
             for (length, _) in prefixLengths[resource.account] ?? [:] where length <= resource.name.utf8.count {
                 let prefix = String(decoding: resource.name.utf8.prefix(length), as: UTF8.self)
-                found += byPrefix[ResourceKey(account: resource.account, name: prefix)] ?? []
+                matches += byPrefix[ResourceKey(account: resource.account, name: prefix)] ?? []
             }
-            return found
+            return matches
         }
 
         mutating func adjustPrefixCount(_ prefix: ResourceKey, _ difference: Int) {
@@ -99,37 +99,37 @@ package final class ChangeFeed: Sendable {
         }
     }
 
-    let catchUps = CatchUpCache()
+    let catchUpCache = CatchUpCache()
     private let state = Mutex(State())
 
     // MARK: For the apply thread
 
     /// Records that the log entry at `index` changes the resource. Call it while the entry is being applied.
     package func recordChange(_ resource: ResourceKey, at index: UInt64) {
-        let woken = state.withLock { state -> [@Sendable (ChangeNotice) -> Void] in
+        let wakeHandlers = state.withLock { state -> [@Sendable (ChangeNotice) -> Void] in
             // Ignores earlier entries, which are reapplied after a transaction has failed.
             guard index >= state.lastIndex else { return [] }
             state.lastIndex = index
-            guard let start = state.start else { return [] }
+            guard let start = state.completeAfterIndex else { return [] }
             if state.changes.count >= 2 * Self.changesMin {
-                state.start = max(start, state.changes[Self.changesMin - 1].index)
+                state.completeAfterIndex = max(start, state.changes[Self.changesMin - 1].index)
                 state.changes.removeFirst(Self.changesMin)
             }
             state.changes.append((index, resource))
-            return state.subscriptions(to: resource).compactMap { state.subscribers[$0]?.waiting.take()?.wake }
+            return state.subscriptions(to: resource).compactMap { state.subscribers[$0]?.pendingWait.take()?.wake }
         }
-        for wake in woken { wake(ChangeNotice(unchangedThrough: index - 1, index: index)) }
+        for wake in wakeHandlers { wake(ChangeNotice(unchangedUpToIndex: index - 1, index: index)) }
     }
 
     /// Records that any resource may have changed at this log index.
     func invalidateAll(at index: UInt64) {
-        let woken = state.withLock { state in
+        let pendingWaits = state.withLock { state in
             state.lastIndex = index
             state.changes = []
-            state.start = state.start.map { _ in index }
-            return Array(state.subscribers.keys).compactMap { state.subscribers[$0]?.waiting.take() }
+            state.completeAfterIndex = state.completeAfterIndex.map { _ in index }
+            return Array(state.subscribers.keys).compactMap { state.subscribers[$0]?.pendingWait.take() }
         }
-        for (position, wake) in woken { wake(ChangeNotice(unchangedThrough: position, index: index)) }
+        for (position, wake) in pendingWaits { wake(ChangeNotice(unchangedUpToIndex: position, index: index)) }
     }
 
     // MARK: For watchers
@@ -138,10 +138,10 @@ package final class ChangeFeed: Sendable {
     ///   started.
     package func subscribe(to filter: ResourceFilter, appliedIndex: UInt64) -> Subscription {
         state.withLock { state in
-            state.start = state.start ?? max(state.lastIndex, appliedIndex)
+            state.completeAfterIndex = state.completeAfterIndex ?? max(state.lastIndex, appliedIndex)
             state.idleTicks = 0
-            state.lastNumber += 1
-            let subscription = Subscription(number: state.lastNumber)
+            state.lastSubscriptionNumber += 1
+            let subscription = Subscription(number: state.lastSubscriptionNumber)
             state.subscribers[subscription] = Subscriber(filter: filter)
             for name in filter.names { state.byName[name, default: []].insert(subscription) }
             for prefix in filter.prefixes {
@@ -178,12 +178,14 @@ package final class ChangeFeed: Sendable {
         _ subscription: Subscription, after position: UInt64, _ wake: @escaping @Sendable (ChangeNotice) -> Void
     ) -> ChangeNotice? {
         state.withLock { state in
-            guard let filter = state.subscribers[subscription]?.filter, let start = state.start else { return nil }
-            guard start <= position else { return ChangeNotice(unchangedThrough: position, index: start) }
-            if let first = state.changes(after: position).first(where: { filter.matches($0.resource) }) {
-                return ChangeNotice(unchangedThrough: first.index - 1, index: first.index)
+            guard let filter = state.subscribers[subscription]?.filter, let start = state.completeAfterIndex else {
+                return nil
             }
-            state.subscribers[subscription]?.waiting = (position, wake)
+            guard start <= position else { return ChangeNotice(unchangedUpToIndex: position, index: start) }
+            if let first = state.changes(after: position).first(where: { filter.matches($0.resource) }) {
+                return ChangeNotice(unchangedUpToIndex: first.index - 1, index: first.index)
+            }
+            state.subscribers[subscription]?.pendingWait = (position, wake)
             return nil
         }
     }
@@ -193,28 +195,29 @@ package final class ChangeFeed: Sendable {
     /// - Returns: Whether the subscription was still waiting. If so, none of its resources changed in the entries
     ///   applied before this call.
     package func stopWaiting(_ subscription: Subscription) -> Bool {
-        state.withLock { $0.subscribers[subscription]?.waiting.take() } != nil
+        state.withLock { $0.subscribers[subscription]?.pendingWait.take() } != nil
     }
 
     /// Returns the matching resources that log entries after `position` have changed, including entries that are being
     /// applied.
     ///
     /// - Returns: Nil if the feed no longer covers that range.
-    package func changed(_ filter: ResourceFilter, after position: UInt64) -> Set<ResourceKey>? {
+    package func changedResources(_ filter: ResourceFilter, after position: UInt64) -> Set<ResourceKey>? {
         let changes = state.withLock { state in
-            state.start.flatMap { $0 <= position ? Array(state.changes(after: position)) : nil }
+            state.completeAfterIndex.flatMap { $0 <= position ? Array(state.changes(after: position)) : nil }
         }
         return changes.map { Set($0.lazy.map(\.resource).filter(filter.matches)) }
     }
 
-    /// Call it about once a second.
+    /// Evicts idle entries from the catch-up cache, and stops recording once there have been no subscribers for
+    /// ``idleTicksMax`` calls. Call it about once a second.
     package func tick() {
-        catchUps.removeIdle()
+        catchUpCache.removeIdle()
         state.withLock { state in
-            guard state.subscribers.isEmpty, state.start != nil else { return }
+            guard state.subscribers.isEmpty, state.completeAfterIndex != nil else { return }
             state.idleTicks += 1
             if state.idleTicks >= Self.idleTicksMax {
-                state.start = nil
+                state.completeAfterIndex = nil
                 state.changes = []
             }
         }

@@ -13,14 +13,14 @@ package final class ChangedRows: Sendable {
 
     private struct State {
         /// The ``RowGroup`` of the index.
-        var reader: ObjectIdentifier?
+        var groupType: ObjectIdentifier?
         /// The changed keys, each with the log index of its last change; nil while they are not tracked.
         var keys: [[UInt8]: UInt64]?
         /// Changes up to this log index may be missing from `keys`.
-        var gap: UInt64? = 0
+        var untrackedUpToIndex: UInt64? = 0
     }
 
-    /// One state per index. The first has no reader, and is the template for new indexes.
+    /// One state per index. The first has no group type, and is the template for new indexes.
     private let states = Mutex([State()])
 
     /// Records that the log entry at `index` writes or deletes the row, or changes another row that determines its
@@ -30,7 +30,7 @@ package final class ChangedRows: Sendable {
             for slot in states.indices {
                 guard let count = states[slot].keys?.count, count < Self.countMax else {
                     states[slot].keys = nil
-                    states[slot].gap = index
+                    states[slot].untrackedUpToIndex = index
                     continue
                 }
                 states[slot].keys?[key.withUnsafeBytes { [UInt8]($0) }] = index
@@ -39,23 +39,25 @@ package final class ChangedRows: Sendable {
     }
 
     /// Records that any row may have changed at this log index.
-    func invalidateAll(at index: UInt64) { states.withLock { $0 = [State(reader: nil, keys: nil, gap: index)] } }
+    func invalidateAll(at index: UInt64) {
+        states.withLock { $0 = [State(groupType: nil, keys: nil, untrackedUpToIndex: index)] }
+    }
 
     /// Returns the keys to reread in the state that is committed up to `index`. Keys changed after that index are
     /// returned by the next call too.
     ///
     /// - Returns: Nil if all rows must be reread.
-    func take(through index: UInt64, for reader: ObjectIdentifier = ObjectIdentifier(Never.self)) -> [[UInt8]]? {
+    func takeKeys(through index: UInt64, for groupType: ObjectIdentifier = ObjectIdentifier(Never.self)) -> [[UInt8]]? {
         states.withLock { states -> [[UInt8]]? in
-            let slot = states.firstIndex { $0.reader == reader } ?? states.count
+            let slot = states.firstIndex { $0.groupType == groupType } ?? states.count
             if slot == states.count {
-                let gap = states[0].gap
-                states.append(State(reader: reader, keys: nil, gap: gap))
+                let gap = states[0].untrackedUpToIndex
+                states.append(State(groupType: groupType, keys: nil, untrackedUpToIndex: gap))
             }
             let keys = states[slot].keys ?? [:]
             states[slot].keys = keys.filter { $0.value > index }
-            guard let gap = states[slot].gap else { return Array(keys.keys) }
-            if gap <= index { states[slot].gap = nil }
+            guard let gap = states[slot].untrackedUpToIndex else { return Array(keys.keys) }
+            if gap <= index { states[slot].untrackedUpToIndex = nil }
             return nil
         }
     }

@@ -38,17 +38,17 @@ package struct Migration: Sendable {
         static let key = [UInt8]("migration".utf8)
 
         /// The index in ``StateStore/migrations``.
-        var number: Int
+        var migrationIndex: Int
         /// The last key that was moved; empty before the first.
         var lastKey: [UInt8] = []
 
-        func encode() -> [UInt8] { [UInt8(number)] + lastKey }
+        func encode() -> [UInt8] { [UInt8(migrationIndex)] + lastKey }
 
-        init(number: Int) { self.number = number }
+        init(migrationIndex: Int) { self.migrationIndex = migrationIndex }
 
         init(decoding bytes: RawSpan) throws(DecodingFailure) {
             self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-                var progress = Progress(number: Int(try reader.number(UInt8.self)))
+                var progress = Progress(migrationIndex: Int(try reader.number(UInt8.self)))
                 progress.lastKey = try reader.rest(max: 511)
                 return progress
             }
@@ -89,7 +89,9 @@ extension StateStore {
         let key = Migration.Progress.key
         guard let row = try tables.meta.raw.get(key.span.bytes, in: txn) else { return nil }
         let progress = try decode(tables.meta) { try Migration.Progress(decoding: row) }
-        guard migrations.indices.contains(progress.number) else { throw StoreError.corrupted(table: tables.meta.name) }
+        guard migrations.indices.contains(progress.migrationIndex) else {
+            throw StoreError.corrupted(table: tables.meta.name)
+        }
         return progress
     }
 
@@ -104,7 +106,7 @@ extension Transition {
     /// Moves the next rows to their new layout. Does nothing when all are moved.
     mutating func migrate(in txn: inout WriteTransaction) throws -> Outcome {
         guard var progress = try store.migrationProgress(in: txn) else { return .done }
-        let migration = store.migrations[progress.number]
+        let migration = store.migrations[progress.migrationIndex]
         guard let table = tables.all.first(where: { $0.name == migration.table }) else {
             preconditionFailure("a migration names one of the tables")
         }
@@ -120,10 +122,13 @@ extension Transition {
             }
             try store.setMigrationProgress(progress, in: &txn)
         } else {
-            let next = progress.number + 1
+            let nextMigrationIndex = progress.migrationIndex + 1
             let level = try store.level(in: txn)
-            let hasNext = store.migrations.indices.contains(next) && store.migrations[next].level <= level
-            try store.setMigrationProgress(hasNext ? Migration.Progress(number: next) : nil, in: &txn)
+            let hasNext =
+                store.migrations.indices.contains(nextMigrationIndex)
+                && store.migrations[nextMigrationIndex].level <= level
+            try store.setMigrationProgress(
+                hasNext ? Migration.Progress(migrationIndex: nextMigrationIndex) : nil, in: &txn)
         }
         return .done
     }

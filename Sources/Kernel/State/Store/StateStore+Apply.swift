@@ -31,26 +31,26 @@ extension StateStore {
             try passNoop(at: index, term: term, in: &txn)
             return .failed(.expired)
         }
-        var memory = ApplyBuffers()
-        applyBuffers.withLock { swap(&memory, &$0) }
+        var buffers = ApplyBuffers()
+        applyBuffers.withLock { swap(&buffers, &$0) }
         var transition = Transition(
-            self, mutation, at: index, term: term, from: position, with: consume memory, deferring: deferred)
+            self, mutation, at: index, term: term, from: position, with: consume buffers, deferring: deferred)
         let outcome: Outcome
         switch StateLimits.deduplicationWindow.verdict(
             on: try self.outcome(of: mutation.id, in: txn), basis: mutation.basis, at: index)
         {
-        case .repeated(let first):
+        case .duplicate(let firstOutcome):
             saveForReuse(try transition.finish(in: &txn))
-            return first
+            return firstOutcome
         case .expired: outcome = .failed(.expired)
-        case .fresh: outcome = try transition.execute(in: &txn)
+        case .execute: outcome = try transition.execute(in: &txn)
         }
-        try transition.remember(outcome, in: &txn)
+        try transition.storeOutcome(outcome, in: &txn)
         saveForReuse(try transition.finish(in: &txn))
         return outcome
     }
 
-    private func saveForReuse(_ memory: ApplyBuffers) { applyBuffers.withLock { $0 = memory } }
+    private func saveForReuse(_ buffers: ApplyBuffers) { applyBuffers.withLock { $0 = buffers } }
 
     /// Like ``apply(_:at:term:in:deferring:)``, but stores the pending audit records immediately.
     package func apply(_ mutation: Mutation, at index: UInt64, term: UInt64 = 0, in txn: inout WriteTransaction) throws
@@ -86,18 +86,18 @@ extension Transition {
     }
 
     /// Stores the outcome for retries of the proposal, and prunes outcomes that are too old.
-    fileprivate mutating func remember(_ outcome: Outcome, in txn: inout WriteTransaction) throws {
+    fileprivate mutating func storeOutcome(_ outcome: Outcome, in txn: inout WriteTransaction) throws {
         let id = StateKeys.proposal(mutation.id)
-        buffers.encoded.removeAll(keepingCapacity: true)
-        outcome.encode(to: &buffers.encoded)
-        let row = buffers.encoded
+        buffers.encodedRow.removeAll(keepingCapacity: true)
+        outcome.encode(to: &buffers.encodedRow)
+        let row = buffers.encodedRow
         try put(tables.proposals, key: id.span.bytes, value: row.span.bytes, in: &txn)
         try append(tables.proposalOrder, key: StateKeys.number(index).span.bytes, value: id.span.bytes, in: &txn)
         // Prunes in batches, since each search for old outcomes has a cost.
         guard mutation.level < .v0_3 || index.isMultiple(of: Self.pruneInterval) else { return }
-        let pruneThrough = StateLimits.deduplicationWindow.forgottenThrough(at: index)
-        guard pruneThrough > 0 else { return }
-        for (position, id) in try proposals(through: pruneThrough, in: txn) {
+        let pruneUpToIndex = StateLimits.deduplicationWindow.pruneUpToIndex(at: index)
+        guard pruneUpToIndex > 0 else { return }
+        for (position, id) in try proposals(through: pruneUpToIndex, in: txn) {
             try delete(tables.proposals, key: StateKeys.proposal(id).span.bytes, in: &txn)
             try delete(tables.proposalOrder, key: StateKeys.number(position).span.bytes, in: &txn)
         }
@@ -106,19 +106,19 @@ extension Transition {
     private static let pruneInterval: UInt64 = 64
 
     /// Returns the remembered proposals up to a log index, each with its index.
-    private func proposals(through last: UInt64, in txn: borrowing WriteTransaction) throws -> [(
+    private func proposals(through lastIndex: UInt64, in txn: borrowing WriteTransaction) throws -> [(
         position: UInt64, id: ProposalID
     )] {
-        var found: [(position: UInt64, id: ProposalID)] = []
+        var oldProposals: [(position: UInt64, id: ProposalID)] = []
         try tables.proposalOrder.raw.forEach(in: txn) { key, id in
             guard id.byteCount == 16, let position = StateKeys.number(decoding: key),
                 let high = StateKeys.number(decoding: id.extracting(first: 8)),
                 let low = StateKeys.number(decoding: id.extracting(last: 8))
             else { throw StoreError.corrupted(table: tables.proposalOrder.name) }
-            guard position <= last else { return .stop }
-            found.append((position, ProposalID(high: high, low: low)))
+            guard position <= lastIndex else { return .stop }
+            oldProposals.append((position, ProposalID(high: high, low: low)))
             return .continue
         }
-        return found
+        return oldProposals
     }
 }

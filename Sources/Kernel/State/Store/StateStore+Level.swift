@@ -20,13 +20,13 @@ extension StateStore {
     }
 
     /// Switches the state to the layout of a higher level. Existing rows are migrated step by step.
-    func raise(to level: FeatureLevel, in txn: inout WriteTransaction) throws {
-        let old = try self.level(in: txn)
-        guard level > old else { return }
+    func raiseLevel(to level: FeatureLevel, in txn: inout WriteTransaction) throws {
+        let oldLevel = try self.level(in: txn)
+        guard level > oldLevel else { return }
         try setLevel(level, in: &txn)
         guard try migrationProgress(in: txn) == nil,
-            let first = migrations.firstIndex(where: { $0.level > old && $0.level <= level })
+            let firstMigrationIndex = migrations.firstIndex(where: { $0.level > oldLevel && $0.level <= level })
         else { return }
-        try setMigrationProgress(Migration.Progress(number: first), in: &txn)
+        try setMigrationProgress(Migration.Progress(migrationIndex: firstMigrationIndex), in: &txn)
     }
 }

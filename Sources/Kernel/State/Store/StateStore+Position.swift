@@ -39,7 +39,7 @@ extension StateStore {
         let key = MembershipRow.key
         let row = MembershipRow(index: index, encoded: encoded).encode()
         try tables.meta.raw.put(key.span.bytes, row.span.bytes, in: &txn)
-        try raise(to: level, in: &txn)
+        try raiseLevel(to: level, in: &txn)
         try pass(.membership, at: index, term: term, content: row, in: &txn)
     }
 

@@ -22,14 +22,14 @@ package final class StateTables: Sendable {
     private let bySnapshotOrder: [StateTable?]
 
     init(_ environment: Environment, _ schema: Schema) throws {
-        var byPlace = [StateTable?](repeating: nil, count: Int(UInt8.max) + 1)
-        let opened = try environment.openChecksummedTables(
-            schema.tables.map { .init(name: $0.name, isMirrored: $0.isMirrored) })
-        for (table, raw) in zip(schema.tables, opened) {
-            byPlace[Int(table.snapshotOrder)] = StateTable(name: table.name, raw: raw)
+        var tablesByOrder = [StateTable?](repeating: nil, count: Int(UInt8.max) + 1)
+        let rawTables = try environment.openChecksummedTables(
+            schema.tables.map { .init(name: $0.name, hasRowChecksums: $0.hasRowChecksums) })
+        for (table, raw) in zip(schema.tables, rawTables) {
+            tablesByOrder[Int(table.snapshotOrder)] = StateTable(name: table.name, raw: raw)
         }
-        self.bySnapshotOrder = byPlace
-        all = byPlace.compactMap { $0 }
+        self.bySnapshotOrder = tablesByOrder
+        all = tablesByOrder.compactMap { $0 }
     }
 
     package subscript(description: TableDescription) -> StateTable {
@@ -57,7 +57,8 @@ extension TableDescription {
     static let accounts = TableDescription("accounts", snapshotOrder: 5, sweep: .sealed(.accounts), verify: nil)
     /// Access key id -> sealed ``StoredAccessKey``.
     static let accessKeys = TableDescription(
-        "accessKeys", snapshotOrder: 6, sweep: .sealed(.accessKeys) { row, _, step in try step.rewrap(accessKey: row) },
+        "accessKeys", snapshotOrder: 6,
+        sweep: .sealed(.accessKeys) { row, _, transition in try transition.rewrap(accessKey: row) },
         verify: nil)
     /// Node id -> sealed ``NodeRecord``. Rows are never deleted.
     static let nodes = TableDescription("nodes", snapshotOrder: 7, sweep: .sealed(.nodes), verify: nil)
@@ -66,20 +67,24 @@ extension TableDescription {
     /// Name -> a sealed cluster-wide record: the ``ClusterRecord``, the ``PodTrust``, or a record of a capability.
     static let cluster = TableDescription(
         "cluster", snapshotOrder: 9,
-        sweep: .sealed(.cluster) { row, key, step in try step.rewrap(clusterRow: row, at: key) }, verify: nil)
-    /// Proposal ID -> outcome, for the last ``StateLimits/proposalsRemembered`` log entries.
-    static let proposals = TableDescription("proposals", snapshotOrder: 10, sweep: nil, verify: nil, isMirrored: false)
+        sweep: .sealed(.cluster) { row, key, transition in try transition.rewrap(clusterRow: row, at: key) },
+        verify: nil)
+    /// Proposal ID -> outcome, for the last ``StateLimits/deduplicationEntryCount`` log entries.
+    static let proposals = TableDescription(
+        "proposals", snapshotOrder: 10, sweep: nil, verify: nil, hasRowChecksums: false)
     /// Log index -> proposal ID, which gives the order in which proposals are pruned.
     static let proposalOrder = TableDescription(
-        "proposalOrder", snapshotOrder: 11, sweep: nil, verify: nil, isMirrored: false)
+        "proposalOrder", snapshotOrder: 11, sweep: nil, verify: nil, hasRowChecksums: false)
     /// Account, key of the identity -> sealed record of a user, a group, a role or a policy. See ``ChangeIdentities``.
     package static let identities = TableDescription(
         "identities", snapshotOrder: 13,
-        sweep: .sealed(.identities) { row, key, step in try step.rewrap(identity: row, at: key).content ?? row },
+        sweep: .sealed(.identities) { row, key, transition in
+            try transition.rewrap(identity: row, at: key).content ?? row
+        },
         verify: nil)
     /// Node -> sealed ``AuditAnchor``; node and log index -> sealed ``PendingAuditRecords``.
     static let audit = TableDescription(
-        "audit", snapshotOrder: 22, sweep: .sealed(.audit), verify: nil, isMirrored: false)
+        "audit", snapshotOrder: 22, sweep: .sealed(.audit), verify: nil, hasRowChecksums: false)
     /// The state's identity and its ``MachinePosition``. Not covered by the state hash, which it stores.
-    static let meta = TableDescription("meta", snapshotOrder: .max, sweep: nil, verify: nil, isMirrored: false)
+    static let meta = TableDescription("meta", snapshotOrder: .max, sweep: nil, verify: nil, hasRowChecksums: false)
 }

@@ -45,7 +45,7 @@ package struct TableIndex<Group: RowGroup>: Sendable {
 
     fileprivate mutating func update(_ table: StateTable, of store: StateStore, _ txn: borrowing ReadTransaction) throws
     {
-        let changed = table.changedRows.take(
+        let changed = table.changedRows.takeKeys(
             through: try store.position(in: txn).appliedIndex, for: ObjectIdentifier(Group.self))
         guard let keys = changed else { return try load(table, of: store, txn) }
         for key in keys {
@@ -73,17 +73,17 @@ package struct TableIndex<Group: RowGroup>: Sendable {
     }
 
     private mutating func move(_ key: [UInt8], to groups: [Group: Timestamp]) {
-        var added = groups
+        var addedGroups = groups
         for (group, time) in groupsByRow[key] ?? [] {
             guard groups[group] != time else {
-                added[group] = nil
+                addedGroups[group] = nil
                 continue
             }
             let position = Self.lowerBound(of: Entry(time: time, key: key), in: entries[group] ?? [])
             entries[group]?.remove(at: position)
             if entries[group]?.isEmpty == true { entries[group] = nil }
         }
-        for (group, time) in added {
+        for (group, time) in addedGroups {
             let entry = Entry(time: time, key: key)
             let position = Self.lowerBound(of: entry, in: entries[group] ?? [])
             entries[group, default: []].insert(entry, at: position)

@@ -7,11 +7,11 @@ package import LMDB
 /// Buffers that are reused from one applied entry to the next, to avoid allocations.
 package struct ApplyBuffers: Sendable {
     /// The most recently decrypted log entry.
-    var entry: [UInt8] = []
+    var decryptedEntry: [UInt8] = []
     /// The most recently decrypted record.
-    package var opened: [UInt8] = []
+    package var decryptedRecord: [UInt8] = []
     /// The plaintext of the most recently written row.
-    package var encoded: [UInt8] = []
+    package var encodedRow: [UInt8] = []
 }
 
 /// One step of the state machine: applies one mutation at one log index inside a write transaction.
@@ -26,13 +26,13 @@ package struct Transition {
     package let index: UInt64
     private let term: UInt64
     package private(set) var position: MachinePosition
-    /// The highest value number that existed before this step.
+    /// The highest value number that existed before this transition.
     package let lastValueNumber: UInt64
     private var hasher: SHA256Hasher
     package var buffers: ApplyBuffers
-    /// The system events for this step's ``PendingAuditRecords``.
+    /// The system events for this transition's ``PendingAuditRecords``.
     var systemEvents: [AuditRecord] = []
-    let deferred: DeferredPendingRecords
+    let deferredRecords: DeferredPendingRecords
     /// The number of changes so far. A refused command must have made none.
     private(set) var changeCount = 0
 
@@ -44,9 +44,9 @@ package struct Transition {
     init(
         _ store: StateStore, _ mutation: Mutation, at index: UInt64, term: UInt64, from position: MachinePosition,
         with buffers: ApplyBuffers,
-        deferring deferred: DeferredPendingRecords
+        deferring deferredRecords: DeferredPendingRecords
     ) {
-        self.deferred = deferred
+        self.deferredRecords = deferredRecords
         self.store = store
         self.mutation = mutation
         self.index = index
@@ -92,11 +92,11 @@ package struct Transition {
         _ table: StateTable, key: RawSpan, in txn: inout WriteTransaction, _ encode: (inout [UInt8]) -> Void
     ) throws {
         var plaintext: [UInt8] = []
-        swap(&plaintext, &buffers.encoded)
+        swap(&plaintext, &buffers.encodedRow)
         plaintext.removeAll(keepingCapacity: true)
         encode(&plaintext)
         try seal(table, key: key, plaintext: plaintext.span.bytes, in: &txn)
-        swap(&plaintext, &buffers.encoded)
+        swap(&plaintext, &buffers.encodedRow)
     }
 
     package mutating func delete(_ table: StateTable, key: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
@@ -121,7 +121,7 @@ package struct Transition {
     /// Switches to a key term. From now on rows are sealed under its keys, and this node encrypts with them.
     mutating func useKeys(of term: UInt32) {
         position.keyTerm = term
-        store.keyring.use(term: term)
+        store.keyring.activate(term: term)
     }
 
     /// Allocates the next resource number. A command must not call this if it may still be refused.
@@ -140,11 +140,11 @@ package struct Transition {
     /// The number that ``takeValueNumber()`` will return next.
     package var nextValueNumber: UInt64 { position.nextValueNumber }
 
-    /// Ends the step: advances the position to this entry and stores the new state hash.
+    /// Ends the transition: advances the position to this entry and stores the new state hash.
     mutating func finish(in txn: inout WriteTransaction) throws(LMDBError) -> ApplyBuffers {
-        var end = position
-        end.advance(to: index, term: term, hash: hasher.finalize())
-        try store.setPosition(end, in: &txn)
+        var newPosition = position
+        newPosition.advance(to: index, term: term, hash: hasher.finalize())
+        try store.setPosition(newPosition, in: &txn)
         return buffers
     }
 }

@@ -25,7 +25,7 @@ package enum StateLimits {
     package static let identityRowsPerChangeMax = 1_000
     /// Accounts in a write's permit: the caller's, its session's source account, the resource's, and those of
     /// encryption keys.
-    static let accessBasesMax = 5
+    static let permitAccountsMax = 5
 
     // MARK: Node registry
 
@@ -54,10 +54,10 @@ package enum StateLimits {
 
     /// The number of log entries for which a repeated proposal ID is recognised. It also bounds how far after its basis
     /// index a proposal is still executed.
-    static let proposalsRemembered: UInt64 = 16_384
-    static let deduplicationWindow = DeduplicationWindow(span: proposalsRemembered)
+    static let deduplicationEntryCount: UInt64 = 16_384
+    static let deduplicationWindow = DeduplicationWindow(span: deduplicationEntryCount)
     /// The encoded membership of the cluster, in bytes.
     package static let membershipBytesMax = 64 << 10
-    /// The attachment of a snapshot image, in bytes: a membership and its framing.
+    /// The attachment of a snapshot, in bytes: a membership and its framing.
     package static let snapshotAttachmentBytesMax = 2 * membershipBytesMax
 }

@@ -47,13 +47,13 @@ package struct RenderCommand: AsyncParsableCommand {
         let file = try outputFile()
         if let file {
             _ = try file.locate()
-            let read = [(path: template.path, use: "the template")] + client.settings.files
-            try FileConflicts(written: [(file, "the output")], read: read).check(file)
+            let readFiles = [(path: template.path, use: "the template")] + client.settings.files
+            try FileConflicts(writtenFiles: [(file, "the output")], read: readFiles).check(file)
         }
-        let (text, readings) = try await client.readOnce(template.references, template.render)
+        let (text, fetchedVersions) = try await client.readOnce(template.references, template.render)
         if let file { try file.write(text, at: try file.locate()) }
         if options.format == .json {
-            FileHandles.print(report(text, readings.distinctVersions(of: template.references)))
+            FileHandles.print(report(text, fetchedVersions.distinctVersions(of: template.references)))
         } else if file == nil {
             try Self.print(text)
         }
@@ -62,31 +62,31 @@ package struct RenderCommand: AsyncParsableCommand {
     private func outputFile() throws(CommandFailure) -> OutputFile? {
         guard let output else { return nil }
         return OutputFile(
-            path: try RawSetting(text: output, origin: "--output").parse(SettingParser.file),
-            mode: try mode.map { RawSetting(text: $0, origin: "--mode") }?.parse(SecretFileSpec.mode(_:))
+            path: try RawSetting(text: output, origin: "--output").parse(SettingParser.outputFile),
+            mode: try mode.map { RawSetting(text: $0, origin: "--mode") }?.parse(SecretFileSpec.parseMode(_:))
                 ?? SecretFileSpec.modeDefault,
-            owner: try owner.map { RawSetting(text: $0, origin: "--owner") }?.parse(FileOwner.read))
+            owner: try owner.map { RawSetting(text: $0, origin: "--owner") }?.parse(FileOwner.parse))
     }
 
     /// Writes the exact bytes, except to a terminal, which gets no control characters.
     private static func print(_ text: SecretBytes) throws(CommandFailure) {
         let isWritten = text.withUnsafeBytes {
-            isatty(STDOUT_FILENO) == 1 ? FileHandles.write($0) : FileHandles.writeUnchanged($0, to: STDOUT_FILENO)
+            isatty(STDOUT_FILENO) == 1 ? FileHandles.write($0) : FileHandles.writeUnescaped($0, to: STDOUT_FILENO)
         }
         guard isWritten else {
             throw CommandFailure(description: "the output could not be written: \(String(cString: strerror(errno)))")
         }
     }
 
-    private func report(_ text: SecretBytes, _ used: [FetchedVersion]) -> SecretBytes {
+    private func report(_ text: SecretBytes, _ usedVersions: [FetchedVersion]) -> SecretBytes {
         var json = JSONWriter()
         json.object { json in
             if let output { json.member("path", output) } else { json.member("text", secretText: text) }
-            json.array("secrets", used) { json, reading in
+            json.array("secrets", usedVersions) { json, version in
                 json.object { json in
-                    json.member("name", reading.name)
-                    json.member("arn", reading.arn)
-                    json.member("version_id", reading.versionID)
+                    json.member("name", version.name)
+                    json.member("arn", version.arn)
+                    json.member("version_id", version.versionID)
                 }
             }
         }

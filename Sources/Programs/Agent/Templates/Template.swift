@@ -38,19 +38,19 @@ struct Template: Sendable {
     }
 
     /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
-    func render(_ readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
+    func render(_ fetchedVersions: FetchedVersions) throws(ClientFailure) -> SecretBytes {
         var pieces = [SecretBytes]()
         var byteCount = 0
         for part in parts {
             let piece =
                 switch part {
                 case .text(let text): text.withUnsafeBytes { SecretBytes(copying: $0) }
-                case .placeholder(let placeholder): try value(of: placeholder, in: readings)
+                case .placeholder(let placeholder): try value(of: placeholder, in: fetchedVersions)
                 }
             pieces.append(piece)
             byteCount += piece.count
             guard byteCount <= Self.byteCountMax else {
-                throw ClientFailure("the result of '\(path)' is \(Self.tooLarge)")
+                throw ClientFailure("the result of '\(path)' is \(Self.tooLargeText)")
             }
         }
         return SecretBytes(count: byteCount) { output in
@@ -59,23 +59,25 @@ struct Template: Sendable {
         }
     }
 
-    private static let tooLarge = "larger than \(byteCountMax >> 20) MiB"
+    private static let tooLargeText = "larger than \(byteCountMax >> 20) MiB"
 
-    private func value(of placeholder: Placeholder, in readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
-        let place = "line \(placeholder.line) of '\(path)'"
+    private func value(of placeholder: Placeholder, in fetchedVersions: FetchedVersions) throws(ClientFailure)
+        -> SecretBytes
+    {
+        let location = "line \(placeholder.line) of '\(path)'"
         var value: SecretBytes
-        do throws(ClientFailure) { value = try readings.value(of: placeholder.reference) } catch {
-            throw error.withContext(place)
+        do throws(ClientFailure) { value = try fetchedVersions.value(of: placeholder.reference) } catch {
+            throw error.withContext(location)
         }
         do throws(InvalidValue) {
             if placeholder.filters.isEmpty { try TemplateFilter.requireText(value, allowsNUL: false) }
             for filter in placeholder.filters {
                 value = try filter.apply(to: value)
                 guard value.count <= Self.byteCountMax else {
-                    throw InvalidValue("becomes \(Self.tooLarge); use fewer filters")
+                    throw InvalidValue("becomes \(Self.tooLargeText); use fewer filters")
                 }
             }
-        } catch { throw ClientFailure("\(place): the value of '\(placeholder.reference)' \(error.reason)") }
+        } catch { throw ClientFailure("\(location): the value of '\(placeholder.reference)' \(error.reason)") }
         return value
     }
 }

@@ -7,7 +7,7 @@ internal import Processes
 
 /// The action that `conclave secret watch` takes for each event.
 enum EventHandler: Sendable {
-    case show(OutputFormat)
+    case printEvent(OutputFormat)
     /// A command line for /bin/sh. It inherits the credentials, since it usually reads the secret.
     case command(String)
 
@@ -17,14 +17,14 @@ enum EventHandler: Sendable {
     /// - Throws: `CancellationError`.
     func handle(_ event: WatchEvent, logger: Logger) async throws {
         switch self {
-        case .show(let format): FileHandles.print(format == .json ? JSONText.line(event) : event.text)
+        case .printEvent(let format): FileHandles.print(format == .json ? JSONText.line(event) : event.text)
         case .command(let text):
-            var retry = RetrySchedule(due: .now)
+            var retry = RetrySchedule(nextRunAt: .now)
             while let problem = try await Self.run(text, for: event) {
                 logger.warning(
                     "the command failed; retrying", metadata: ["secret": "\(event.name ?? "")", "reason": "\(problem)"])
                 retry.recordFailure(at: .now, jitter: .random(in: 0...1))
-                try await Task.sleep(until: retry.due)
+                try await Task.sleep(until: retry.nextRunAt)
             }
         }
     }
@@ -34,16 +34,16 @@ enum EventHandler: Sendable {
         try Task.checkCancellation()
         let command: RunningCommand
         do throws(CommandFailure) { command = try start(text, for: event) } catch { return error.description }
-        guard let ending = await command.waitForExit() else {
+        guard let exitStatus = await command.waitForExit() else {
             command.terminate()
             throw CancellationError()
         }
-        return ending == .exited(0) ? nil : "it \(ending)"
+        return exitStatus == .exited(0) ? nil : "it \(exitStatus)"
     }
 
     private static func start(_ text: String, for event: WatchEvent) throws(CommandFailure) -> RunningCommand {
         let input = try OwnedDescriptor.inMemory([SecretBytes(utf8: JSONText.line(event))])
-        let variables = event.variables
+        let variables = event.environmentVariables
         let entries = variables.map { strdup("\($0.key)=\($0.value)") }
         defer {
             for entry in entries { free(entry) }

@@ -67,8 +67,9 @@ struct SecretWatchCommand: AsyncParsableCommand {
         let loop = WatchLoop(
             references: try names.map(Self.reference),
             prefixes: prefix.filter { ValueReference.parameterPart(of: $0) == nil }, paths: try paths(),
-            client: try FailoverClient(try identity.source()),
-            file: try cursorFile.map { try CursorFile(path: $0) }, handler: exec.map { .command($0) } ?? .show(format),
+            client: try FailoverClient(try identity.settingsSource()),
+            cursorFile: try cursorFile.map { try CursorFile(path: $0) },
+            handler: exec.map { .command($0) } ?? .printEvent(format),
             logger: logger)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await loop.run() }

@@ -5,7 +5,7 @@ internal import CommandLine
 struct WatchEvent: Encodable, Sendable {
     enum Kind: String, Encodable {
         case changed, deleted
-        /// The saved position is unusable, so any secret may have changed.
+        /// The saved cursor is unusable, so any secret may have changed.
         case readAgain = "read-again"
     }
 
@@ -23,7 +23,7 @@ struct WatchEvent: Encodable, Sendable {
     }
 
     /// The environment variables for the command. All are always set, so that none is inherited.
-    var variables: [String: String] {
+    var environmentVariables: [String: String] {
         [
             "SECRET_EVENT": event.rawValue, "SECRET_NAME": name ?? "", "SECRET_ARN": arn ?? "",
             "SECRET_VERSION_ID": versionId ?? "",

@@ -10,7 +10,7 @@ struct WatchLoop: Sendable {
     /// The parameter paths to watch.
     let paths: [String]
     let client: FailoverClient
-    let file: CursorFile?
+    let cursorFile: CursorFile?
     let handler: EventHandler
     let logger: Logger
 
@@ -18,20 +18,21 @@ struct WatchLoop: Sendable {
     ///
     /// - Throws: If the first call fails, or the cluster refuses a later one.
     func run() async throws {
-        let saved = try file?.read()
+        let savedCursor = try cursorFile?.read()
         var watch = WatchClient(
-            WatchTargets(references, prefixes: prefixes, paths: paths), after: saved, settings: client.settings,
-            nodes: client.nodes, logger: logger)
+            WatchTargets(references, prefixes: prefixes, parameterPaths: paths), after: savedCursor,
+            settings: client.settings,
+            failover: client.failover, logger: logger)
         var page: ChangePage
         do throws(ClientFailure) { page = try await watch.next() } catch {
-            throw explained(error, hasCursor: saved != nil)
+            throw addingHint(error, hasCursor: savedCursor != nil)
         }
         // On a first start there are no missed changes to report, so only save the cursor.
-        if saved != nil { try await handle(page) } else { try file?.write(page.cursor) }
+        if savedCursor != nil { try await handle(page) } else { try cursorFile?.write(page.cursor) }
         await warnOfMissingNames()
         logger.notice("watching for changes")
         while true {
-            page = try await next(of: &watch)
+            page = try await nextPageWithRetries(of: &watch)
             try await handle(page)
         }
     }
@@ -40,38 +41,40 @@ struct WatchLoop: Sendable {
         for event in (page.mustReadAgain ? [.readAgain] : []) + page.changes.map(WatchEvent.init) {
             try await handler.handle(event, logger: logger)
         }
-        try file?.write(page.cursor)
+        try cursorFile?.write(page.cursor)
     }
 
-    private func next(of watch: inout WatchClient) async throws -> ChangePage {
-        var retry = RetrySchedule(due: .now)
-        var last: ClientFailure?
+    private func nextPageWithRetries(of watch: inout WatchClient) async throws -> ChangePage {
+        var retry = RetrySchedule(nextRunAt: .now)
+        var lastFailure: ClientFailure?
         while true {
             do throws(ClientFailure) {
                 let page = try await watch.next()
-                if last != nil { logger.notice("watching for changes") }
+                if lastFailure != nil { logger.notice("watching for changes") }
                 return page
             } catch {
                 try Task.checkCancellation()
                 // A session or key may have been replaced during the wait, so a non-retryable error is fatal only when
                 // it occurs twice in a row.
-                guard error.isRetryable || last?.isRetryable != false else { throw explained(error, hasCursor: false) }
-                if last == nil {
+                guard error.isRetryable || lastFailure?.isRetryable != false else {
+                    throw addingHint(error, hasCursor: false)
+                }
+                if lastFailure == nil {
                     logger.warning("cannot watch for changes; retrying", metadata: ["reason": "\(error)"])
                 }
-                last = error
+                lastFailure = error
             }
             retry.recordFailure(at: .now, jitter: .random(in: 0...1))
-            try await Task.sleep(until: retry.due)
+            try await Task.sleep(until: retry.nextRunAt)
         }
     }
 
-    private func explained(_ failure: ClientFailure, hasCursor: Bool) -> ClientFailure {
+    private func addingHint(_ failure: ClientFailure, hasCursor: Bool) -> ClientFailure {
         if failure.isUnknownOperation {
             return ClientFailure("the cluster cannot push changes yet; upgrade all its nodes to release 0.9.0")
         }
-        guard let file, hasCursor, failure.code == "InvalidParameterException" else { return failure }
-        return ClientFailure("\(failure) (if '\(file.path)' is damaged, remove it to watch from now on)")
+        guard let cursorFile, hasCursor, failure.code == "InvalidParameterException" else { return failure }
+        return ClientFailure("\(failure) (if '\(cursorFile.path)' is damaged, remove it to watch from now on)")
     }
 
     /// Warns about names that do not exist. The cluster does not report them, so a mistyped name would otherwise be

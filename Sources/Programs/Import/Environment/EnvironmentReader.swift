@@ -13,12 +13,12 @@ struct EnvironmentReader {
         var name: String?
         let line: Int
         var value: Result<SecretBytes, InvalidValue>
-        var keepsReference = false
+        var hasUnexpandedVariable = false
 
         /// A warning for an accepted value that may not be what was meant. It does not name the referenced variable,
         /// because that name is part of the value.
         var warning: String? {
-            guard keepsReference, let name, case .success = value else { return nil }
+            guard hasUnexpandedVariable, let name, case .success = value else { return nil }
             return
                 "\(name) has a reference to an earlier variable, which was kept as text; to fill it in, give --dialect shell or compose"
         }
@@ -32,7 +32,7 @@ struct EnvironmentReader {
     /// The names of assignments that may really be part of a value.
     private var ambiguousNames: Set<String> = []
     /// The statement on the line directly above, which produced the last entry.
-    private var previous: EnvironmentStatement?
+    private var previousStatement: EnvironmentStatement?
     /// The index of the entry after this paragraph's last unreadable line. If another unreadable line follows,
     /// everything in between may be one value.
     private var ambiguousStart: Int?
@@ -51,13 +51,13 @@ struct EnvironmentReader {
     static func read(_ text: SecretBytes, dialect: EnvironmentDialect? = nil, allowsEncrypted: Bool = false) -> [Entry]
     {
         var entries: [Entry] = []
-        _ = SecretBytes(count: ValueBuilder.byteCountMax) { space in
+        _ = SecretBytes(count: ValueBuilder.byteCountMax) { buffer in
             entries = text.withUnsafeBytes { bytes in
-                let value = ValueBuilder(buffer: space, allowsEncrypted: allowsEncrypted)
-                let scanner = EnvironmentScanner(dialect: dialect, cursor: TextCursor(bytes[...]), value: value)
+                let value = ValueBuilder(buffer: buffer, allowsEncrypted: allowsEncrypted)
+                let scanner = EnvironmentScanner(dialect: dialect, cursor: TextCursor(bytes[...]), valueBuilder: value)
                 var reader = EnvironmentReader(scanner)
                 reader.readAll()
-                return reader.merged()
+                return reader.mergeDuplicateNames()
             }
         }
         return entries
@@ -68,7 +68,7 @@ struct EnvironmentReader {
         while scanner.skipToStatement() {
             let line = currentLine()
             if line > lastLine + 1 {
-                previous = nil
+                previousStatement = nil
                 ambiguousStart = nil
             }
             if isContinuation(scanner.line) {
@@ -77,7 +77,7 @@ struct EnvironmentReader {
                     line: line)
             } else {
                 let statements = scanner.takeStatements()
-                if statements.isEmpty { previous = nil }
+                if statements.isEmpty { previousStatement = nil }
                 for statement in statements { add(annotatingUnreadLines(statement, from: line), line: line) }
             }
             skipRestOfBlock()
@@ -85,9 +85,9 @@ struct EnvironmentReader {
         }
         guard scanner.hasHalted, let line = entries.last?.line else { return }
         let cause = scanner.leavesQuoteOpen ? "may lack a closing quotation mark" : "is shell code that is not run"
-        let objection = InvalidValue(
+        let error = InvalidValue(
             "is not certain, because line \(line) may change it: that line \(cause); correct it first")
-        for index in entries.indices where entries[index].name != nil { entries[index].value = .failure(objection) }
+        for index in entries.indices where entries[index].name != nil { entries[index].value = .failure(error) }
     }
 
     /// Adds the range of skipped lines to the error. A value with no closing quote swallows the variables below it,
@@ -95,22 +95,23 @@ struct EnvironmentReader {
     private mutating func annotatingUnreadLines(_ statement: EnvironmentStatement, from line: Int)
         -> EnvironmentStatement
     {
-        guard scanner.leavesQuoteOpen, !scanner.hasHalted, case .failure(let objection) = statement.value else {
+        guard scanner.leavesQuoteOpen, !scanner.hasHalted, case .failure(let error) = statement.value else {
             return statement
         }
         var statement = statement
         let unread =
             "Lines \(line) to \(currentLine()) were not read: a closing quotation mark may be missing in line \(line)"
-        statement.value = .failure(InvalidValue("\(objection.reason). \(unread)"))
+        statement.value = .failure(InvalidValue("\(error.reason). \(unread)"))
         return statement
     }
 
     /// Whether the line continues the previous value, even though the scanner would parse it as an assignment.
     private func isContinuation(_ line: TextSlice) -> Bool {
-        let above = previous?.trailingText
-        if UnquotedLines.isEndOfBase64(line, after: above) { return true }
-        if scanner.dialect == nil, let above, UnquotedLines.isJoined(to: above) { return true }
-        return previous?.name == nil && above != nil && line.drop { $0 != UInt8(ascii: "=") }.elementsEqual("==".utf8)
+        let previousText = previousStatement?.trailingText
+        if UnquotedLines.isEndOfBase64(line, after: previousText) { return true }
+        if scanner.dialect == nil, let previousText, UnquotedLines.isJoined(to: previousText) { return true }
+        return previousStatement?.name == nil && previousText != nil
+            && line.drop { $0 != UInt8(ascii: "=") }.elementsEqual("==".utf8)
     }
 
     private mutating func add(_ statement: EnvironmentStatement, line: Int) {
@@ -118,22 +119,24 @@ struct EnvironmentReader {
         // Some dialects leave the carriage return of a Windows line ending in the text.
         statement.trailingText = statement.trailingText?.trimmingEnd { $0 == "\r" }
         if let name = statement.name, let ambiguousStart, !statement.hasBrokenQuotes,
-            statement.trailingText.map(UnquotedLines.closesQuote) == true
+            statement.trailingText.map(UnquotedLines.endsWithUnmatchedQuote) == true
         {
             markAmbiguous(name)
             statement.name = nil
-            statement.value = .failure(Self.partOfValue(because: "line \(entries[ambiguousStart - 1].line)"))
+            statement.value = .failure(Self.partOfValueError(because: "line \(entries[ambiguousStart - 1].line)"))
         }
-        let isFragment = statement.name == nil && statement.trailingText.map(UnquotedLines.standsAlone) == false
+        let isFragment = statement.name == nil && statement.trailingText.map(UnquotedLines.isStandaloneLine) == false
         if isFragment { refuseContinuedEntries(in: line) }
         entries.append(
-            Entry(name: statement.name, line: line, value: statement.value, keepsReference: statement.keepsReference))
+            Entry(
+                name: statement.name, line: line, value: statement.value,
+                hasUnexpandedVariable: statement.hasUnexpandedVariable))
         if isFragment || (statement.hasBrokenQuotes && ambiguousStart == nil) { ambiguousStart = entries.count }
-        previous = statement
+        previousStatement = statement
     }
 
     /// - Parameter lines: Describes the unreadable lines that make a well-formed assignment ambiguous.
-    private static func partOfValue(because lines: String) -> InvalidValue {
+    private static func partOfValueError(because lines: String) -> InvalidValue {
         InvalidValue(
             "seems to be a part of a value of several lines, because \(lines) cannot be read; correct that first, or put the value in quotes"
         )
@@ -142,53 +145,55 @@ struct EnvironmentReader {
     /// Rejects the earlier entries that the unreadable `line` may be a continuation of.
     private mutating func refuseContinuedEntries(in line: Int) {
         if let ambiguousStart {
-            let objection = Self.partOfValue(because: "lines \(entries[ambiguousStart - 1].line) and \(line)")
+            let error = Self.partOfValueError(because: "lines \(entries[ambiguousStart - 1].line) and \(line)")
             for index in ambiguousStart..<entries.count {
                 guard let name = entries[index].name else { continue }
                 markAmbiguous(name)
                 entries[index].name = nil
-                entries[index].value = .failure(objection)
+                entries[index].value = .failure(error)
             }
-        } else if let previous, previous.trailingText?.isEmpty == false, case .success = previous.value {
-            refuseLast("may continue on line \(line), which is not an assignment; put the whole value in quotes")
+        } else if let previousStatement, previousStatement.trailingText?.isEmpty == false,
+            case .success = previousStatement.value
+        {
+            refuseLastEntry("may continue on line \(line), which is not an assignment; put the whole value in quotes")
         }
     }
 
     /// Skips the remaining lines of an unquoted PEM key, JSON value or here-document.
     private mutating func skipRestOfBlock() {
-        guard let text = previous?.trailingText,
-            let ending = UnquotedLines.terminator(after: text, isValue: previous?.name != nil),
-            !missingTerminators.contains(ending)
+        guard let text = previousStatement?.trailingText,
+            let terminator = UnquotedLines.terminator(after: text, isValue: previousStatement?.name != nil),
+            !missingTerminators.contains(terminator)
         else { return }
         let start = scanner.cursor.position
         var isFound = false
         while !isFound, scanner.cursor.next() != nil {
-            isFound = ending.matches(scanner.takeLine().trimmingEnd { $0.isOne(of: " \t\r") })
+            isFound = terminator.matches(scanner.takeLine().trimmingEnd { $0.isOne(of: " \t\r") })
         }
-        switch ending {
+        switch terminator {
         case .contains where !isFound, .begins where !isFound:
-            missingTerminators.insert(ending)
+            missingTerminators.insert(terminator)
             scanner.cursor.position = start
             if text.begins(with: "-----BEGIN ") {
-                refuseLast("begins a text of several lines; put all of it in double quotes")
+                refuseLastEntry("begins a text of several lines; put all of it in double quotes")
             }
         default:
-            refuseLast("begins a text of several lines, up to line \(currentLine()); put all of it in quotes")
+            refuseLastEntry("begins a text of several lines, up to line \(currentLine()); put all of it in quotes")
             let skipped = scanner.cursor.text[start..<scanner.cursor.position]
             for name in UnquotedLines.assignedNames(in: skipped, dialect: scanner.dialect) { markAmbiguous(name) }
-            previous = nil
+            previousStatement = nil
         }
     }
 
-    private mutating func refuseLast(_ reason: String) {
+    private mutating func refuseLastEntry(_ reason: String) {
         guard let index = entries.indices.last else { return }
         entries[index].value = .failure(InvalidValue(reason))
-        if let name = entries[index].name { scanner.value.variables[name] = nil }
+        if let name = entries[index].name { scanner.valueBuilder.variables[name] = nil }
     }
 
     private mutating func markAmbiguous(_ name: String) {
         ambiguousNames.insert(name)
-        scanner.value.variables[name] = nil
+        scanner.valueBuilder.variables[name] = nil
     }
 
     /// Returns the cursor's line number. It resumes counting from the last call, so that the file is scanned only once.
@@ -204,21 +209,21 @@ struct EnvironmentReader {
 
     /// Merges repeated names. Most tools use the last value. sops keeps all of them, so for sops, and without a
     /// dialect, differing values are an error.
-    private func merged() -> [Entry] {
-        let takesLast = scanner.dialect != nil && scanner.dialect != .sops
-        let repeated = InvalidValue("appears more than once, with different values; keep the one that is right")
+    private func mergeDuplicateNames() -> [Entry] {
+        let lastValueWins = scanner.dialect != nil && scanner.dialect != .sops
+        let duplicateError = InvalidValue("appears more than once, with different values; keep the one that is right")
         var merged: [Entry] = []
         var indexByName: [String: Int] = [:]
         for var entry in entries {
-            if let name = entry.name, ambiguousNames.contains(name) { entry.value = .failure(repeated) }
-            guard let name = entry.name, let place = indexByName[name] else {
+            if let name = entry.name, ambiguousNames.contains(name) { entry.value = .failure(duplicateError) }
+            guard let name = entry.name, let index = indexByName[name] else {
                 if let name = entry.name { indexByName[name] = merged.count }
                 merged.append(entry)
                 continue
             }
-            merged[place].value =
-                takesLast || Self.areSame(merged[place].value, entry.value) ? entry.value : .failure(repeated)
-            if entry.keepsReference { merged[place].keepsReference = true }
+            merged[index].value =
+                lastValueWins || Self.areSame(merged[index].value, entry.value) ? entry.value : .failure(duplicateError)
+            if entry.hasUnexpandedVariable { merged[index].hasUnexpandedVariable = true }
         }
         return merged
     }

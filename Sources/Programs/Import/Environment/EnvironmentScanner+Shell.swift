@@ -30,32 +30,33 @@ extension EnvironmentScanner {
             hasHalted = hasHalted || cursor.peek == ";"
             return []
         }
-        // `export -p` prints the second form.
+        // `export -p` prints assignments with `declare -x`.
         let isExport = takeKeyword("export") || takeKeyword("declare -x")
         var assignments: [EnvironmentStatement] = []
         var command: TextSlice?
         while skipToWord() {
             if command == nil, let assignment = takeShellAssignment(isExport: isExport) {
                 assignments.append(assignment)
-                // The arguments of a command are all expanded before it runs.
-                if !isExport { define(assignment) }
+                // The arguments of `export` are all expanded before it runs, so its assignments are recorded after the
+                // loop.
+                if !isExport { recordAssignment(assignment) }
                 continue
             }
             let word = takeWord(isExport: false)
-            _ = value.finish()
+            _ = valueBuilder.finish()
             if isExport ? !word.isIdentifier : command == nil && Self.maySetVariables(word) { hasHalted = true }
             if !isExport { command = command ?? word }
         }
         if let command {
             // Ignore `set`, since such files often begin with `set -a`.
             if assignments.isEmpty { return command.elementsEqual("set".utf8) ? [] : [.invalidLine(line)] }
-            let objection = InvalidValue(
+            let error = InvalidValue(
                 "is followed by a command, so that a shell does not keep it; put a value with blanks in quotes")
             assignments = assignments.map {
-                EnvironmentStatement(name: $0.name, value: .failure(objection), trailingText: line)
+                EnvironmentStatement(name: $0.name, value: .failure(error), trailingText: line)
             }
         }
-        for assignment in assignments { define(assignment) }
+        for assignment in assignments { recordAssignment(assignment) }
         return assignments
     }
 
@@ -74,18 +75,18 @@ extension EnvironmentScanner {
 
     private mutating func takeShellAssignment(isExport: Bool) -> EnvironmentStatement? {
         let start = cursor.position
-        let identifier = cursor.take(while: \.isInIdentifier)
+        let identifier = cursor.take(while: \.isIdentifierCharacter)
         let appends = cursor.take("+")
         guard identifier.isIdentifier, cursor.take("=") else {
             cursor.position = start
             return nil
         }
         let name = String(decoding: identifier, as: UTF8.self)
-        if appends { value.appendVariable(name) }
-        if appends, isExport { value.refuse("is appended to after 'export'; write the value itself") }
+        if appends { valueBuilder.appendVariable(name) }
+        if appends, isExport { valueBuilder.refuse("is appended to after 'export'; write the value itself") }
         let word = takeWord(isExport: isExport)
-        let isClosed = word.ends(with: "\"") || word.ends(with: "'")
-        return EnvironmentStatement(name: name, value: value.finish(), trailingText: isClosed ? nil : word)
+        let endsWithQuote = word.ends(with: "\"") || word.ends(with: "'")
+        return EnvironmentStatement(name: name, value: valueBuilder.finish(), trailingText: endsWithQuote ? nil : word)
     }
 
     /// Consumes a word and appends its expansion to the value.
@@ -99,31 +100,32 @@ extension EnvironmentScanner {
             switch character {
             case "'":
                 let quoted = cursor.take(while: { $0 != "'" })
-                value.append(contentsOf: quoted)
-                close("'", from: quoted.startIndex)
+                valueBuilder.append(contentsOf: quoted)
+                takeClosingQuote("'", from: quoted.startIndex)
             case "\"": takeDoubleQuoted()
             case "`": skipBackticks()
             case "\\":
                 if cursor.take("\n") { continue }
-                if cursor.peek == "\r" { value.refuse(Self.carriageReturnReason) }
-                value.append(cursor.next() ?? "\\")
+                if cursor.peek == "\r" { valueBuilder.refuse(Self.carriageReturnReason) }
+                valueBuilder.append(cursor.next() ?? "\\")
             case "$": if cursor.take("'") { takeEscapedString() } else { takeExpansion(isQuoted: false) }
             case "~" where allowsTildeExpansion:
-                value.refuse(
+                valueBuilder.refuse(
                     "has ~ for a home directory, which is not filled in; write the value itself, in single quotes")
             case "{" where isExport:
-                value.refuse("has braces, which a shell may expand after 'export'; put the value in single quotes")
-            case "\r": value.refuse(Self.carriageReturnReason)
-            default: value.append(character)
+                valueBuilder.refuse(
+                    "has braces, which a shell may expand after 'export'; put the value in single quotes")
+            case "\r": valueBuilder.refuse(Self.carriageReturnReason)
+            default: valueBuilder.append(character)
             }
             allowsTildeExpansion = character == ":"
         }
         return cursor.text[start..<cursor.position]
     }
 
-    private mutating func close(_ mark: String, from start: Int) {
-        noteLineEnds(in: cursor.text[start..<cursor.position])
-        if !cursor.take(mark) {
+    private mutating func takeClosingQuote(_ quote: String, from start: Int) {
+        markIfMultiline(in: cursor.text[start..<cursor.position])
+        if !cursor.take(quote) {
             hasHalted = true
             leavesQuoteOpen = true
         }
@@ -136,11 +138,11 @@ extension EnvironmentScanner {
             case "`": skipBackticks()
             case "$": takeExpansion(isQuoted: true)
             case "\\" where cursor.peek?.isOne(of: "$`\"\\\n") == true:
-                if let escaped = cursor.next(), escaped != "\n" { value.append(escaped) }
-            default: value.append(character)
+                if let escaped = cursor.next(), escaped != "\n" { valueBuilder.append(escaped) }
+            default: valueBuilder.append(character)
             }
         }
-        close("\"", from: start)
+        takeClosingQuote("\"", from: start)
     }
 
     /// Parses the rest of a `$'...'` string, as `printf %q` writes it. The cursor is just after `$'`.
@@ -148,21 +150,21 @@ extension EnvironmentScanner {
         let start = cursor.position
         while cursor.peek != "'", let character = cursor.next() {
             guard character == "\\" else {
-                value.append(character)
+                valueBuilder.append(character)
                 continue
             }
             if let byte = cursor.take("x") ? takeByte(radix: 16, digitsMax: 2) : takeByte(radix: 8, digitsMax: 3) {
-                value.append(byte)
+                valueBuilder.append(byte)
                 continue
             }
             switch cursor.next() {
-            case "e", "E": value.append("\u{1B}")
+            case "e", "E": valueBuilder.append("\u{1B}")
             case let letter? where letter.isOne(of: "abfnrtv\\'\"?"):
-                value.append(Self.controlEscapes[letter] ?? letter)
-            default: value.refuse("has an escape in $'...' that is not read; write the character itself")
+                valueBuilder.append(Self.controlEscapes[letter] ?? letter)
+            default: valueBuilder.refuse("has an escape in $'...' that is not read; write the character itself")
             }
         }
-        close("'", from: start)
+        takeClosingQuote("'", from: start)
     }
 
     private mutating func takeByte(radix: Int, digitsMax: Int) -> Unicode.Scalar? {
@@ -184,40 +186,40 @@ extension EnvironmentScanner {
         let next = cursor.peek ?? " "
         if next == "(" {
             skipParentheses()
-        } else if next == "{" || next.isInIdentifier {
-            value.appendReference(from: &cursor)
+        } else if next == "{" || next.isIdentifierCharacter {
+            valueBuilder.expandVariableReference(from: &cursor)
         } else if next.isOne(of: "$!?#*@-[") || (next == "\"" && !isQuoted) {
             _ = cursor.take("$")
-            value.refuse("has a dollar sign that a shell replaces; write the value itself, in single quotes")
+            valueBuilder.refuse("has a dollar sign that a shell replaces; write the value itself, in single quotes")
         } else {
-            value.append("$")
+            valueBuilder.append("$")
         }
         if cursor.rest.begins(with: "\\\n") {
-            value.refuse("has a reference that continues on the next line; write it on one line")
+            valueBuilder.refuse("has a reference that continues on the next line; write it on one line")
         }
     }
 
     private mutating func skipBackticks() {
         let start = cursor.position
-        value.refuse(Self.commandSubstitutionReason)
+        valueBuilder.refuse(Self.commandSubstitutionReason)
         while cursor.peek != "`", let character = cursor.next() {
             if character == "\\" { _ = cursor.next() }
         }
-        close("`", from: start)
+        takeClosingQuote("`", from: start)
     }
 
     /// Skips a `$(…)` command substitution. Its end is certain only if it is on the same line.
     private mutating func skipParentheses() {
-        value.refuse(Self.commandSubstitutionReason)
+        valueBuilder.refuse(Self.commandSubstitutionReason)
         var depth = 0
-        var mark: Unicode.Scalar?
+        var openQuote: Unicode.Scalar?
         while let character = cursor.next(), character != "\n" {
-            switch (character, mark) {
+            switch (character, openQuote) {
             case ("\\", nil), ("\\", "\""): _ = cursor.next()
-            case ("\"", nil), ("'", nil): mark = character
+            case ("\"", nil), ("'", nil): openQuote = character
             case ("(", nil): depth += 1
             case (")", nil): depth -= 1
-            default: if character == mark { mark = nil }
+            default: if character == openQuote { openQuote = nil }
             }
             if depth == 0 { return }
         }

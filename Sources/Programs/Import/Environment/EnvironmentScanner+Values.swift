@@ -13,20 +13,23 @@ extension EnvironmentScanner {
         if dialect == .sops { return takeSOPSValue() }
         let start = cursor.position
         cursor.take(while: \.isSpaceOrTab)
-        if dialect == .node, cursor.text[start..<cursor.position].occurrences(of: "\t") > 0 { refuseSpace() }
-        if let mark = cursor.peek, mark.isOne(of: dialect == nil || dialect == .node ? "\"'`" : "\"'") {
-            if let end = closingPosition(of: mark) { return takeQuoted(mark, until: end) }
-            if mark != "`" {
+        if dialect == .node, cursor.text[start..<cursor.position].occurrences(of: "\t") > 0 { refuseOuterWhitespace() }
+        if let quote = cursor.peek, quote.isOne(of: dialect == nil || dialect == .node ? "\"'`" : "\"'") {
+            if let end = closingPosition(of: quote) { return takeQuoted(quote, until: end) }
+            if quote != "`" {
                 // Consume only this line, so that the following lines are parsed as separate variables.
-                value.refuse("begins with a quotation mark that nothing closes")
-                return EnvironmentStatement(value: value.finish(), trailingText: takeLine(), hasBrokenQuotes: true)
+                valueBuilder.refuse("begins with a quotation mark that nothing closes")
+                return EnvironmentStatement(
+                    value: valueBuilder.finish(), trailingText: takeLine(), hasBrokenQuotes: true)
             }
         }
         let line = takeLine()
-        let comment = commentPosition(in: line)
-        let text = line[..<(comment ?? line.endIndex)].trimmingEnd { $0.isOne(of: dialect == .node ? " \r" : " \t\r") }
+        let commentStart = commentPosition(in: line)
+        let text = line[..<(commentStart ?? line.endIndex)].trimmingEnd {
+            $0.isOne(of: dialect == .node ? " \r" : " \t\r")
+        }
         checkUnquoted(text)
-        if dialect == nil, comment != nil, Self.hasOpenQuote(text) {
+        if dialect == nil, commentStart != nil, Self.hasOpenQuote(text) {
             refuseAmbiguity("has a blank and # behind an open quotation mark")
         }
         if dialect == nil, isShellSyntax,
@@ -34,49 +37,53 @@ extension EnvironmentScanner {
         {
             refuseAmbiguity(ambiguity)
         }
-        decode(text, mark: nil)
+        decode(text, quote: nil)
         return EnvironmentStatement(
-            value: value.finish(), trailingText: text, keepsReference: dialect == nil && hasReference(text))
+            value: valueBuilder.finish(), trailingText: text,
+            hasUnexpandedVariable: dialect == nil && hasVariableReference(text))
     }
 
     /// Parses a sops value, which has no quoting and no comments.
     private mutating func takeSOPSValue() -> EnvironmentStatement {
         let line = takeLine()
-        if line.ends(with: "\r") { value.refuse(Self.carriageReturnReason) }
+        if line.ends(with: "\r") { valueBuilder.refuse(Self.carriageReturnReason) }
         var text = TextCursor(line)
-        while let character = text.next() { value.append(character == "\\" && text.take("n") ? "\n" : character) }
-        return EnvironmentStatement(value: value.finish(), trailingText: line)
+        while let character = text.next() {
+            valueBuilder.append(character == "\\" && text.take("n") ? "\n" : character)
+        }
+        return EnvironmentStatement(value: valueBuilder.finish(), trailingText: line)
     }
 
-    private func closingPosition(of mark: Unicode.Scalar) -> Int? {
-        let hasEscapes = dialect == nil ? mark == "\"" : dialect != .node
+    private func closingPosition(of quote: Unicode.Scalar) -> Int? {
+        let hasEscapes = dialect == nil ? quote == "\"" : dialect != .node
         var text = TextCursor(cursor.rest.dropFirst())
         while let character = text.next() {
-            if character == mark { return text.position - 1 }
+            if character == quote { return text.position - 1 }
             if character == "\\", hasEscapes { _ = text.next() }
         }
         return nil
     }
 
-    private mutating func takeQuoted(_ mark: Unicode.Scalar, until end: Int) -> EnvironmentStatement {
+    private mutating func takeQuoted(_ quote: Unicode.Scalar, until end: Int) -> EnvironmentStatement {
         let start = cursor.position
         let text = cursor.text[(cursor.position + 1)..<end]
         cursor.position = end + 1
-        noteLineEnds(in: text)
+        markIfMultiline(in: text)
         let isSpaced = !cursor.take(while: \.isSpaceOrTab).isEmpty
         let rest = takeLine().trimmingEnd { $0 == "\r" }
         guard rest.isEmpty || (rest.begins(with: "#") && (isSpaced || dialect != nil)) else {
-            value.refuse(
+            valueBuilder.refuse(
                 "has more text after the closing quotation mark"
                     + dialectAdvice("; if the file is for a shell, give --dialect shell"))
             return EnvironmentStatement(
-                value: value.finish(), trailingText: cursor.text[start..<rest.endIndex], hasBrokenQuotes: true)
+                value: valueBuilder.finish(), trailingText: cursor.text[start..<rest.endIndex], hasBrokenQuotes: true)
         }
-        if dialect == nil, mark == "`" { refuseAmbiguity("is in backticks") }
-        if dialect == nil, mark == "\"", text.occurrences(of: "`") > 1 { refuseAmbiguity("has backticks") }
-        decode(text, mark: mark)
+        if dialect == nil, quote == "`" { refuseAmbiguity("is in backticks") }
+        if dialect == nil, quote == "\"", text.occurrences(of: "`") > 1 { refuseAmbiguity("has backticks") }
+        decode(text, quote: quote)
         return EnvironmentStatement(
-            value: value.finish(), keepsReference: dialect == nil && mark != "'" && hasReference(text))
+            value: valueBuilder.finish(),
+            hasUnexpandedVariable: dialect == nil && quote != "'" && hasVariableReference(text))
     }
 
     private func commentPosition(in line: TextSlice) -> Int? {
@@ -90,23 +97,23 @@ extension EnvironmentScanner {
 
     private static func hasOpenQuote(_ raw: TextSlice) -> Bool {
         var text = TextCursor(raw)
-        var mark: Unicode.Scalar?
+        var openQuote: Unicode.Scalar?
         while let character = text.next() {
-            if character == "\\", mark != "'" {
+            if character == "\\", openQuote != "'" {
                 _ = text.next()
-            } else if character == mark {
-                mark = nil
-            } else if mark == nil, character.isOne(of: "\"'`") {
-                mark = character
+            } else if character == openQuote {
+                openQuote = nil
+            } else if openQuote == nil, character.isOne(of: "\"'`") {
+                openQuote = character
             }
         }
-        return mark != nil
+        return openQuote != nil
     }
 
     private mutating func checkUnquoted(_ text: TextSlice) {
-        if text.occurrences(of: "\r") > 0 { value.refuse(Self.carriageReturnReason) }
+        if text.occurrences(of: "\r") > 0 { valueBuilder.refuse(Self.carriageReturnReason) }
         if dialect == nil, ["\u{2018}", "\u{2019}", "\u{201C}", "\u{201D}"].contains(where: { text.begins(with: $0) }) {
-            value.refuse("begins with a typographic quotation mark, which no tool reads; write ' or \"")
+            valueBuilder.refuse("begins with a typographic quotation mark, which no tool reads; write ' or \"")
         }
         if dialect == nil, text.begins(with: "#"), text.dropFirst().characters.first?.isSpaceOrTab != false {
             refuseAmbiguity("has a comment in the place of its value")
@@ -118,33 +125,35 @@ extension EnvironmentScanner {
         var followsSpace = false
         while case .scalarValue(let scalar) = scalars.decode(&bytes) {
             let isSpace = scalar.properties.isWhitespace || (0x1C...0x1F).contains(scalar.value)
-            if (isFirst && isSpace) || (scalar == "#" && followsSpace && dialect != .compose) { refuseSpace() }
+            if (isFirst && isSpace) || (scalar == "#" && followsSpace && dialect != .compose) {
+                refuseOuterWhitespace()
+            }
             isFirst = false
             followsSpace = isSpace
         }
-        if followsSpace { refuseSpace() }
+        if followsSpace { refuseOuterWhitespace() }
     }
 
-    /// - Parameter mark: The quotation mark around the text; nil if it is unquoted.
-    private mutating func decode(_ raw: TextSlice, mark: Unicode.Scalar?) {
+    /// - Parameter quote: The quotation mark around the text; nil if it is unquoted.
+    private mutating func decode(_ raw: TextSlice, quote: Unicode.Scalar?) {
         var text = TextCursor(raw)
         while let character = text.next() {
             switch character {
-            case "\\": decodeEscape(&text, mark: mark)
-            case "$": decodeDollar(&text, mark: mark)
+            case "\\": decodeEscape(&text, quote: quote)
+            case "$": decodeDollar(&text, quote: quote)
             case "\r" where dialect != .compose:
                 // Normalize line endings to LF, as a PEM key requires.
-                if !text.take("\n"), dialect == .node { value.refuse(Self.carriageReturnReason) }
-                value.append("\n")
-            default: value.append(character)
+                if !text.take("\n"), dialect == .node { valueBuilder.refuse(Self.carriageReturnReason) }
+                valueBuilder.append("\n")
+            default: valueBuilder.append(character)
             }
         }
     }
 
-    private mutating func decodeEscape(_ text: inout TextCursor, mark: Unicode.Scalar?) {
-        guard let letter = text.peek else { return value.append("\\") }
-        let (known, ambiguous): (String, String) =
-            switch (dialect, mark) {
+    private mutating func decodeEscape(_ text: inout TextCursor, quote: Unicode.Scalar?) {
+        guard let letter = text.peek else { return valueBuilder.append("\\") }
+        let (validEscapes, ambiguousEscapes): (String, String) =
+            switch (dialect, quote) {
             case (nil, "\""): ("n\"", "abfrtv\\'$`\r\n")
             case (.node, "\""): ("n", "")
             case (.pythonDotenv, "\""): ("abfnrtv\\\"'", "")
@@ -153,29 +162,31 @@ extension EnvironmentScanner {
             case (.compose, "'"): ("'", "")
             default: ("", "")
             }
-        if letter.isOne(of: ambiguous) { refuseAmbiguity("has a backslash escape") }
-        guard letter.isOne(of: known) else { return value.append("\\") }
+        if letter.isOne(of: ambiguousEscapes) { refuseAmbiguity("has a backslash escape") }
+        guard letter.isOne(of: validEscapes) else { return valueBuilder.append("\\") }
         text.position += 1
-        value.append(Self.controlEscapes[letter] ?? letter)
+        valueBuilder.append(Self.controlEscapes[letter] ?? letter)
     }
 
-    private mutating func decodeDollar(_ text: inout TextCursor, mark: Unicode.Scalar?) {
+    private mutating func decodeDollar(_ text: inout TextCursor, quote: Unicode.Scalar?) {
         let next = text.peek ?? " "
         switch dialect {
-        case nil where mark != "'" && next.isOne(of: "{("):
-            value.refuse(
+        case nil where quote != "'" && next.isOne(of: "{("):
+            valueBuilder.refuse(
                 "has ${ or $(, which is not filled in; write the value itself, in single quotes"
                     + dialectAdvice(", or give --dialect"))
-        case .pythonDotenv where next == "{": value.appendReference(from: &text)
-        case .compose where mark != "'":
-            if next == "{" || (next.isInIdentifier && !next.isASCIIDigit) { return value.appendReference(from: &text) }
-            // Compose turns the escape into two more dollar signs, and then pairs the wrong ones.
-            if mark != nil, text.rest.begins(with: "\\$") {
+        case .pythonDotenv where next == "{": valueBuilder.expandVariableReference(from: &text)
+        case .compose where quote != "'":
+            if next == "{" || (next.isIdentifierCharacter && !next.isASCIIDigit) {
+                return valueBuilder.expandVariableReference(from: &text)
+            }
+            // Compose turns the `\$` in `$\$` into two more dollar signs, and then pairs the wrong ones.
+            if quote != nil, text.rest.begins(with: "\\$") {
                 refuseAmbiguity("has a backslash between two dollar signs")
             }
             _ = text.take("$")
-            value.append("$")
-        default: value.append("$")
+            valueBuilder.append("$")
+        default: valueBuilder.append("$")
         }
     }
 
@@ -201,7 +212,7 @@ extension EnvironmentScanner {
         var words = TextCursor(text)
         while let character = words.next() {
             guard character.isOne(of: " \t;") else { continue }
-            let word = words.take(while: \.isInIdentifier)
+            let word = words.take(while: \.isIdentifierCharacter)
             if word.isIdentifier, words.peek == "=" || word.elementsEqual("export".utf8) {
                 return "has a second assignment in its line"
             }
@@ -209,16 +220,17 @@ extension EnvironmentScanner {
         return nil
     }
 
-    private mutating func refuseAmbiguity(_ what: String) {
+    private mutating func refuseAmbiguity(_ problem: String) {
         let advice = dialect == nil ? dialectAdvice(", or say with --dialect which tool the file is for") : ""
-        value.refuse("\(what), which tools read differently; write the value itself in single quotes\(advice)")
+        valueBuilder.refuse(
+            "\(problem), which tools read differently; write the value itself in single quotes\(advice)")
     }
 
     /// Omits the advice if a closing quotation mark may be missing, since no dialect helps then.
     private func dialectAdvice(_ advice: String) -> String { leavesQuoteOpen ? "" : advice }
 
-    private mutating func refuseSpace() {
-        value.refuse(
+    private mutating func refuseOuterWhitespace() {
+        valueBuilder.refuse(
             "begins or ends with white space that only some tools trim; delete that, or put the value in quotes")
     }
 }

@@ -12,7 +12,7 @@ struct EnvironmentStatement {
     /// Whether the quotation marks are unbalanced, so that the following lines may belong to this statement.
     var hasBrokenQuotes = false
     /// Whether a `$NAME` that refers to an earlier variable was left unexpanded because no dialect was selected.
-    var keepsReference = false
+    var hasUnexpandedVariable = false
 
     static func invalidLine(_ line: TextSlice) -> EnvironmentStatement {
         EnvironmentStatement(
@@ -27,7 +27,7 @@ struct EnvironmentScanner {
     /// Nil selects the default rules in the manual. Syntax that they do not cover is rejected if tools disagree on it.
     let dialect: EnvironmentDialect?
     var cursor: TextCursor
-    var value: ValueBuilder
+    var valueBuilder: ValueBuilder
     /// Whether the scanner has stopped, because it found shell code that could set any variable.
     var hasHalted = false
     /// Whether the most recently parsed statements have a quotation mark that is not closed on its own line.
@@ -35,10 +35,10 @@ struct EnvironmentScanner {
     /// The names that earlier lines assign, including those whose values were rejected.
     private var assignedNames: Set<String> = []
 
-    init(dialect: EnvironmentDialect?, cursor: TextCursor, value: ValueBuilder) {
+    init(dialect: EnvironmentDialect?, cursor: TextCursor, valueBuilder: ValueBuilder) {
         self.dialect = dialect
         self.cursor = cursor
-        self.value = value
+        self.valueBuilder = valueBuilder
     }
 
     /// The text from the cursor to the end of the line, without trailing whitespace.
@@ -62,22 +62,22 @@ struct EnvironmentScanner {
         leavesQuoteOpen = false
         if dialect == .shell { return takeShellLine() }
         let statement = takeAssignment()
-        define(statement)
+        recordAssignment(statement)
         return [statement]
     }
 
-    mutating func define(_ statement: EnvironmentStatement) {
+    mutating func recordAssignment(_ statement: EnvironmentStatement) {
         guard let name = statement.name else { return }
         assignedNames.insert(name)
-        value.variables[name] = try? statement.value.get()
+        valueBuilder.variables[name] = try? statement.value.get()
     }
 
     /// Whether the text contains `$NAME` for a variable that an earlier line assigns.
-    func hasReference(_ raw: TextSlice) -> Bool {
+    func hasVariableReference(_ raw: TextSlice) -> Bool {
         var text = TextCursor(raw)
         while let character = text.next() {
             guard character == "$" else { continue }
-            let name = text.take(while: \.isInIdentifier)
+            let name = text.take(while: \.isIdentifierCharacter)
             if name.isIdentifier, assignedNames.contains(String(decoding: name, as: UTF8.self)) { return true }
         }
         return false
@@ -97,8 +97,8 @@ struct EnvironmentScanner {
         return true
     }
 
-    /// - Parameter quoted: The text between two quotation marks.
-    mutating func noteLineEnds(in quoted: TextSlice) {
+    /// Sets `leavesQuoteOpen` if `quoted`, the text between two quotation marks, spans several lines.
+    mutating func markIfMultiline(in quoted: TextSlice) {
         if quoted.characters.contains(where: isLineEnd) { leavesQuoteOpen = true }
     }
 
@@ -111,7 +111,7 @@ struct EnvironmentScanner {
         let isExported = dialect != .sops && takeKeyword("export")
         // In sops output, a name can be a key of any kind of document.
         let punctuation = dialect == .sops ? "-./@" : "-."
-        let name = cursor.take(while: { $0.isInIdentifier || $0.isOne(of: punctuation) })
+        let name = cursor.take(while: { $0.isIdentifierCharacter || $0.isOne(of: punctuation) })
         let isSpaced = dialect != .sops && !cursor.take(while: \.isSpaceOrTab).isEmpty
         if !name.isEmpty, cursor.take("=") || (dialect == .compose && cursor.take(": ")) {
             var statement = takeValue(isShellSyntax: name.isIdentifier && !isSpaced, isExported: isExported)

@@ -20,10 +20,10 @@ struct TextCursor {
         return character
     }
 
-    /// Consumes `word` if the text at the cursor starts with it.
-    mutating func take(_ word: String) -> Bool {
-        guard rest.starts(with: word.utf8) else { return false }
-        position += word.utf8.count
+    /// Consumes `literal` if the text at the cursor starts with it.
+    mutating func take(_ literal: String) -> Bool {
+        guard rest.starts(with: literal.utf8) else { return false }
+        position += literal.utf8.count
         return true
     }
 
@@ -41,7 +41,7 @@ extension Unicode.Scalar {
     var isASCIIUppercase: Bool { (0x41...0x5A).contains(value) }
     var isASCIILowercase: Bool { (0x61...0x7A).contains(value) }
     /// Whether this character can appear in a shell variable name.
-    var isInIdentifier: Bool { isASCIIUppercase || isASCIILowercase || isASCIIDigit || self == "_" }
+    var isIdentifierCharacter: Bool { isASCIIUppercase || isASCIILowercase || isASCIIDigit || self == "_" }
 
     func isOne(of characters: String) -> Bool { characters.unicodeScalars.contains(self) }
 }
@@ -50,16 +50,16 @@ extension Slice where Base == UnsafeRawBufferPointer {
     var characters: some RandomAccessCollection<Unicode.Scalar> { lazy.map { Unicode.Scalar($0) } }
 
     /// Whether the text is a valid shell variable name.
-    var isIdentifier: Bool { characters.first?.isASCIIDigit == false && characters.allSatisfy(\.isInIdentifier) }
+    var isIdentifier: Bool { characters.first?.isASCIIDigit == false && characters.allSatisfy(\.isIdentifierCharacter) }
 
-    func begins(with word: String) -> Bool { starts(with: word.utf8) }
-    func ends(with word: String) -> Bool { suffix(word.utf8.count).elementsEqual(word.utf8) }
+    func begins(with literal: String) -> Bool { starts(with: literal.utf8) }
+    func ends(with literal: String) -> Bool { suffix(literal.utf8.count).elementsEqual(literal.utf8) }
     func occurrences(of character: Unicode.Scalar) -> Int { characters.count { $0 == character } }
 
-    /// Returns the index of the first occurrence of `word`.
-    func position(of word: String) -> Int? {
-        let first = word.utf8.first
-        return indices.first { self[$0] == first && self[$0...].begins(with: word) }
+    /// Returns the index of the first occurrence of `literal`.
+    func position(of literal: String) -> Int? {
+        let first = literal.utf8.first
+        return indices.first { self[$0] == first && self[$0...].begins(with: literal) }
     }
 
     func trimmingEnd(while condition: (Unicode.Scalar) -> Bool) -> TextSlice {

@@ -24,8 +24,9 @@ enum UnquotedLines {
         if text.position(of: "-----BEGIN ") != nil, text.position(of: "-----END ") == nil {
             return .contains("-----END ")
         }
-        for mark in ["\"\"\"", "'''"] where text.begins(with: mark) && text.dropFirst(3).position(of: mark) == nil {
-            return .contains(mark)
+        for quotes in ["\"\"\"", "'''"] where text.begins(with: quotes) && text.dropFirst(3).position(of: quotes) == nil
+        {
+            return .contains(quotes)
         }
         for (open, close) in [("{", "}"), ("[", "]"), ("(", ")")] where text.ends(with: open) { return .begins(close) }
         // A shell's `$(cat <<EOF`, or `NAME<<EOF` of GitHub Actions.
@@ -46,7 +47,7 @@ enum UnquotedLines {
         var names: [String] = []
         var text = TextCursor(lines)
         while text.peek != nil {
-            let name = text.take(while: { $0.isInIdentifier || $0.isOne(of: "-./@") })
+            let name = text.take(while: { $0.isIdentifierCharacter || $0.isOne(of: "-./@") })
             let isSpaced = !text.take(while: \.isSpaceOrTab).isEmpty
             let isAssigned = text.take("=") || text.take("+=") || (dialect == .compose && text.take(": "))
             if isAssigned { names.append(String(decoding: name, as: UTF8.self)) }
@@ -68,22 +69,25 @@ enum UnquotedLines {
         let isMixedCase =
             digits.characters.contains(where: \.isASCIIUppercase)
             && digits.characters.contains(where: \.isASCIILowercase)
-        let above = previous.map(base64Count(atEndOf:)) ?? 0
+        let previousDigitCount = previous.map(base64Count(atEndOf:)) ?? 0
         // Tools wrap at a multiple of four, and editors at any column.
-        let isComplete = line.count % 4 == 0 || (above >= 40 && (above + line.count) % 4 == 0)
+        let isComplete = line.count % 4 == 0 || (previousDigitCount >= 40 && (previousDigitCount + line.count) % 4 == 0)
         // In valid Base64, the unused bits of the last digit are zero.
         let isWellFormed = isComplete && last.isOne(of: padding == 1 ? "AEIMQUYcgkosw048" : "AQgw")
         // Text like NO_KEY= is a variable, unless it is too short to tell.
         if !isMixedCase, digits.occurrences(of: "_") > 0 {
-            return above >= 12 && isWellFormed && (padding > 1 || line.count == 4)
+            return previousDigitCount >= 12 && isWellFormed && (padding > 1 || line.count == 4)
         }
         let isLong = digits.count >= 10 && isMixedCase
-        if padding > 1 { return above >= 12 || isLong || (isWellFormed && (above >= 4 || digits.count >= 10)) }
-        return above >= 12 ? isWellFormed || isLong : isWellFormed && isLong
+        if padding > 1 {
+            return previousDigitCount >= 12 || isLong
+                || (isWellFormed && (previousDigitCount >= 4 || digits.count >= 10))
+        }
+        return previousDigitCount >= 12 ? isWellFormed || isLong : isWellFormed && isLong
     }
 
     /// Whether a line that is not an assignment is clearly not part of a value either.
-    static func standsAlone(_ line: TextSlice) -> Bool {
+    static func isStandaloneLine(_ line: TextSlice) -> Bool {
         let isBareName =
             line.isIdentifier && line.occurrences(of: "_") > 0 && !line.characters.contains(where: \.isASCIILowercase)
         let isSection = line.begins(with: "[") && line.ends(with: "]") && line.dropFirst().dropLast().isIdentifier
@@ -92,14 +96,14 @@ enum UnquotedLines {
     }
 
     /// Whether the text ends with an unmatched quotation mark.
-    static func closesQuote(_ text: TextSlice) -> Bool {
+    static func endsWithUnmatchedQuote(_ text: TextSlice) -> Bool {
         text.characters.last.map { $0.isOne(of: "\"'`") && text.occurrences(of: $0) % 2 == 1 } ?? false
     }
 
-    /// Whether the line above ends with a backslash, which makes a shell join the next line to it.
-    static func isJoined(to above: TextSlice) -> Bool {
-        let endsLine = above.base[above.endIndex...].characters.first?.isOne(of: "\r\n") == true
-        return endsLine && (above.count - above.trimmingEnd { $0 == "\\" }.count) % 2 == 1
+    /// Whether `previousLine` ends with a backslash, which makes a shell join the next line to it.
+    static func isJoined(to previousLine: TextSlice) -> Bool {
+        let endsLine = previousLine.base[previousLine.endIndex...].characters.first?.isOne(of: "\r\n") == true
+        return endsLine && (previousLine.count - previousLine.trimmingEnd { $0 == "\\" }.count) % 2 == 1
     }
 
     /// Counts the Base64 characters at the end of `text`. Returns zero if all are hexadecimal digits, since that is a
@@ -111,6 +115,6 @@ enum UnquotedLines {
 
     /// Accepts both the standard and the URL-safe alphabet.
     private static func isBase64(_ character: Unicode.Scalar) -> Bool {
-        character.isInIdentifier || character.isOne(of: "+/-")
+        character.isIdentifierCharacter || character.isOne(of: "+/-")
     }
 }

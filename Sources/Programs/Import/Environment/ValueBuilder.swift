@@ -17,7 +17,7 @@ struct ValueBuilder {
     private var count = 0
     private var firstError: InvalidValue?
     /// How many more bytes references may add in the whole file. Without a limit, each line could double a value.
-    private var referenceBudget = 16 << 20
+    private var expansionBytesRemaining = 16 << 20
 
     /// - Parameter buffer: ``byteCountMax`` bytes that stay valid while the builder exists.
     init(buffer: UnsafeMutableRawBufferPointer, allowsEncrypted: Bool) {
@@ -40,9 +40,9 @@ struct ValueBuilder {
     mutating func refuse(_ reason: String) { firstError = firstError ?? InvalidValue(reason) }
 
     /// Parses and expands `NAME`, `{NAME}` or `{NAME:-default}` after a dollar sign.
-    mutating func appendReference(from text: inout TextCursor) {
+    mutating func expandVariableReference(from text: inout TextCursor) {
         let isBraced = text.take("{")
-        let name = String(decoding: text.take(while: \.isInIdentifier), as: UTF8.self)
+        let name = String(decoding: text.take(while: \.isIdentifierCharacter), as: UTF8.self)
         let hasDefault = isBraced && text.take(":-")
         if hasDefault { text.take(while: { !$0.isOne(of: "{}$\"'`\\\n") }) }
         if isBraced, !text.take("}") {
@@ -63,11 +63,13 @@ struct ValueBuilder {
                 "refers to a variable that has no value earlier in the file, and the environment is not read; write the value itself"
             )
         }
-        if !allowsEncrypted, let encrypted = value.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) {
-            return refuse("refers to a variable that \(encrypted.reason)")
+        if !allowsEncrypted, let error = value.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) {
+            return refuse("refers to a variable that \(error.reason)")
         }
-        guard value.count <= referenceBudget else { return refuse("is too long once its references are filled in") }
-        referenceBudget -= value.count
+        guard value.count <= expansionBytesRemaining else {
+            return refuse("is too long once its references are filled in")
+        }
+        expansionBytesRemaining -= value.count
         value.withUnsafeBytes { append(contentsOf: $0[...]) }
     }
 

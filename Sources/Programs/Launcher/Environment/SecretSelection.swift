@@ -4,13 +4,13 @@ internal import CommandLine
 /// The secrets and parameters that a program gets.
 struct SecretSelection: Sendable {
     /// The explicit assignments, sorted by variable name.
-    private(set) var named: [VariableAssignment] = []
+    private(set) var explicitAssignments: [VariableAssignment] = []
     /// JSON secrets, each of whose members becomes a variable.
-    private(set) var objects: [ValueReference] = []
+    private(set) var jsonSecrets: [ValueReference] = []
     /// Name prefixes; each secret below one becomes a variable.
     private(set) var folders: [String] = []
     /// Parameter paths; each parameter below one becomes a variable.
-    private(set) var paths: [String] = []
+    private(set) var parameterPaths: [String] = []
 
     /// A later file overrides an earlier one, and `env` overrides the files.
     init(
@@ -21,16 +21,16 @@ struct SecretSelection: Sendable {
             try env.map { text throws(CommandFailure) in try VariableAssignment.read(text, origin: "--env") },
             origin: "--env")
         for text in secrets {
-            let reference = try RawSetting(text: text, origin: "--secret").parse(Self.object)
-            if !objects.contains(reference) { objects.append(reference) }
+            let reference = try RawSetting(text: text, origin: "--secret").parse(Self.parseJSONSecret)
+            if !jsonSecrets.contains(reference) { jsonSecrets.append(reference) }
         }
         for text in prefixes {
-            let given = RawSetting(text: text, origin: "--prefix")
+            let setting = RawSetting(text: text, origin: "--prefix")
             if let part = ValueReference.parameterPart(of: text) {
-                let path = try given.parse { _ throws(InvalidValue) in try ValueReference.parseParameterPath(part) }
-                if !paths.contains(path) { paths.append(path) }
+                let path = try setting.parse { _ throws(InvalidValue) in try ValueReference.parseParameterPath(part) }
+                if !parameterPaths.contains(path) { parameterPaths.append(path) }
             } else if !folders.contains(text) {
-                folders.append(try given.parse(Self.folder))
+                folders.append(try setting.parse(Self.parseFolder))
             }
         }
         guard !references.isEmpty || !prefixes.isEmpty else {
@@ -40,17 +40,18 @@ struct SecretSelection: Sendable {
         }
     }
 
-    var references: [ValueReference] { named.map(\.reference) + objects }
+    var references: [ValueReference] { explicitAssignments.map(\.reference) + jsonSecrets }
 
     private mutating func add(_ assignments: [VariableAssignment], origin: String) throws(CommandFailure) {
-        var seen: Set<String> = []
-        if let second = assignments.first(where: { !seen.insert($0.variable).inserted }) {
-            throw CommandFailure(description: "\(origin) sets \(second.variable) twice; remove one")
+        var assignedVariables: Set<String> = []
+        if let duplicate = assignments.first(where: { !assignedVariables.insert($0.variable).inserted }) {
+            throw CommandFailure(description: "\(origin) sets \(duplicate.variable) twice; remove one")
         }
-        named = (named.filter { !seen.contains($0.variable) } + assignments).sorted { $0.variable < $1.variable }
+        explicitAssignments = (explicitAssignments.filter { !assignedVariables.contains($0.variable) } + assignments)
+            .sorted { $0.variable < $1.variable }
     }
 
-    private static func object(_ text: String) throws(InvalidValue) -> ValueReference {
+    private static func parseJSONSecret(_ text: String) throws(InvalidValue) -> ValueReference {
         let reference = try ValueReference.parse(text)
         guard reference.member == nil else {
             throw InvalidValue("names one member; give that to --env, as VAR=NAME#member")
@@ -58,7 +59,7 @@ struct SecretSelection: Sendable {
         return reference
     }
 
-    private static func folder(_ text: String) throws(InvalidValue) -> String {
+    private static func parseFolder(_ text: String) throws(InvalidValue) -> String {
         // Without the slash, `prod` would also match the secrets in `production/`.
         guard text.isVisibleASCII, text.hasSuffix("/") else {
             throw InvalidValue("is not a folder; end it with '/', like prod/app/")

@@ -8,41 +8,42 @@ struct SecretVariables: Sendable {
     /// One warning for each variable that was left out.
     private(set) var warnings: [String] = []
     /// The names of the variables that the program inherits.
-    private let inherited: Set<String>
+    private let inheritedNames: Set<String>
     /// The variables that the user named explicitly.
-    private var named: Set<String> = []
+    private var explicitNames: Set<String> = []
     /// The source of each variable that was added through `--secret` or `--prefix`.
     private var origins: [String: String] = [:]
 
-    init(inherited: Set<String>) { self.inherited = inherited }
+    init(inheritedNames: Set<String>) { self.inheritedNames = inheritedNames }
 
-    /// Sets a variable that the user named explicitly. Call it before ``offer(_:as:from:)``, which skips such
+    /// Sets a variable that the user named explicitly. Call it before ``setDerived(_:as:from:)``, which skips such
     /// variables.
     ///
     /// - Parameter origin: Describes the source of the value, for error messages.
     mutating func set(_ variable: String, to value: SecretBytes, from origin: String) throws(ClientFailure) {
-        values[variable] = try Self.checked(value, for: variable, from: origin)
-        named.insert(variable)
+        values[variable] = try Self.validatedValue(value, for: variable, from: origin)
+        explicitNames.insert(variable)
     }
 
     /// Sets a variable whose name was chosen by the secret's writer, unless the variable is already set or is
     /// protected.
-    mutating func offer(_ value: SecretBytes, as name: String, from origin: String) throws(ClientFailure) {
+    mutating func setDerived(_ value: SecretBytes, as name: String, from origin: String) throws(ClientFailure) {
         guard let variable = VariableName.derived(from: name) else {
             throw ClientFailure("\(origin) gives no name for a variable; rename it")
         }
-        guard !named.contains(variable) else { return }
-        if let other = origins.updateValue(origin, forKey: variable) {
+        guard !explicitNames.contains(variable) else { return }
+        if let otherOrigin = origins.updateValue(origin, forKey: variable) {
             throw ClientFailure(
-                "\(other) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=...")
+                "\(otherOrigin) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=..."
+            )
         }
         if VariableName.isProtected(variable) {
             warnings.append("\(origin) is left out: \(variable) can steer a program; to set it, name it with --env")
-        } else if inherited.contains(variable) {
+        } else if inheritedNames.contains(variable) {
             warnings.append(
                 "\(origin) is left out: \(variable) is already set; to replace it, unset it or name it with --env")
         } else {
-            values[variable] = try Self.checked(value, for: variable, from: origin)
+            values[variable] = try Self.validatedValue(value, for: variable, from: origin)
         }
     }
 
@@ -55,7 +56,8 @@ struct SecretVariables: Sendable {
         }
     }
 
-    private static func checked(_ value: SecretBytes, for variable: String, from origin: String) throws(ClientFailure)
+    private static func validatedValue(_ value: SecretBytes, for variable: String, from origin: String)
+        throws(ClientFailure)
         -> SecretBytes
     {
         let problem: String? = value.withUnsafeBytes { bytes in

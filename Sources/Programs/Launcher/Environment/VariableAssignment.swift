@@ -8,7 +8,7 @@ struct VariableAssignment: Equatable {
     let variable: String
     let reference: ValueReference
     /// The assignment's location in a file, like "line 3 of 'app.env'".
-    var line: String?
+    var location: String?
 
     /// - Parameter origin: Names the source of the text at the start of an error message.
     static func read(_ text: String, origin: String) throws(CommandFailure) -> VariableAssignment {
@@ -32,7 +32,7 @@ struct VariableAssignment: Equatable {
                 )
             }
             var assignment = try VariableAssignment(variable, reference, origin: origin)
-            assignment.line = origin
+            assignment.location = origin
             assignments.append(assignment)
         }
         return assignments
@@ -40,16 +40,16 @@ struct VariableAssignment: Equatable {
 
     private static func split(_ text: String, origin: String) throws(CommandFailure) -> (variable: String, rest: String)
     {
-        guard let sign = text.firstIndex(of: "=") else {
+        guard let equalsIndex = text.firstIndex(of: "=") else {
             throw CommandFailure(description: "\(origin) has no '='; write it like DB_PASSWORD=prod/db#password")
         }
-        let variable = text[..<sign].trimmed
+        let variable = text[..<equalsIndex].trimmed
         guard VariableName.isValid(variable) else {
             throw CommandFailure(
                 description:
                     "\(origin) does not begin with a variable's name; use letters, digits and '_', and no digit first")
         }
-        return (variable, String(text[text.index(after: sign)...]))
+        return (variable, String(text[text.index(after: equalsIndex)...]))
     }
 
     /// Returns the single word or quoted text before any comment. A comment must follow a blank, since `#` also

@@ -4,7 +4,7 @@ enum VariableName {
     /// matches any suffix.
     ///
     /// docs/use/run.md has the same list.
-    static let protected = """
+    static let protectedPatterns = """
         LD_* GLIBC_TUNABLES GCONV_PATH LOCPATH NLSPATH MALLOC_* HOSTALIASES LOCALDOMAIN RES_OPTIONS TZDIR TERMINFO*
         PATH HOME SHELL TMPDIR XDG_* IFS ENV BASH* SHELLOPTS CDPATH GLOBIGNORE PROMPT_COMMAND PS0 PS1 PS2 PS4 ZDOTDIR FPATH
         EDITOR VISUAL PAGER MANPAGER BROWSER LESSOPEN LESSCLOSE SSH_ASKPASS SUDO_ASKPASS SSH_AUTH_SOCK KUBECONFIG DOCKER_HOST
@@ -20,7 +20,7 @@ enum VariableName {
         """.split(whereSeparator: \.isWhitespace)
 
     static func isProtected(_ name: String) -> Bool {
-        protected.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 }
+        protectedPatterns.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 }
     }
 
     /// Whether this is a valid shell variable name.

@@ -15,9 +15,9 @@ struct CaughtSignals: Sendable {
     /// Waits for a signal or for the deadline.
     func wait(until deadline: ContinuousClock.Instant?) {
         // Unblock all signals: other threads may block them, and this thread inherited its mask from one of those.
-        var none = sigset_t()
-        sigemptyset(&none)
-        pthread_sigmask(SIG_SETMASK, &none, nil)
+        var emptySet = sigset_t()
+        sigemptyset(&emptySet)
+        pthread_sigmask(SIG_SETMASK, &emptySet, nil)
         var request = pollfd(fd: pipe.rawValue, events: Int16(POLLIN), revents: 0)
         poll(&request, 1, deadline.map { CInt(clamping: Int(max(.zero, $0 - .now) / .milliseconds(1)) + 1) } ?? -1)
     }

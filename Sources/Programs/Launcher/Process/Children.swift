@@ -16,7 +16,7 @@ enum Children {
     }
 
     /// The IDs of all children; empty if /proc is not mounted.
-    static var all: Set<pid_t> {
+    static var processIDs: Set<pid_t> {
         let processes = ((try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []).compactMap { pid_t($0) }
         var information = siginfo_t()
         return Set(processes.filter { waitid(P_PID, id_t($0), &information, WEXITED | WNOHANG | WNOWAIT) == 0 })

@@ -11,32 +11,32 @@ internal import Threads
 final class Supervisor: Sendable {
     struct Settings: Sendable {
         /// The signal that asks the program to stop for a restart.
-        var signal: CInt
+        var stopSignal: CInt
         /// How long the program has before it gets SIGKILL.
-        var grace: Duration
+        var gracePeriod: Duration
     }
 
-    private let wanted = Mutex<SecretVariables?>(nil)
+    private let desiredVariables = Mutex<SecretVariables?>(nil)
 
-    /// Takes over signal handling. The program starts at the first call of ``use(_:)``.
+    /// Takes over signal handling. The program starts at the first call of ``setVariables(_:)``.
     init(_ program: UserProgram, settings: Settings, logger: Logger) throws(CommandFailure) {
         let signals = try CaughtSignals()
         linux_adopt_orphans()
         // Use one thread for the whole lifetime, since the program is killed when the thread that started it exits.
         _ = WorkerThread("supervisor") { [self] in
-            var supervision = SupervisorState(program, settings: settings, logger: logger)
+            var state = SupervisorState(program, settings: settings, logger: logger)
             while true {
-                signals.wait(until: supervision.nextDeadline)
-                while let signal = signals.next() { supervision.receive(signal) }
-                while let (process, change) = Children.nextChange() { supervision.handleChange(change, of: process) }
-                supervision.advance(to: wanted.withLock { $0 })
+                signals.wait(until: state.nextDeadline)
+                while let signal = signals.next() { state.receive(signal) }
+                while let (process, change) = Children.nextChange() { state.handleChange(change, of: process) }
+                state.advance(to: desiredVariables.withLock { $0 })
             }
         }
     }
 
     /// Starts the program, or restarts it if the variables have changed.
-    func use(_ variables: SecretVariables) {
-        wanted.withLock { $0 = variables }
+    func setVariables(_ variables: SecretVariables) {
+        desiredVariables.withLock { $0 = variables }
         CaughtSignals.wake()
     }
 }

@@ -27,18 +27,19 @@ struct UserProgram: Sendable {
     /// Linux's limit for a single argument or variable.
     private static let entryByteCountMax = 32 * sysconf(CInt(_SC_PAGESIZE))
 
-    /// The program and its arguments, which are the last words of this process's command line.
-    let words: [String]
+    /// The program and its arguments, which are the last arguments of this process's own command line.
+    let commandLine: [String]
     let inheritedNames: Set<String>
 
-    init(_ words: [String], hiding hidden: Set<String>) {
+    init(_ commandLine: [String], hiding hiddenNames: Set<String>) {
         var names: Set<String> = []
         _ = EnvironmentVariables.entries { names.insert($0).inserted }
-        self.words = words
-        inheritedNames = names.subtracting(hidden)
+        self.commandLine = commandLine
+        inheritedNames = names.subtracting(hiddenNames)
     }
 
-    /// Checks the system's size limits in advance, so that a restart does not stop a working program only to fail.
+    /// Checks the system's size limits before the program is started, so that a restart does not stop a working program
+    /// only to fail.
     func checkSize(of variables: SecretVariables) throws(ClientFailure) {
         let sizes = variables.values.map { (name: $0.key, count: "\($0.key)=\0".utf8.count + $0.value.count) }
         guard let largest = sizes.max(by: { ($0.count, $0.name) < ($1.count, $1.name) }) else { return }
@@ -48,46 +49,46 @@ struct UserProgram: Sendable {
                 "\(largest.name) is too large for the environment, where a variable has \(Self.entryByteCountMax) bytes; \(advice)"
             )
         }
-        let inherited = inheritedEntries(beside: variables).compactMap { $0.map { strlen($0) + 1 } }
-        let counts = sizes.map(\.count) + words.map { $0.utf8.count + 1 } + inherited
+        let inheritedSizes = inheritedEntries(notOverriddenBy: variables).compactMap { $0.map { strlen($0) + 1 } }
+        let counts = sizes.map(\.count) + commandLine.map { $0.utf8.count + 1 } + inheritedSizes
         // The system adds a pointer for each entry, and the program's path, which counts twice for a script.
         let total = counts.reduce(0, +) + counts.count * MemoryLayout<UnsafeRawPointer>.size + 2 * Int(PATH_MAX)
         guard total <= Self.byteCountMax else {
-            let figures = "\(total) of \(Self.byteCountMax) bytes; the largest is \(largest.name)"
-            throw ClientFailure("the secrets are too large for the environment (\(figures)); \(advice)")
+            let sizeDetails = "\(total) of \(Self.byteCountMax) bytes; the largest is \(largest.name)"
+            throw ClientFailure("the secrets are too large for the environment (\(sizeDetails)); \(advice)")
         }
     }
 
     /// Replaces this process with the program.
     func replaceProcess(with variables: SecretVariables) -> Failure {
-        Failure(name: words[0], code: withLists(variables, linux_become))
+        Failure(name: commandLine[0], code: withExecArguments(variables, linux_become))
     }
 
     /// Starts the program as a child, which is killed when the calling thread exits.
     func start(with variables: SecretVariables) throws(Failure) -> pid_t {
         var process: pid_t = 0
-        let code = withLists(variables) { linux_launch($0, $1, &process) }
-        guard code == 0 else { throw Failure(name: words[0], code: code) }
+        let code = withExecArguments(variables) { linux_launch($0, $1, &process) }
+        guard code == 0 else { throw Failure(name: commandLine[0], code: code) }
         return process
     }
 
-    private func inheritedEntries(beside variables: SecretVariables) -> [UnsafeMutablePointer<CChar>?] {
+    private func inheritedEntries(notOverriddenBy variables: SecretVariables) -> [UnsafeMutablePointer<CChar>?] {
         EnvironmentVariables.entries { inheritedNames.contains($0) && variables.values[$0] == nil }
     }
 
-    private func withLists(
+    private func withExecArguments(
         _ variables: SecretVariables, _ body: (_ arguments: CStringArray, _ environment: CStringArray) -> CInt
     ) -> CInt {
         // Arguments need not be UTF-8, so their bytes are taken from `argv`.
         let arguments = UnsafeBufferPointer(start: CommandLine.unsafeArgv, count: Int(CommandLine.argc)).suffix(
-            words.count)
+            commandLine.count)
         let entries = variables.values.sorted { $0.key < $1.key }.map { SecretBytes("\($0.key)=", $0.value, "\0") }
         // The bytes stay in place while `entries` lives, and the system only copies them.
         let pointers = entries.map {
             $0.withUnsafeBytes { UnsafeMutablePointer(mutating: $0.baseAddress?.assumingMemoryBound(to: CChar.self)) }
         }
         return withExtendedLifetime(entries) {
-            body(Array(arguments) + [nil], inheritedEntries(beside: variables) + pointers + [nil])
+            body(Array(arguments) + [nil], inheritedEntries(notOverriddenBy: variables) + pointers + [nil])
         }
     }
 }

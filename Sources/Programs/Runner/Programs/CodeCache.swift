@@ -6,7 +6,7 @@ actor CodeCache {
     private struct Entry {
         let folder: String
         /// The unpacking task, which returns the size in bytes.
-        let unpacking: Task<Int, any Error>
+        let unpackTask: Task<Int, any Error>
         /// Nil until unpacking has succeeded.
         var byteCount: Int?
         var useCount = 0
@@ -17,11 +17,11 @@ actor CodeCache {
     private let byteCountMax: Int
     private let unpacker: CodeUnpacker
     private var entries: [String: Entry] = [:]
-    private var folderCount = 0
+    private var lastFolderNumber = 0
 
     /// Empties the cache directory, since a previous run may have left partly written code.
     init(in workDirectory: String, byteCountMax: Int, unpacker: CodeUnpacker) async throws {
-        directory = (SandboxView.resolved(workDirectory) ?? workDirectory) + "/unpacked-functions"
+        directory = (SandboxFileSystem.realPath(workDirectory) ?? workDirectory) + "/unpacked-functions"
         self.byteCountMax = byteCountMax
         self.unpacker = unpacker
         await Self.remove(directory)
@@ -38,7 +38,7 @@ actor CodeCache {
         entries[digest] = entry
         let result: Result<FunctionOutcome, any Error>
         do {
-            let byteCount = try await Self.value(of: entry.unpacking)
+            let byteCount = try await Self.value(of: entry.unpackTask)
             entries[digest]?.byteCount = byteCount
             result = .success(try await body(entry.folder))
         } catch { result = .failure(error) }
@@ -49,11 +49,11 @@ actor CodeCache {
     }
 
     private func newEntry(_ invocation: ClaimedInvocation) -> Entry {
-        folderCount += 1
-        let folder = "\(directory)/\(folderCount)"
+        lastFolderNumber += 1
+        let folder = "\(directory)/\(lastFolderNumber)"
         return Entry(
             folder: folder,
-            unpacking: Task.detached { [unpacker] in try await unpacker.unpack(codeOf: invocation, into: folder) })
+            unpackTask: Task.detached { [unpacker] in try await unpacker.unpack(codeOf: invocation, into: folder) })
     }
 
     /// Awaits a shared task. Cancellation ends this wait but leaves the task running for other waiters.
@@ -66,8 +66,8 @@ actor CodeCache {
 
     private func evict() async {
         while let digest = nextToEvict, let entry = entries.removeValue(forKey: digest) {
-            entry.unpacking.cancel()
-            _ = await entry.unpacking.result
+            entry.unpackTask.cancel()
+            _ = await entry.unpackTask.result
             await Self.remove(entry.folder)
         }
     }

@@ -53,32 +53,33 @@ struct CodeUnpacker: Sendable {
     /// - Parameter folder: The destination, which this method creates.
     /// - Returns: The disk usage of the unpacked code, in bytes.
     func unpack(codeOf invocation: ClaimedInvocation, into folder: String) async throws -> Int {
-        try await sandbox.check()
-        guard mkdir(folder, 0o700) == 0, getuid() != 0 || chown(folder, Sandbox.user, Sandbox.user) == 0 else {
+        try await sandbox.checkHostSupport()
+        guard mkdir(folder, 0o700) == 0, getuid() != 0 || chown(folder, Sandbox.userID, Sandbox.userID) == 0 else {
             throw FileFailure(operation: .create, path: folder, errno: errno)
         }
-        var job = Sandbox.Job(command: ["sh", "-c", Self.script], temporaryBytes: Self.unpackedBytesMax)
-        job.view.addFile(try await fetch(invocation), at: "/code.zip")
-        job.view.mount(folder, at: "/out", isWritable: true)
-        let run = try await sandbox.run(job, ProcessTimer(.seconds(60)))
-        switch (run.exitStatus, run.lines.last.flatMap { UInt32($0) }) {
+        var job = Sandbox.Job(command: ["sh", "-c", Self.script], tmpByteCount: Self.unpackedBytesMax)
+        job.fileSystem.addFile(try await fetch(invocation), at: "/code.zip")
+        job.fileSystem.mount(folder, at: "/out", isWritable: true)
+        let result = try await sandbox.run(job, ProcessTimer(.seconds(60)))
+        switch (result.exitStatus, result.lines.last.flatMap { UInt32($0) }) {
         case (.exited(0), let size?): return Int(size) << 10
         case (.exited(10), _):
             throw FunctionFailure.unavailable("The runner cannot unpack code: install unzip on its machine.")
         case (.exited(11), _):
-            throw Self.invalid("is damaged or no zip, or has a path that leads through a link or a file")
+            throw Self.invalidCodeFailure("is damaged or no zip, or has a path that leads through a link or a file")
         case (.exited(let status), _) where Self.unzipErrors.indices.contains(Int(status) - Self.firstUnzipErrorStatus):
-            throw Self.invalid(Self.unzipErrors[Int(status) - Self.firstUnzipErrorStatus].1)
+            throw Self.invalidCodeFailure(Self.unzipErrors[Int(status) - Self.firstUnzipErrorStatus].1)
         case (.exited(12), _):
-            throw Self.invalid("unpacks to more than \(Self.unpackedBytesMax >> 20) MiB or \(Self.filesMax) files")
+            throw Self.invalidCodeFailure(
+                "unpacks to more than \(Self.unpackedBytesMax >> 20) MiB or \(Self.filesMax) files")
         case (.exited, _):
             throw FunctionFailure.unavailable(
-                "The runner cannot store the function's code: \(run.lines.last ?? "no reason is given")")
-        default: throw Self.invalid("takes too much time or memory to unpack")
+                "The runner cannot store the function's code: \(result.lines.last ?? "no reason is given")")
+        default: throw Self.invalidCodeFailure("takes too much time or memory to unpack")
         }
     }
 
-    private static func invalid(_ reason: String) -> FunctionFailure {
+    private static func invalidCodeFailure(_ reason: String) -> FunctionFailure {
         FunctionFailure("Function.InvalidCode", "The function's code \(reason).")
     }
 
@@ -89,24 +90,24 @@ struct CodeUnpacker: Sendable {
         var byteCount = 0
         while parts.count < partCount {
             let answer = try await cluster.call("GetFunctionCode") { json in
-                json.member("FunctionName", invocation.name)
+                json.member("FunctionName", invocation.functionName)
                 json.member("CodeSha256", invocation.codeDigest)
                 json.member("Part", Int64(parts.count))
             }
-            guard answer.status == 200, let count = answer.members?["PartCount"]?.integer(in: 1...10_000),
-                let text = answer.members?["Content"]?.text, let part = Base64.decode(SecretBytes(utf8: text))
+            guard answer.status == 200, let count = answer.json?["PartCount"]?.integer(in: 1...10_000),
+                let text = answer.json?["Content"]?.text, let part = Base64.decode(SecretBytes(utf8: text))
             else { throw FunctionFailure.unavailable("The runner cannot fetch the function's code: \(answer.refusal)") }
             partCount = count
             byteCount += part.count
             guard byteCount <= Self.zipBytesMax else {
-                throw Self.invalid("is larger than \(Self.zipBytesMax >> 20) MiB")
+                throw Self.invalidCodeFailure("is larger than \(Self.zipBytesMax >> 20) MiB")
             }
             hasher.update(part.bytes)
             parts.append(part)
         }
         // Verify the digest, since all functions with the same digest share a cache directory.
         guard Data(hasher.finalize().bytes).base64EncodedString() == invocation.codeDigest else {
-            throw Self.invalid("does not match its digest")
+            throw Self.invalidCodeFailure("does not match its digest")
         }
         return try .inMemory(parts)
     }

@@ -9,7 +9,7 @@ struct HostPython: Sendable {
         """
 
     let executable: String
-    let paths: [String]
+    let mountPaths: [String]
     /// The directory of the interpreter's own shared libraries, which must take precedence over the system's.
     let libraryDirectory: String
 
@@ -19,13 +19,13 @@ struct HostPython: Sendable {
         }
         let process = WatchedProcess(
             command: ["/usr/bin/env", "--", name, "-I", "-c", probeScript], environment: environment)
-        guard let run = try? await process.run(ProcessTimer(.seconds(30))), run.exitStatus == .exited(0),
-            run.lines.count >= 4
+        guard let result = try? await process.run(ProcessTimer(.seconds(30))), result.exitStatus == .exited(0),
+            result.lines.count >= 4
         else {
             return .failure(
                 .unavailable("The runner cannot run '\(name)' as Python; name an interpreter with --python."))
         }
-        let lines = Array(run.lines.suffix(4))
+        let lines = Array(result.lines.suffix(4))
         guard lines[0] == "True" else {
             return .failure(
                 .unavailable(
@@ -37,7 +37,7 @@ struct HostPython: Sendable {
         let paths = lines[2...].flatMap { prefix in ["bin", "lib", "lib64", "pyvenv.cfg"].map { "\(prefix)/\($0)" } }
         // Python detects a virtual environment by the executable's path, so keep that path. Otherwise resolve it, since
         // it may be a link in a directory that is not mounted.
-        let executable = lines[2] == lines[3] ? SandboxView.resolved(lines[1]) ?? lines[1] : lines[1]
-        return .success(HostPython(executable: executable, paths: paths, libraryDirectory: lines[3] + "/lib"))
+        let executable = lines[2] == lines[3] ? SandboxFileSystem.realPath(lines[1]) ?? lines[1] : lines[1]
+        return .success(HostPython(executable: executable, mountPaths: paths, libraryDirectory: lines[3] + "/lib"))
     }
 }

@@ -32,16 +32,16 @@ struct RuntimeListener: Sendable {
     /// descriptors nor lock the program out.
     private final class Connections: Sendable {
         private static let countMax = 16
-        private let open = Mutex<[any Channel]>([])
+        private let openChannels = Mutex<[any Channel]>([])
 
         func add(_ channel: any Channel) {
-            open.withLock { $0.append(channel) }
-            channel.closeFuture.whenComplete { _ in self.open.withLock { $0.removeAll { $0 === channel } } }
+            openChannels.withLock { $0.append(channel) }
+            channel.closeFuture.whenComplete { _ in self.openChannels.withLock { $0.removeAll { $0 === channel } } }
             close(allBut: Self.countMax)
         }
 
         func close(allBut count: Int) {
-            for channel in open.withLock({ $0.dropLast(count) }) { channel.close(promise: nil) }
+            for channel in openChannels.withLock({ $0.dropLast(count) }) { channel.close(promise: nil) }
         }
     }
 

@@ -12,7 +12,7 @@ struct DatabaseHelper: Sendable {
     private static let sandboxLibraryPath = "/var/runtime/lib"
 
     /// The directory from which this process loaded the Swift runtime. Nil if it is statically linked, as in a release.
-    private static let swiftLibraries: String? = {
+    private static let swiftLibraryDirectory: String? = {
         let library = "/libswiftCore.so"
         let line = (try? TextFile.read("/proc/self/maps"))?.split(separator: "\n").first { $0.hasSuffix(library) }
         return line.map { String($0.drop { $0 != "/" }.dropLast(library.count)) }
@@ -24,15 +24,16 @@ struct DatabaseHelper: Sendable {
     func send(_ request: SecretBytes, for invocation: ClaimedInvocation) async throws -> String {
         var job = Sandbox.Job(command: [Self.sandboxPath], memoryMiB: invocation.memoryMiB)
         job.input = request
-        job.view.mount(try Self.find(), at: Self.sandboxPath)
-        if let libraries = Self.swiftLibraries {
-            job.view.mount(libraries, at: Self.sandboxLibraryPath)
+        job.fileSystem.mount(try Self.findExecutable(), at: Self.sandboxPath)
+        if let libraries = Self.swiftLibraryDirectory {
+            job.fileSystem.mount(libraries, at: Self.sandboxLibraryPath)
             job.environment["LD_LIBRARY_PATH"] = Self.sandboxLibraryPath
         }
-        let run = try await sandbox.run(job, ProcessTimer(.seconds(invocation.timeoutSeconds)))
-        guard case .exited(let status) = run.exitStatus else { throw run.exitStatus.failure(of: invocation) }
+        let result = try await sandbox.run(job, ProcessTimer(.seconds(invocation.timeoutSeconds)))
+        guard case .exited(let status) = result.exitStatus else { throw result.exitStatus.failure(of: invocation) }
         // Skip lines that are not the helper's JSON, since client libraries print their own warnings.
-        guard let message = run.lines.compactMap({ SecretObject(SecretBytes(utf8: $0))?.string("message") }).last else {
+        guard let message = result.lines.compactMap({ SecretObject(SecretBytes(utf8: $0))?.string("message") }).last
+        else {
             let hint = status == 127 ? " Are libpq and libmariadb installed?" : ""
             throw FunctionFailure.unavailable("\(Self.name) ended with status \(status) and no answer.\(hint)")
         }
@@ -40,7 +41,7 @@ struct DatabaseHelper: Sendable {
         return message
     }
 
-    private static func find() throws -> String {
+    private static func findExecutable() throws -> String {
         let folder = "/" + (try ChildProcess.executablePath()).split(separator: "/").dropLast().joined(separator: "/")
         guard
             let path = ["\(folder)/\(name)", "\(folder)/../libexec/conclave/\(name)"].first(where: { (path: String) in

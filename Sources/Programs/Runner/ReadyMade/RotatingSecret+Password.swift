@@ -14,18 +14,19 @@ extension RotatingSecret {
 
     /// Generates a password according to the function's environment variables.
     ///
-    /// - Parameter forbidden: Characters to exclude regardless of those variables.
-    func newPassword(without forbidden: String = "") async throws -> SecretBytes {
-        let length = try invocation.number("PASSWORD_LENGTH", in: 1...4_096)
-        let flags = try Self.passwordFlags.map { ($0.member, try invocation.flag($0.variable)) }
+    /// - Parameter excludedCharacters: Characters to exclude regardless of those variables.
+    func newPassword(without excludedCharacters: String = "") async throws -> SecretBytes {
+        let length = try invocation.intVariable("PASSWORD_LENGTH", in: 1...4_096)
+        let flags = try Self.passwordFlags.map { ($0.member, try invocation.boolVariable($0.variable)) }
         let answer = try await secrets.call("GetRandomPassword") { json in
             json.member(
                 "ExcludeCharacters",
-                (invocation.variables["EXCLUDE_CHARACTERS"] ?? Self.defaultExcludedCharacters) + forbidden)
+                (invocation.environmentVariables["EXCLUDE_CHARACTERS"] ?? Self.defaultExcludedCharacters)
+                    + excludedCharacters)
             if let length { json.member("PasswordLength", Int64(length)) }
             for case (let member, let flag?) in flags { json.member(member, flag) }
         }
-        guard case .secret(let password)? = answer.members?["RandomPassword"] else {
+        guard case .secret(let password)? = answer.json?["RandomPassword"] else {
             throw ClientFailure("the cluster's answer holds no password")
         }
         return password

@@ -3,18 +3,20 @@ internal import Crypto
 internal import JSON
 
 /// The target-specific part of a built-in rotation function. Each returned string describes what was done.
-protocol RotationRecipe: Sendable {
+protocol RotationStrategy: Sendable {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes
+    /// The setSecret step: makes the target accept the pending value.
     func set(_ secret: RotatingSecret) async throws -> String
+    /// The testSecret step: checks that the target accepts the pending value.
     func test(_ secret: RotatingSecret) async throws -> String
     /// Checks whether a rotation would work, without changing anything.
-    func check(_ secret: RotatingSecret) async throws -> String
+    func dryRun(_ secret: RotatingSecret) async throws -> String
     /// Whether the pending value belongs to a second user, so that the current user stays the template until the
     /// rotation ends.
     var alternatesUsers: Bool { get }
 }
 
-extension RotationRecipe {
+extension RotationStrategy {
     var alternatesUsers: Bool { false }
 }
 
@@ -23,13 +25,13 @@ struct RotatingSecret: Sendable {
     private enum Step: String { case createSecret, setSecret, testSecret, finishSecret }
 
     let invocation: ClaimedInvocation
-    let secrets: FunctionSecrets
+    let secrets: FunctionSecretsClient
     private let step: Step
-    private let id: String
+    private let secretID: String
     /// The ID of the version that this rotation creates.
-    private let version: String
+    private let versionID: String
     private let rotationToken: String?
-    /// Replaces the current value during a check, if an unfinished rotation has already set its new password.
+    /// Replaces the current value during a dry run, if an unfinished rotation has already set its new password.
     private var currentOverride: SecretObject?
 
     init(_ invocation: ClaimedInvocation, cluster: RunnerClient) throws(FunctionFailure) {
@@ -43,24 +45,24 @@ struct RotatingSecret: Sendable {
         }
         self.invocation = invocation
         self.step = step
-        self.id = id
-        self.version = version
+        self.secretID = id
+        self.versionID = version
         rotationToken = event.string("RotationToken")
-        secrets = FunctionSecrets(cluster: cluster, credentials: invocation.credentials)
+        secrets = FunctionSecretsClient(cluster: cluster, credentials: invocation.credentials)
     }
 
-    func current() async throws -> SecretObject {
+    func currentValue() async throws -> SecretObject {
         if let currentOverride {
             currentOverride
         } else {
-            try await secrets.currentObject(of: id, called: "The secret")
+            try await secrets.currentObject(of: secretID, called: "The secret")
         }
     }
 
-    func pending() async throws -> SecretBytes? {
-        try await secrets.value(of: id, stage: "AWSPENDING", version: version)
+    func pendingValue() async throws -> SecretBytes? {
+        try await secrets.value(of: secretID, stage: "AWSPENDING", version: versionID)
     }
-    func previous() async throws -> SecretBytes? { try await secrets.value(of: id, stage: "AWSPREVIOUS") }
+    func previousValue() async throws -> SecretBytes? { try await secrets.value(of: secretID, stage: "AWSPREVIOUS") }
 
     /// Returns the values of the `count` newest versions and of all labelled versions.
     func newestValues(_ count: Int) async throws -> [SecretBytes] {
@@ -68,12 +70,12 @@ struct RotatingSecret: Sendable {
         var token: String?
         repeat {
             let page = try await secrets.call("ListSecretVersionIds") { json in
-                json.member("SecretId", id)
+                json.member("SecretId", secretID)
                 json.member("IncludeDeprecated", true)
                 if let token { json.member("NextToken", token) }
-            }.members
-            if case .array(let listed)? = page?["Versions"] {
-                for entry in listed {
+            }.json
+            if case .array(let entries)? = page?["Versions"] {
+                for entry in entries {
                     guard let id = entry["VersionId"]?.text, case .number(let date)? = entry["CreatedDate"] else {
                         continue
                     }
@@ -83,12 +85,14 @@ struct RotatingSecret: Sendable {
             token = page?["NextToken"]?.text
         } while token != nil
         var values: [SecretBytes] = []
-        let labelled = Set(try await versionsByLabel().values)
-        for version in labelled.union(versions.sorted { $0.date > $1.date }.prefix(count).map(\.id)) {
+        let labelledVersionIDs = Set(try await versionsByLabel().values)
+        for version in labelledVersionIDs.union(versions.sorted { $0.date > $1.date }.prefix(count).map(\.id)) {
             do {
-                if let value = try await secrets.value(of: id, stage: nil, version: version) { values.append(value) }
+                if let value = try await secrets.value(of: secretID, stage: nil, version: version) {
+                    values.append(value)
+                }
             } catch let failure as FunctionFailure
-                where !labelled.contains(version)
+                where !labelledVersionIDs.contains(version)
                 && ["DecryptionFailure", "AccessDeniedException"].contains(failure.type)
             {
                 // Changing the KMS key leaves unlabelled versions under the old key, which may be disabled. Treat their
@@ -99,49 +103,49 @@ struct RotatingSecret: Sendable {
         return values
     }
 
-    func perform(_ recipe: any RotationRecipe) async throws -> String {
+    func perform(_ strategy: any RotationStrategy) async throws -> String {
         let versionIDs = try await versionsByLabel()
-        if invocation.isTest {
+        if invocation.isDryRun {
             // The value is discarded; generating it proves that the password rules can be met.
-            _ = try await recipe.newValue(for: self)
-            return try await check(recipe, isPending: versionIDs["AWSPENDING"] == version)
+            _ = try await strategy.newValue(for: self)
+            return try await performDryRun(strategy, isPending: versionIDs["AWSPENDING"] == versionID)
         }
-        guard versionIDs["AWSCURRENT"] != version else { return "The version is current already." }
-        guard versionIDs["AWSPENDING"] == version else {
+        guard versionIDs["AWSCURRENT"] != versionID else { return "The version is current already." }
+        guard versionIDs["AWSPENDING"] == versionID else {
             throw FunctionFailure(
                 "Function.InvalidEvent", "The version of this rotation does not have the label AWSPENDING.")
         }
         switch step {
-        case .createSecret: return try await create(recipe)
-        case .setSecret: return try await recipe.set(self)
-        case .testSecret: return try await recipe.test(self)
+        case .createSecret: return try await createPendingVersion(strategy)
+        case .setSecret: return try await strategy.set(self)
+        case .testSecret: return try await strategy.test(self)
         case .finishSecret: return try await finish(replacing: versionIDs["AWSCURRENT"])
         }
     }
 
-    /// Runs a dry run. Its version is the current one, a copy of it, or that of an unfinished rotation whose password
-    /// the database already has.
-    private func check(_ recipe: any RotationRecipe, isPending: Bool) async throws -> String {
-        guard isPending, let pending = try await pending(),
-            let current = try await secrets.value(of: id, stage: "AWSCURRENT"),
+    /// Performs a dry run. The event's version is the current one, a copy of it, or that of an unfinished rotation
+    /// whose password the database already has.
+    private func performDryRun(_ strategy: any RotationStrategy, isPending: Bool) async throws -> String {
+        guard isPending, let pending = try await pendingValue(),
+            let current = try await secrets.value(of: secretID, stage: "AWSCURRENT"),
             !isEqualInConstantTime(pending.bytes, current.bytes)
-        else { return try await recipe.check(self) }
-        if recipe.alternatesUsers {
-            let tested = try await recipe.test(self)
-            return "\(tested) \(try await recipe.check(self))"
+        else { return try await strategy.dryRun(self) }
+        if strategy.alternatesUsers {
+            let testMessage = try await strategy.test(self)
+            return "\(testMessage) \(try await strategy.dryRun(self))"
         }
         var rotated = self
         rotated.currentOverride = SecretObject(pending)
         func relabelled(_ text: String) -> String { text.replacing("AWSCURRENT", with: "AWSPENDING") }
-        do { return relabelled(try await recipe.check(rotated)) } catch let failure as FunctionFailure {
+        do { return relabelled(try await strategy.dryRun(rotated)) } catch let failure as FunctionFailure {
             throw FunctionFailure(failure.type, relabelled(failure.message))
         }
     }
 
     /// Maps each staging label to the ID of the version that has it.
     private func versionsByLabel() async throws -> [String: String] {
-        let answer = try await secrets.call("DescribeSecret") { $0.member("SecretId", id) }
-        guard case .object(let versions)? = answer.members?["VersionIdsToStages"] else { return [:] }
+        let answer = try await secrets.call("DescribeSecret") { $0.member("SecretId", secretID) }
+        guard case .object(let versions)? = answer.json?["VersionIdsToStages"] else { return [:] }
         var versionIDs: [String: String] = [:]
         for version in versions {
             guard case .array(let labels) = version.value else { continue }
@@ -150,15 +154,18 @@ struct RotatingSecret: Sendable {
         return versionIDs
     }
 
-    /// Returns the AWSPENDING value regardless of its version ID. During a check, it belongs to a failing rotation.
-    func anyPending() async throws -> SecretBytes? { try await secrets.value(of: id, stage: "AWSPENDING") }
+    /// Returns the AWSPENDING value regardless of its version ID. During a dry run, that value belongs to a failing
+    /// rotation.
+    func pendingValueOfAnyVersion() async throws -> SecretBytes? {
+        try await secrets.value(of: secretID, stage: "AWSPENDING")
+    }
 
-    private func create(_ recipe: any RotationRecipe) async throws -> String {
-        guard try await pending() == nil else { return "The version has its value already." }
-        let value = try await recipe.newValue(for: self)
+    private func createPendingVersion(_ strategy: any RotationStrategy) async throws -> String {
+        guard try await pendingValue() == nil else { return "The version has its value already." }
+        let value = try await strategy.newValue(for: self)
         try await secrets.call("PutSecretValue") { json in
-            json.member("SecretId", id)
-            json.member("ClientRequestToken", version)
+            json.member("SecretId", secretID)
+            json.member("ClientRequestToken", versionID)
             json.member("SecretString", secretText: value)
             json.member("VersionStages", value: .array([.string("AWSPENDING")]))
             if let rotationToken { json.member("RotationToken", rotationToken) }
@@ -166,17 +173,17 @@ struct RotatingSecret: Sendable {
         return "The version has a new password."
     }
 
-    private func finish(replacing current: String?) async throws -> String {
+    private func finish(replacing currentVersionID: String?) async throws -> String {
         do {
             try await secrets.call("UpdateSecretVersionStage") { json in
-                json.member("SecretId", id)
+                json.member("SecretId", secretID)
                 json.member("VersionStage", "AWSCURRENT")
-                json.member("MoveToVersionId", version)
-                if let current { json.member("RemoveFromVersionId", current) }
+                json.member("MoveToVersionId", versionID)
+                if let currentVersionID { json.member("RemoveFromVersionId", currentVersionID) }
             }
         } catch let refusal as FunctionFailure {
             // If the response was lost, the retried call fails because the label has already moved.
-            guard try await versionsByLabel()["AWSCURRENT"] == version else { throw refusal }
+            guard try await versionsByLabel()["AWSCURRENT"] == versionID else { throw refusal }
         }
         return "The version is current."
     }

@@ -9,51 +9,51 @@ internal import Synchronization
 /// network.
 final class Sandbox: Sendable {
     /// The path of the CA bundle on Amazon Linux, where AWS's rotation templates expect it.
-    static let trustPath = "/etc/pki/tls/cert.pem"
+    static let caBundlePath = "/etc/pki/tls/cert.pem"
     /// The user and group ID inside the sandbox, and also outside if the runner is root. Not `nobody`, since that
     /// user's other processes could inspect the sandbox.
-    static let user: uid_t = 65_533
-    static let systemTrustFile = [debianTrustPath, trustPath, "/etc/ssl/cert.pem"].first { (path: String) in
+    static let userID: uid_t = 65_533
+    static let systemCAFile = [debianCABundlePath, caBundlePath, "/etc/ssl/cert.pem"].first { (path: String) in
         access(path, R_OK) == 0
     }
-    private static let debianTrustPath = "/etc/ssl/certs/ca-certificates.crt"
+    private static let debianCABundlePath = "/etc/ssl/certs/ca-certificates.crt"
     /// Address space that a process may reserve beyond its memory limit. Thread stacks count against RLIMIT_DATA even
     /// when unused.
-    private static let reserveMiB = 1_024
+    private static let extraAddressSpaceMiB = 1_024
 
     struct Job: Sendable {
         var command: [String]
         var memoryMiB = 128
         var environment = [
-            "PATH": "/usr/local/bin:/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": ":UTC", "SSL_CERT_FILE": trustPath,
+            "PATH": "/usr/local/bin:/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": ":UTC", "SSL_CERT_FILE": caBundlePath,
         ]
-        var view = SandboxView()
-        var directory = "/tmp"
+        var fileSystem = SandboxFileSystem()
+        var workingDirectory = "/tmp"
         var input: SecretBytes?
         /// Overrides the default size of /tmp.
-        var temporaryBytes: Int?
+        var tmpByteCount: Int?
         /// An additional host name for 127.0.0.1.
         var loopbackName = ""
     }
 
     private let trustFile: String?
     private let processesMax: Int
-    private let temporaryBytes: Int
+    private let tmpByteCount: Int
     private let hasPassedCheck = Atomic(false)
 
     /// - Parameter trustFile: The CA bundle; nil for the system's.
-    init(trustFile: String?, processesMax: Int, temporaryBytes: Int) {
-        self.trustFile = trustFile ?? Self.systemTrustFile
+    init(trustFile: String?, processesMax: Int, tmpByteCount: Int) {
+        self.trustFile = trustFile ?? Self.systemCAFile
         self.processesMax = processesMax
-        self.temporaryBytes = temporaryBytes
+        self.tmpByteCount = tmpByteCount
     }
 
     /// Checks that this host can create a sandbox, to distinguish a host problem from a failing program.
-    func check() async throws {
+    func checkHostSupport() async throws {
         guard !hasPassedCheck.load(ordering: .relaxed) else { return }
-        let run = try await process(for: Job(command: ["true"])).run(ProcessTimer(.seconds(20)))
-        guard run.exitStatus == .exited(0) else {
-            let reason = run.lines.last ?? "it gives no reason"
+        let result = try await makeProcess(for: Job(command: ["true"])).run(ProcessTimer(.seconds(20)))
+        guard result.exitStatus == .exited(0) else {
+            let reason = result.lines.last ?? "it gives no reason"
             throw FunctionFailure.unavailable(
                 "The runner cannot make a sandbox, which takes bubblewrap 0.8 and user namespaces: \(reason)\(Self.appArmorAdvice)"
             )
@@ -72,14 +72,14 @@ final class Sandbox: Sendable {
     }
 
     func run(_ job: Job, _ timer: ProcessTimer) async throws -> WatchedProcess.RunResult {
-        try await check()
-        return try await process(for: job).run(timer)
+        try await checkHostSupport()
+        return try await makeProcess(for: job).run(timer)
     }
 
-    private func process(for job: Job) throws -> WatchedProcess {
+    private func makeProcess(for job: Job) throws -> WatchedProcess {
         let bubblewrap = try Self.findBubblewrap()
-        let information = try OwnedDescriptor.inMemory()
-        var view = try view(for: job)
+        let infoFile = try OwnedDescriptor.inMemory()
+        var fileSystem = try makeFileSystem(for: job)
         // Make sandboxes the OOM killer's first choice.
         var command = ["/usr/bin/choom", "-n", "1000", "--", bubblewrap]
         command += [
@@ -87,22 +87,23 @@ final class Sandbox: Sendable {
             "--unshare-cgroup-try",
         ]
         command += [
-            "--hostname", "localhost", "--info-fd", view.passDescriptor(information), "--seccomp",
-            view.passDescriptor(try Self.seccompFilter()),
+            "--hostname", "localhost", "--info-fd", fileSystem.passDescriptor(infoFile), "--seccomp",
+            fileSystem.passDescriptor(try Self.seccompFilter()),
         ]
         command += [
-            "--proc", "/proc", "--dev", "/dev", "--perms", "1777", "--size", "\(job.temporaryBytes ?? temporaryBytes)",
+            "--proc", "/proc", "--dev", "/dev", "--perms", "1777", "--size", "\(job.tmpByteCount ?? tmpByteCount)",
             "--tmpfs", "/tmp",
         ]
-        let userArguments = Self.switchUserArguments(bubblewrap, &view)
+        let userArguments = Self.switchUserArguments(bubblewrap, &fileSystem)
         // Remount /dev and / read-only, since both are memory-backed and have no size limit.
-        command += view.arguments + ["--remount-ro", "/dev", "--remount-ro", "/"]
+        command += fileSystem.arguments + ["--remount-ro", "/dev", "--remount-ro", "/"]
         // PID 1 belongs to bubblewrap and has none of the limits, so /proc/1/mem must not be writable.
-        command += userArguments + ["--remount-ro", "/proc", "--chdir", job.directory, "--"]
-        // Because it is set inside the user namespace, the process limit counts only this sandbox's processes (since
+        command += userArguments + ["--remount-ro", "/proc", "--chdir", job.workingDirectory, "--"]
+        // Because prlimit runs inside the user namespace, the process limit counts only this sandbox's processes (since
         // Linux 5.14).
         command += [
-            "/usr/bin/prlimit", "--nproc=\(processesMax)", "--data=\((job.memoryMiB + Self.reserveMiB) << 20)",
+            "/usr/bin/prlimit", "--nproc=\(processesMax)",
+            "--data=\((job.memoryMiB + Self.extraAddressSpaceMiB) << 20)",
             "--nofile=1024", "--core=0",
         ]
         // Keep the job's variables off the command line, which every user can read. Pass them as V0, V1 and so on until
@@ -112,8 +113,8 @@ final class Sandbox: Sendable {
         command += ["/usr/bin/env", "-S", "-i --" + entries.indices.map { " ${V\($0)}" }.joined()] + job.command
         return WatchedProcess(
             command: command, environment: entries.enumerated().map { "V\($0.offset)=\($0.element)" },
-            input: try job.input.map { try OwnedDescriptor.inMemory([$0]) }, files: view.files,
-            sandboxProcesses: SandboxProcesses(information: information, memoryMiB: job.memoryMiB))
+            input: try job.input.map { try OwnedDescriptor.inMemory([$0]) }, extraDescriptors: fileSystem.files,
+            sandboxProcesses: SandboxProcesses(infoFile: infoFile, memoryMiB: job.memoryMiB))
     }
 
     /// Returns the arguments that switch to the sandbox user.
@@ -121,30 +122,31 @@ final class Sandbox: Sendable {
     /// A user namespace created by root would still own root's files and would ignore the process limit. So root only
     /// sets up the mounts, whose sources may be inaccessible to other users, and a second bubblewrap creates the
     /// namespace as a user that owns nothing.
-    private static func switchUserArguments(_ bubblewrap: String, _ view: inout SandboxView) -> [String] {
-        let namespace = ["--unshare-user", "--disable-userns", "--uid", "\(user)", "--gid", "\(user)"]
+    private static func switchUserArguments(_ bubblewrap: String, _ fileSystem: inout SandboxFileSystem) -> [String] {
+        let namespace = ["--unshare-user", "--disable-userns", "--uid", "\(userID)", "--gid", "\(userID)"]
         guard getuid() == 0 else { return namespace }
         let sandboxPath = "/var/runtime/bwrap"
-        view.mount(bubblewrap, at: sandboxPath)
+        fileSystem.mount(bubblewrap, at: sandboxPath)
         return [
             "--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID", "--",
-            "/usr/bin/setpriv", "--reuid=\(user)", "--regid=\(user)", "--clear-groups", "--inh-caps=-all", sandboxPath,
+            "/usr/bin/setpriv", "--reuid=\(userID)", "--regid=\(userID)", "--clear-groups", "--inh-caps=-all",
+            sandboxPath,
             "--dev-bind", "/", "/",
         ] + namespace
     }
 
-    private func view(for job: Job) throws -> SandboxView {
-        var view = job.view
-        try view.addFile("function:x:\(Self.user):\(Self.user)::/tmp:/bin/sh\n", at: "/etc/passwd")
-        try view.addFile("function:x:\(Self.user):\n", at: "/etc/group")
-        try view.addFile("passwd: files\ngroup: files\nhosts: files dns\n", at: "/etc/nsswitch.conf")
-        try view.addFile(
+    private func makeFileSystem(for job: Job) throws -> SandboxFileSystem {
+        var fileSystem = job.fileSystem
+        try fileSystem.addFile("function:x:\(Self.userID):\(Self.userID)::/tmp:/bin/sh\n", at: "/etc/passwd")
+        try fileSystem.addFile("function:x:\(Self.userID):\n", at: "/etc/group")
+        try fileSystem.addFile("passwd: files\ngroup: files\nhosts: files dns\n", at: "/etc/nsswitch.conf")
+        try fileSystem.addFile(
             "127.0.0.1 localhost \(job.loopbackName)\n" + ((try? TextFile.read("/etc/hosts")) ?? ""), at: "/etc/hosts")
         if let trustFile {
-            try view.addFile(copyOf: trustFile, at: Self.trustPath)
-            view.addSymlink(Self.debianTrustPath, to: Self.trustPath)
+            try fileSystem.addFile(copyOf: trustFile, at: Self.caBundlePath)
+            fileSystem.addSymlink(Self.debianCABundlePath, to: Self.caBundlePath)
         }
-        return view
+        return fileSystem
     }
 
     private static func seccompFilter() throws(CommandFailure) -> OwnedDescriptor {

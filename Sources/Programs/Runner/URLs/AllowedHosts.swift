@@ -11,7 +11,7 @@ package struct AllowedHosts: Sendable {
         /// Whether the entry is a wildcard that matches the subdomains of `host`.
         let isWildcard: Bool
 
-        static func read(_ text: String) throws(InvalidValue) -> Entry {
+        static func parse(_ text: String) throws(InvalidValue) -> Entry {
             let isWildcard = text.hasPrefix("*.")
             let rest = text.dropFirst(isWildcard ? 2 : 0).lowercased()
             if let address = NodeAddress(rest) {
@@ -28,10 +28,10 @@ package struct AllowedHosts: Sendable {
 
     func allows(_ target: NodeAddress) -> Bool {
         let host = target.host.lowercased()
-        var number = in_addr()
-        let isName = inet_aton(host, &number) == 0 && !host.contains(":")
+        var parsedAddress = in_addr()
+        let isDNSName = inet_aton(host, &parsedAddress) == 0 && !host.contains(":")
         return entries.contains {
-            ($0.isWildcard ? isName && host.hasSuffix("." + $0.host) : host == $0.host)
+            ($0.isWildcard ? isDNSName && host.hasSuffix("." + $0.host) : host == $0.host)
                 && $0.port ?? target.port == target.port
         }
     }
@@ -45,11 +45,11 @@ package struct AllowedHosts: Sendable {
                 Self.bits(of: start).map { ($0 ^ bits) >> ((start.contains(":") ? 128 : 32) - length) == 0 } ?? true
             }
         }
-        return isIn(loopback) ? Self.bits(of: host) == bits : !isIn(forbidden)
+        return isIn(loopbackNetworks) ? Self.bits(of: host) == bits : !isIn(forbiddenNetworks)
     }
 
-    private static let loopback = [("127.0.0.0", 8), ("::1", 128)]
-    private static let forbidden = [
+    private static let loopbackNetworks = [("127.0.0.0", 8), ("::1", 128)]
+    private static let forbiddenNetworks = [
         // Unspecified (which Linux treats as this machine), link-local, multicast and reserved addresses.
         ("0.0.0.0", 8), ("::", 96), ("169.254.0.0", 16), ("fe80::", 10), ("224.0.0.0", 3), ("ff00::", 8),
         // Cloud metadata services that are not link-local.

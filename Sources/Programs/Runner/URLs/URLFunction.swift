@@ -16,20 +16,20 @@ struct URLFunction: Sendable {
     private static let keyBytesMin = 24
 
     let cluster: RunnerClient
-    let hosts: AllowedHosts
+    let allowedHosts: AllowedHosts
     let trustFile: String?
 
     func run(_ invocation: ClaimedInvocation) async throws -> FunctionOutcome {
-        guard let url = invocation.variables["URL"].flatMap(HTTPSURL.init) else {
+        guard let url = invocation.environmentVariables["URL"].flatMap(HTTPSURL.init) else {
             throw FunctionFailure.configuration(
                 "The function's variable URL is not an address like https://rotate.example.org/path.")
         }
-        guard hosts.allows(url.endpoint.address) else {
+        guard allowedHosts.allows(url.endpoint.address) else {
             throw FunctionFailure(
                 "URL.NotAllowed",
                 "The runner may not call this host; start it with --allow-url-host \(url.endpoint.address).")
         }
-        let secrets = FunctionSecrets(cluster: cluster, credentials: invocation.credentials)
+        let secrets = FunctionSecretsClient(cluster: cluster, credentials: invocation.credentials)
         let headers = try headers(invocation, url, key: try await signingKey(invocation, secrets))
         let context = try await tlsContext(invocation, secrets)
         do {
@@ -39,10 +39,10 @@ struct URLFunction: Sendable {
             await connection.close()
             return Self.outcome(answer)
         } catch let failure as ClientFailure {
-            let distrust = failure.certificateError.map {
+            let certificateMessage = failure.certificateError.map {
                 "The certificate of \(url.endpoint.url) is not trusted (\($0)); see the runner's --trust-file."
             }
-            throw FunctionFailure("URL.Unreachable", distrust ?? "There is \(failure).")
+            throw FunctionFailure("URL.Unreachable", certificateMessage ?? "There is \(failure).")
         }
     }
 
@@ -59,7 +59,7 @@ struct URLFunction: Sendable {
                 // Longer than the invocation's timeout, so that the invocation's deadline fires first.
                 let timeout = TimeAmount.seconds(Int64(invocation.timeoutSeconds) + 5)
                 return try await HTTPSConnection.open(
-                    url.endpoint, dialing: address, context: context, answerTimeout: timeout)
+                    url.endpoint, dialing: address, context: context, responseTimeout: timeout)
             } catch { failure = error }
         }
         throw failure
@@ -69,51 +69,54 @@ struct URLFunction: Sendable {
         name: String, value: String
     )] {
         let time = WallClock.seconds
-        let signed = SecretBytes(utf8: "\(invocation.id).\(time).\(invocation.payload)")
+        let signedContent = SecretBytes(utf8: "\(invocation.id).\(time).\(invocation.payload)")
         var headers: [(name: String, value: String)] = [
             ("host", url.endpoint.hostHeader), ("content-type", "application/json"),
             ("user-agent", "conclave/\(Release.version)"),
             ("webhook-id", invocation.id), ("webhook-timestamp", "\(time)"),
-            ("webhook-signature", "v1," + Data(key.authenticate(signed.bytes).bytes).base64EncodedString()),
+            ("webhook-signature", "v1," + Data(key.authenticate(signedContent.bytes).bytes).base64EncodedString()),
         ]
-        if try invocation.flag("SEND_CREDENTIALS") == true {
+        if try invocation.boolVariable("SEND_CREDENTIALS") == true {
             let credentials = invocation.credentials
             headers += [
                 ("conclave-access-key-id", credentials.accessKeyID),
-                ("conclave-secret-access-key", credentials.secret.revealed),
+                ("conclave-secret-access-key", credentials.secret.unwipedString),
                 ("conclave-session-token", credentials.sessionToken ?? ""),
             ]
         }
         return headers
     }
 
-    private func signingKey(_ invocation: ClaimedInvocation, _ secrets: FunctionSecrets) async throws -> HMACKey {
-        guard let name = invocation.variables["SIGNING_SECRET"] else {
+    private func signingKey(_ invocation: ClaimedInvocation, _ secrets: FunctionSecretsClient) async throws -> HMACKey {
+        guard let name = invocation.environmentVariables["SIGNING_SECRET"] else {
             throw FunctionFailure.configuration(
                 "The function has no variable SIGNING_SECRET, the name of the secret that signs its events.")
         }
-        let title = "The secret that SIGNING_SECRET names"
-        let value = try await secrets.current(of: name, called: title)
+        let displayName = "The secret that SIGNING_SECRET names"
+        let value = try await secrets.currentValue(of: name, called: displayName)
         let isEncoded = value.withUnsafeBytes { $0.starts(with: Self.keyPrefix.utf8) }
         let key = isEncoded ? Base64.decode(value.bytes.extracting(droppingFirst: Self.keyPrefix.utf8.count)) : value
         guard let key, key.count >= Self.keyBytesMin else {
             throw FunctionFailure.configuration(
-                "\(title) needs \(Self.keyBytesMin) bytes or more, as they are or in base64 after \(Self.keyPrefix).")
+                "\(displayName) needs \(Self.keyBytesMin) bytes or more, as they are or in base64 after \(Self.keyPrefix)."
+            )
         }
         return HMACKey(key)
     }
 
-    private func tlsContext(_ invocation: ClaimedInvocation, _ secrets: FunctionSecrets) async throws -> TLSContext {
-        let authorities = try trustFile.map { try TextFile.readPEM($0) }
-        guard let name = invocation.variables["CLIENT_CERTIFICATE_SECRET"] else {
-            return try TLSContext.apiClient(trusting: authorities)
+    private func tlsContext(_ invocation: ClaimedInvocation, _ secrets: FunctionSecretsClient) async throws
+        -> TLSContext
+    {
+        let caCertificates = try trustFile.map { try TextFile.readPEM($0) }
+        guard let name = invocation.environmentVariables["CLIENT_CERTIFICATE_SECRET"] else {
+            return try TLSContext.apiClient(trusting: caCertificates)
         }
-        let title = "The secret that CLIENT_CERTIFICATE_SECRET names"
-        let value = try await secrets.currentObject(of: name, called: title)
+        let displayName = "The secret that CLIENT_CERTIFICATE_SECRET names"
+        let value = try await secrets.currentObject(of: name, called: displayName)
         guard let certificate = value.string("certificate"), let key = value.secret("key"),
             let context = try? TLSContext.apiClient(
-                trusting: authorities, credential: Credential(certificatePEM: certificate, privateKeyPEM: key))
-        else { throw FunctionFailure.configuration("\(title) needs a 'certificate' and its 'key', both in PEM.") }
+                trusting: caCertificates, credential: Credential(certificatePEM: certificate, privateKeyPEM: key))
+        else { throw FunctionFailure.configuration("\(displayName) needs a 'certificate' and its 'key', both in PEM.") }
         return context
     }
 

@@ -2,9 +2,9 @@
 struct AccountDefinition {
     /// An authentication method. A MariaDB account can have several, any of which is enough to log in.
     struct AuthenticationMethod {
-        static let native = "mysql_native_password"
+        static let nativePlugin = "mysql_native_password"
         private static let passwordPlugins = [
-            native, "mysql_old_password", "ed25519", "parsec", "caching_sha2_password", "sha256_password",
+            nativePlugin, "mysql_old_password", "ed25519", "parsec", "caching_sha2_password", "sha256_password",
         ]
         private static let passwordlessPlugins = ["unix_socket", "named_pipe", "gssapi"]
 
@@ -14,7 +14,7 @@ struct AccountDefinition {
 
         var storesPassword: Bool { Self.passwordPlugins.contains(plugin) }
         /// True for plugins such as PAM, which may check a password that the server does not store.
-        var isUnknown: Bool { !storesPassword && !Self.passwordlessPlugins.contains(plugin) }
+        var isUnknownPlugin: Bool { !storesPassword && !Self.passwordlessPlugins.contains(plugin) }
         var clause: String { argument.map { "\(plugin) USING \($0)" } ?? plugin }
     }
 
@@ -35,7 +35,7 @@ struct AccountDefinition {
     private(set) var traits: [AccountTrait] = []
     /// MySQL's comment and attributes, as a clause. They do not affect behaviour, so they are copied only to a new
     /// account.
-    private(set) var attribute = ""
+    private(set) var attributeClause = ""
 
     /// - Parameter lines: A CREATE USER statement, which MariaDB may follow with an ALTER USER.
     init(_ lines: [String]) {
@@ -51,17 +51,19 @@ struct AccountDefinition {
                     words = words.dropFirst()
                 }
             }
-            methods += Self.methods(clauses[0].value)
+            methods += Self.parseMethods(clauses[0].value)
             for clause in clauses.dropFirst() {
-                add(clause.name, clause.value.joined(separator: " "), default: clause.default)
+                addOption(clause.name, clause.value.joined(separator: " "), default: clause.default)
             }
         }
-        if methods.isEmpty { methods = [AuthenticationMethod(plugin: AuthenticationMethod.native, argument: nil)] }
+        if methods.isEmpty {
+            methods = [AuthenticationMethod(plugin: AuthenticationMethod.nativePlugin, argument: nil)]
+        }
     }
 
-    private mutating func add(_ name: String, _ value: String, default defaultValue: String) {
+    private mutating func addOption(_ name: String, _ value: String, default defaultValue: String) {
         switch name {
-        case "ATTRIBUTE": attribute = "ATTRIBUTE \(value)"
+        case "ATTRIBUTE": attributeClause = "ATTRIBUTE \(value)"
         case "AND IDENTIFIED": traits.append(.manualOnly("a further authentication factor"))
         case _ where value == defaultValue: break
         // An expired password is not a lasting difference: setting the next password clears it.
@@ -76,9 +78,9 @@ struct AccountDefinition {
 
     /// Parses `IDENTIFIED BY PASSWORD 'hash'`, `IDENTIFIED VIA a OR b USING 'hash'`, or MySQL's `IDENTIFIED 'a' AS
     /// 'hash'` (with WITH already removed).
-    private static func methods(_ words: [String]) -> [AuthenticationMethod] {
+    private static func parseMethods(_ words: [String]) -> [AuthenticationMethod] {
         if words.starts(with: ["IDENTIFIED", "BY"]) {
-            return [AuthenticationMethod(plugin: AuthenticationMethod.native, argument: words.last)]
+            return [AuthenticationMethod(plugin: AuthenticationMethod.nativePlugin, argument: words.last)]
         }
         return words.dropFirst().drop { $0 == "VIA" }.split(separator: "OR").map { method in
             AuthenticationMethod(

@@ -2,7 +2,7 @@
 struct Grant {
     private let verb: String
     /// The privileges or roles: the text between the verb and ON, or between the verb and the account.
-    private let list: String
+    private let itemList: String
     /// The text after ON. Nil for a grant of roles.
     private let object: String?
     /// Whether the grant has GRANT OPTION or ADMIN OPTION.
@@ -11,14 +11,17 @@ struct Grant {
     /// Returns nil for the grants that MariaDB lists for roles and PUBLIC, whose names have no host part.
     init?(_ line: String) {
         let words = StatementTokenizer.split(line)
-        guard let end = words.dropLast().firstIndex(where: ["TO", "FROM", "FOR"].contains), end > 1,
-            words[end + 1].utf8.contains(UInt8(ascii: "@"))
+        guard let granteeKeywordIndex = words.dropLast().firstIndex(where: ["TO", "FROM", "FOR"].contains),
+            granteeKeywordIndex > 1,
+            words[granteeKeywordIndex + 1].utf8.contains(UInt8(ascii: "@"))
         else { return nil }
-        let on = words[1..<end].firstIndex(of: "ON")
+        let onIndex = words[1..<granteeKeywordIndex].firstIndex(of: "ON")
         verb = words[0]
-        list = words[1..<(on ?? end)].joined(separator: " ")
-        object = on.map { words[($0 + 1)..<end].joined(separator: " ") }
-        isGrantable = words[end...].contains(["GRANT", "OPTION"]) || words[end...].contains(["ADMIN", "OPTION"])
+        itemList = words[1..<(onIndex ?? granteeKeywordIndex)].joined(separator: " ")
+        object = onIndex.map { words[($0 + 1)..<granteeKeywordIndex].joined(separator: " ") }
+        isGrantable =
+            words[granteeKeywordIndex...].contains(["GRANT", "OPTION"])
+            || words[granteeKeywordIndex...].contains(["ADMIN", "OPTION"])
     }
 
     /// One trait per privilege, column and role, since the server groups them into lines arbitrarily.
@@ -26,15 +29,15 @@ struct Grant {
         if verb == "SET" {
             return [
                 AccountTrait(
-                    "the default role", add: AccountTrait.Change("SET \(list) FOR"),
-                    remove: AccountTrait.Change("SET DEFAULT ROLE NONE FOR"))
+                    "the default role", addStatement: AccountTrait.Change("SET \(itemList) FOR"),
+                    removeStatement: AccountTrait.Change("SET DEFAULT ROLE NONE FOR"))
             ]
         }
-        let items = StatementTokenizer.split(list, at: ",")
+        let items = StatementTokenizer.split(itemList, at: ",")
         guard let object else {
             return items.flatMap { indivisibleTraits($0, called: "the role \($0)", option: "ADMIN OPTION") }
         }
-        if list == "PROXY" {
+        if itemList == "PROXY" {
             return indivisibleTraits("PROXY ON \(object)", called: "PROXY ON \(object)", option: "GRANT OPTION")
         }
         if object == "*.*", items.allSatisfy(Self.isDynamic) {
@@ -44,28 +47,30 @@ struct Grant {
         guard verb == "GRANT" else {
             return privileges.map {
                 AccountTrait(
-                    "REVOKE \($0)", add: AccountTrait.Change("REVOKE \($0) FROM"),
-                    remove: AccountTrait.Change("GRANT \($0) TO"))
+                    "REVOKE \($0)", addStatement: AccountTrait.Change("REVOKE \($0) FROM"),
+                    removeStatement: AccountTrait.Change("GRANT \($0) TO"))
             }
         }
         // On a table that does not exist, the server accepts a grant only together with CREATE, which ALL includes.
         let isTable = object.utf8.first == UInt8(ascii: "`") && object.utf8.last == UInt8(ascii: "`")
         let hasCreate = isTable && items.contains(where: ["CREATE", "ALL PRIVILEGES"].contains)
-        let keywords = hasCreate && list != "ALL PRIVILEGES" ? "GRANT CREATE," : "GRANT"
+        let keywords = hasCreate && itemList != "ALL PRIVILEGES" ? "GRANT CREATE," : "GRANT"
         let option = isGrantable ? "WITH GRANT OPTION" : ""
-        func trait(_ subject: String, give: String, includedIn: String? = nil) -> AccountTrait {
+        func trait(_ name: String, grantPrefix: String, includedIn: String? = nil) -> AccountTrait {
             var trait = AccountTrait(
-                subject, add: AccountTrait.Change(give, option), remove: AccountTrait.Change("REVOKE \(subject) FROM"))
+                name, addStatement: AccountTrait.Change(grantPrefix, option),
+                removeStatement: AccountTrait.Change("REVOKE \(name) FROM"))
             trait.includedIn = includedIn
-            trait.hasValue = false
+            trait.statementHoldsValue = false
             return trait
         }
         let traits = privileges.map {
-            trait($0, give: "\(keywords) \($0) TO", includedIn: "ALL PRIVILEGES ON \(object)")
+            trait($0, grantPrefix: "\(keywords) \($0) TO", includedIn: "ALL PRIVILEGES ON \(object)")
         }
         return isGrantable
             ? traits + [
-                trait("GRANT OPTION ON \(object)", give: "GRANT \(hasCreate ? "CREATE" : "USAGE") ON \(object) TO")
+                trait(
+                    "GRANT OPTION ON \(object)", grantPrefix: "GRANT \(hasCreate ? "CREATE" : "USAGE") ON \(object) TO")
             ] : traits
     }
 
@@ -75,16 +80,17 @@ struct Grant {
 
     /// Returns the traits of a grant whose GRANT or ADMIN option can only be removed by revoking the grant and granting
     /// it again.
-    private func indivisibleTraits(_ what: String, called subject: String, option: String) -> [AccountTrait] {
-        let grant = "GRANT \(what) TO"
-        let revoke = AccountTrait.Change("REVOKE \(what) FROM")
-        let plain = AccountTrait(subject, add: AccountTrait.Change(grant), remove: revoke)
+    private func indivisibleTraits(_ target: String, called name: String, option: String) -> [AccountTrait] {
+        let grant = "GRANT \(target) TO"
+        let revoke = AccountTrait.Change("REVOKE \(target) FROM")
+        let baseTrait = AccountTrait(name, addStatement: AccountTrait.Change(grant), removeStatement: revoke)
         return isGrantable
             ? [
-                plain,
+                baseTrait,
                 AccountTrait(
-                    "\(option) for \(subject)", add: AccountTrait.Change(grant, "WITH \(option)"), remove: revoke),
-            ] : [plain]
+                    "\(option) for \(name)", addStatement: AccountTrait.Change(grant, "WITH \(option)"),
+                    removeStatement: revoke),
+            ] : [baseTrait]
     }
 
     /// Splits `UPDATE (a, b)` into `UPDATE (a)` and `UPDATE (b)`.

@@ -16,23 +16,27 @@ extension MySQLConnection {
     func runWithPassword(
         _ prefix: String, by password: String, methods: [AccountDefinition.AuthenticationMethod], _ suffix: String = ""
     ) throws(Failure) {
-        let text = literal(password)
+        let passwordLiteral = literal(password)
         guard isMariaDB else {
-            try run("\(prefix) IDENTIFIED WITH \(literal(methods[0].plugin)) BY \(text) \(suffix)")
+            try run("\(prefix) IDENTIFIED WITH \(literal(methods[0].plugin)) BY \(passwordLiteral) \(suffix)")
             return
         }
         func statement(hash: String?) -> String {
             let clauses = methods.map { method in
                 guard method.storesPassword else { return method.clause }
                 return
-                    "\(method.plugin) USING \((method.plugin == AccountDefinition.AuthenticationMethod.native ? hash : nil) ?? "PASSWORD(\(text))")"
+                    "\(method.plugin) USING \((method.plugin == AccountDefinition.AuthenticationMethod.nativePlugin ? hash : nil) ?? "PASSWORD(\(passwordLiteral))")"
             }
             return "\(prefix) IDENTIFIED VIA \(clauses.joined(separator: " OR ")) \(suffix)"
         }
-        let hashed = statement(hash: Self.nativeHash(of: password).map(literal))
-        let plain = statement(hash: nil)
-        if hashed != plain, try rows(hashed, unless: Self.hashRejectedCodes) != nil { return }
-        try run(plain)
+        let hashedStatement = statement(hash: Self.nativeHash(of: password).map(literal))
+        let plaintextStatement = statement(hash: nil)
+        if hashedStatement != plaintextStatement,
+            try rows(hashedStatement, ignoringErrors: Self.hashRejectedCodes) != nil
+        {
+            return
+        }
+        try run(plaintextStatement)
     }
 
     /// The hash that mysql_native_password stores. Nil if OpenSSL forbids SHA-1.

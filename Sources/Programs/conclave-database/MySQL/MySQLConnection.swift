@@ -7,7 +7,7 @@ final class MySQLConnection {
     /// While this is true, the server only accepts a statement that sets a new password.
     private(set) var isPasswordExpired = false
 
-    init(_ login: Login, authorities: String?) throws(Failure) {
+    init(_ login: Login, caFile: String?) throws(Failure) {
         guard let handle = mysql_init(nil) else { throw Failure(.connection, "out of memory") }
         self.handle = handle
         user = login.user
@@ -23,9 +23,9 @@ final class MySQLConnection {
             try set(limit, [UInt32(serverTimeoutSeconds)])
         }
         for option in [MYSQL_OPT_SSL_ENFORCE, MYSQL_OPT_SSL_VERIFY_SERVER_CERT] {
-            try set(option, [my_bool(authorities == nil ? 0 : 1)])
+            try set(option, [my_bool(caFile == nil ? 0 : 1)])
         }
-        if let authorities { try set(MYSQL_OPT_SSL_CA, authorities) }
+        if let caFile { try set(MYSQL_OPT_SSL_CA, caFile) }
 
         let flags = UInt(CLIENT_CAN_HANDLE_EXPIRED_PASSWORDS)
         guard
@@ -72,9 +72,9 @@ final class MySQLConnection {
 
     /// Runs one statement and returns its rows. NULL becomes an empty string.
     func rows(_ statement: String) throws(Failure) -> [[String]] {
-        guard mysql_real_query(handle, statement, UInt(statement.utf8.count)) == 0 else { throw refusal }
+        guard mysql_real_query(handle, statement, UInt(statement.utf8.count)) == 0 else { throw lastStatementFailure }
         guard let result = mysql_store_result(handle) else {
-            guard lastErrorCode == 0 else { throw refusal }
+            guard lastErrorCode == 0 else { throw lastStatementFailure }
             return []
         }
         defer { mysql_free_result(result) }
@@ -87,7 +87,7 @@ final class MySQLConnection {
     }
 
     /// Returns nil instead of throwing if the server rejects the statement with one of `codes`.
-    func rows(_ statement: String, unless codes: [Int32]) throws(Failure) -> [[String]]? {
+    func rows(_ statement: String, ignoringErrors codes: [Int32]) throws(Failure) -> [[String]]? {
         do throws(Failure) {
             return try rows(statement)
         } catch {
@@ -99,11 +99,11 @@ final class MySQLConnection {
     /// Fails on a read-only server, since a password changed on a replica would not reach the other servers.
     func checkWritable() throws(Failure) {
         guard try ["0", "OFF"].contains(run("SELECT @@read_only").joined()) else {
-            throw Failure(.rights, "the server is read-only; the secret must name the primary")
+            throw Failure(.permissions, "the server is read-only; the secret must name the primary")
         }
     }
 
-    func account(_ user: String, at hosts: String) -> String { "\(literal(user))@\(literal(hosts))" }
+    func account(_ user: String, at hostPattern: String) -> String { "\(literal(user))@\(literal(hostPattern))" }
 
     func literal(_ text: String) -> String {
         var escaped = [UInt8](repeating: 0, count: 2 * text.utf8.count + 1)
@@ -117,11 +117,11 @@ final class MySQLConnection {
         (CR_MIN_ERROR...CR_MAX_ERROR).contains(lastErrorCode) || (CER_MIN_ERROR...CER_MAX_ERROR).contains(lastErrorCode)
     }
 
-    private var refusal: Failure {
+    private var lastStatementFailure: Failure {
         guard !isClientError else { return Failure(.connection, lastError) }
         // The server's message for a parse error quotes the statement, which may contain a password.
         return Failure(
-            .rights,
+            .permissions,
             "the server refuses '\(user)': \(lastErrorCode == ER_PARSE_ERROR ? "it does not know the statement" : lastError)"
         )
     }

@@ -4,9 +4,9 @@ struct MySQLSession: DatabaseSession {
     private let connection: MySQLConnection
     private let login: Login
 
-    init(_ login: Login, authorities: String?) throws(Failure) {
+    init(_ login: Login, caFile: String?) throws(Failure) {
         self.login = login
-        connection = try MySQLConnection(login, authorities: authorities)
+        connection = try MySQLConnection(login, caFile: caFile)
     }
 
     var isEncrypted: Bool { connection.isEncrypted }
@@ -28,39 +28,42 @@ struct MySQLSession: DatabaseSession {
         if !connection.isPasswordExpired { try ownAccount().checkNoSameNameAccount(has: oldPassword) }
     }
 
-    func retireOldPassword() throws(Failure) -> Notes { try ownAccount().retireOldPassword() }
+    func retireOldPassword() throws(Failure) -> Warnings { try ownAccount().retireOldPassword() }
 
-    func dryRunSetOwnPassword() throws(Failure) -> Notes {
+    func dryRunSetOwnPassword() throws(Failure) -> Warnings {
         guard connection.isPasswordExpired else { return try ownAccount().dryRun() }
         return ["the password has expired, so the account's definition cannot be read; a rotation sets a new password"]
     }
 
-    func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes {
-        try pair(of: model, and: other.user).prepare(other)
+    func ensureAlternateUser(_ alternateLogin: Login, clonedFrom sourceSession: Self) throws(Failure) -> Warnings {
+        try pair(of: sourceSession, and: alternateLogin.user).ensureAlternateUser(alternateLogin)
     }
 
-    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes {
-        try pair(of: model, and: other).dryRun()
+    func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
+    {
+        try pair(of: sourceSession, and: alternateUser).dryRun()
     }
 
-    private func pair(of model: Self, and other: String) throws(Failure) -> MySQLPair {
+    private func pair(of sourceSession: Self, and alternateUser: String) throws(Failure) -> MySQLPair {
         try checkNotExpired()
         return try MySQLPair(
-            connection, current: model.login.user, other: other, hostPattern: model.ownAccount().hostPattern)
+            connection, currentUser: sourceSession.login.user, otherUser: alternateUser,
+            hostPattern: sourceSession.ownAccount().hostPattern)
     }
 
     /// The account that the server chose for the login.
     private func ownAccount() throws(Failure) -> SingleUserAccount {
         try checkNotExpired()
         let account = try connection.run("SELECT CURRENT_USER()").joined().utf8
-        let at = account.lastIndex(of: UInt8(ascii: "@")) ?? account.endIndex
-        let user = String(decoding: account[..<at], as: UTF8.self)
-        let hosts = String(decoding: account[at...].dropFirst(), as: UTF8.self)
+        let atIndex = account.lastIndex(of: UInt8(ascii: "@")) ?? account.endIndex
+        let user = String(decoding: account[..<atIndex], as: UTF8.self)
+        let hostPattern = String(decoding: account[atIndex...].dropFirst(), as: UTF8.self)
         guard login.hasUser(user) else {
             throw Failure(
-                .login, "the server takes '\(login.user)' for another account, \(connection.account(user, at: hosts))")
+                .login,
+                "the server takes '\(login.user)' for another account, \(connection.account(user, at: hostPattern))")
         }
-        return SingleUserAccount(connection: connection, login: login, hostPattern: hosts)
+        return SingleUserAccount(connection: connection, login: login, hostPattern: hostPattern)
     }
 
     private func checkNotExpired() throws(Failure) {

@@ -17,46 +17,50 @@ struct SingleUserAccount {
     /// The host part of the account name.
     let hostPattern: String
 
-    private var name: String { connection.account(login.user, at: hostPattern) }
+    private var accountName: String { connection.account(login.user, at: hostPattern) }
 
     /// Fails if the old password would keep working, or if no password can be set.
-    func dryRun() throws(Failure) -> Notes {
+    func dryRun() throws(Failure) -> Warnings {
         try connection.checkWritable()
         let accounts = try sameNameAccounts()
-        try failIfAny(accounts?.filter(\.hasThisPassword) ?? [])
+        try failIfAnyHasOldPassword(accounts?.filter(\.hasThisPassword) ?? [])
         if connection.isMariaDB {
             try checkCanChangeAllPasswords(of: connection.definition(of: "CURRENT_USER()").methods)
         } else if try !canDiscardOldPassword() {
             try checkNoRetainedPassword()
         }
-        return try notes(accounts)
+        return try collectWarnings(accounts)
     }
 
     /// Fails if a same-named account has the old password. Used when this session was opened with a different password.
     func checkNoSameNameAccount(has oldPassword: String) throws(Failure) {
-        try failIfAny(sameNameAccounts()?.filter { $0.hash == MySQLConnection.nativeHash(of: oldPassword) } ?? [])
+        try failIfAnyHasOldPassword(
+            sameNameAccounts()?.filter { $0.hash == MySQLConnection.nativeHash(of: oldPassword) } ?? [])
     }
 
     func setPassword(_ password: String) throws(Failure) {
         _ = try dryRun()
-        guard connection.isMariaDB else { return try Self.alter(login, to: password, connection) }
+        guard connection.isMariaDB else { return try Self.alterMySQLPassword(login, to: password, connection) }
         let methods = try connection.definition(of: "CURRENT_USER()").methods
-        let stored = methods.filter(\.storesPassword)
-        if stored.count > 1 {
+        let passwordMethods = methods.filter(\.storesPassword)
+        if passwordMethods.count > 1 {
             // Name the account explicitly: with CURRENT_USER() the statement succeeds but changes nothing.
-            try connection.runWithPassword("ALTER USER \(name)", by: password, methods: methods)
+            try connection.runWithPassword("ALTER USER \(accountName)", by: password, methods: methods)
         } else {
-            try Self.set(
-                password, triesHash: stored.first?.plugin == AccountDefinition.AuthenticationMethod.native, connection)
+            try Self.setMariaDBPassword(
+                password,
+                triesHash: passwordMethods.first?.plugin == AccountDefinition.AuthenticationMethod.nativePlugin,
+                connection)
         }
         guard let hash = MySQLConnection.nativeHash(of: password) else { return }
-        let native = try connection.definition(of: "CURRENT_USER()").methods.filter {
-            $0.plugin == AccountDefinition.AuthenticationMethod.native
+        let nativeMethods = try connection.definition(of: "CURRENT_USER()").methods.filter {
+            $0.plugin == AccountDefinition.AuthenticationMethod.nativePlugin
         }
-        guard native.allSatisfy({ $0.argument == "'\(hash)'" }) else {
+        guard nativeMethods.allSatisfy({ $0.argument == "'\(hash)'" }) else {
             throw Failure(
-                .rights,
-                "the server has taken the new password, but \(name) still has another one for mysql_native_password")
+                .permissions,
+                "the server has taken the new password, but \(accountName) still has another one for mysql_native_password"
+            )
         }
     }
 
@@ -65,9 +69,9 @@ struct SingleUserAccount {
         throws(Failure)
     {
         if connection.isMariaDB {
-            try set(password, triesHash: true, connection)
+            try setMariaDBPassword(password, triesHash: true, connection)
         } else {
-            try alter(login, to: password, connection)
+            try alterMySQLPassword(login, to: password, connection)
         }
         try connection.setUp()
     }
@@ -83,32 +87,36 @@ struct SingleUserAccount {
     }
 
     /// Call only after the new password is set, since the secret may have held the retained password.
-    func retireOldPassword() throws(Failure) -> Notes {
+    func retireOldPassword() throws(Failure) -> Warnings {
         if !connection.isMariaDB {
             if try canDiscardOldPassword() { try connection.run("ALTER USER CURRENT_USER() DISCARD OLD PASSWORD") }
             try checkNoRetainedPassword()
         }
         try connection.checkWritable()
-        return try notes(sameNameAccounts())
+        return try collectWarnings(sameNameAccounts())
     }
 
     // MARK: Statements
 
-    private static func alter(_ login: Login, to password: String, _ connection: MySQLConnection) throws(Failure) {
+    private static func alterMySQLPassword(_ login: Login, to password: String, _ connection: MySQLConnection)
+        throws(Failure)
+    {
         try connection.run(
             "ALTER USER USER() IDENTIFIED BY \(connection.literal(password)) REPLACE \(connection.literal(login.password))"
         )
     }
 
     /// MariaDB's SET PASSWORD needs no privilege, and changes the first method that has a password.
-    private static func set(_ password: String, triesHash: Bool, _ connection: MySQLConnection) throws(Failure) {
+    private static func setMariaDBPassword(_ password: String, triesHash: Bool, _ connection: MySQLConnection)
+        throws(Failure)
+    {
         if triesHash, let hash = MySQLConnection.nativeHash(of: password) {
             let codes = MySQLConnection.hashRejectedCodes + [ER_PASSWD_LENGTH, noPasswordMethodCode]
-            if try connection.rows("SET PASSWORD = '\(hash)'", unless: codes) != nil { return }
+            if try connection.rows("SET PASSWORD = '\(hash)'", ignoringErrors: codes) != nil { return }
             if connection.lastErrorCode == noPasswordMethodCode, try accountHasHash(hash, connection) { return }
         }
         _ = try connection.rows(
-            "SET PASSWORD = PASSWORD(\(connection.literal(password)))", unless: [noPasswordMethodCode])
+            "SET PASSWORD = PASSWORD(\(connection.literal(password)))", ignoringErrors: [noPasswordMethodCode])
     }
 
     private static func accountHasHash(_ hash: String, _ connection: MySQLConnection) throws(Failure) -> Bool {
@@ -119,31 +127,33 @@ struct SingleUserAccount {
 
     // MARK: Checks on account definitions
 
-    private func failIfAny(_ withOldPassword: [SameNameAccount]) throws(Failure) {
+    private func failIfAnyHasOldPassword(_ withOldPassword: [SameNameAccount]) throws(Failure) {
         guard !withOldPassword.isEmpty else { return }
         let accounts = withOldPassword.map(\.account).summary
         throw Failure(
-            .rights, "the old password would keep working for \(accounts). Merge the accounts that share this user name"
+            .permissions,
+            "the old password would keep working for \(accounts). Merge the accounts that share this user name"
         )
     }
 
     private func checkCanChangeAllPasswords(of methods: [AccountDefinition.AuthenticationMethod]) throws(Failure) {
-        let stored = methods.filter(\.storesPassword).map(\.plugin)
+        let passwordPlugins = methods.filter(\.storesPassword).map(\.plugin)
         // Without options the statement changes nothing, but needs the same privilege.
-        guard stored.count > 1,
-            try connection.rows("ALTER USER CURRENT_USER()", unless: [ER_SPECIFIC_ACCESS_DENIED_ERROR]) == nil
+        guard passwordPlugins.count > 1,
+            try connection.rows("ALTER USER CURRENT_USER()", ignoringErrors: [ER_SPECIFIC_ACCESS_DENIED_ERROR]) == nil
         else { return }
         let advice = "Keep one of them, or rotate with alternating users"
         throw Failure(
-            .rights,
-            "\(name) has passwords for \(stored.summary), and may change only the first, so the old one would remain. \(advice)"
+            .permissions,
+            "\(accountName) has passwords for \(passwordPlugins.summary), and may change only the first, so the old one would remain. \(advice)"
         )
     }
 
     private func checkNoRetainedPassword() throws(Failure) {
         guard try hasRetainedPassword() == true else { return }
-        let advice = "Run ALTER USER \(name) DISCARD OLD PASSWORD, or grant it APPLICATION_PASSWORD_ADMIN"
-        throw Failure(.rights, "\(name) has a retained second password, which would keep working. \(advice)")
+        let advice = "Run ALTER USER \(accountName) DISCARD OLD PASSWORD, or grant it APPLICATION_PASSWORD_ADMIN"
+        throw Failure(
+            .permissions, "\(accountName) has a retained second password, which would keep working. \(advice)")
     }
 
     private static let accessDeniedCodes = [
@@ -155,10 +165,10 @@ struct SingleUserAccount {
     private func sameNameAccounts() throws(Failure) -> [SameNameAccount]? {
         let query =
             "SELECT host, authentication_string FROM mysql.user WHERE user = \(connection.literal(login.user)) AND host <> ''"
-        guard let rows = try connection.rows(query, unless: Self.accessDeniedCodes) else { return nil }
-        let own = [rows.first { $0[0] == hostPattern }?[1], MySQLConnection.nativeHash(of: login.password)]
+        guard let rows = try connection.rows(query, ignoringErrors: Self.accessDeniedCodes) else { return nil }
+        let ownHashes = [rows.first { $0[0] == hostPattern }?[1], MySQLConnection.nativeHash(of: login.password)]
         return rows.filter { $0[0] != hostPattern }.map {
-            (connection.account(login.user, at: $0[0]), $0[1], !$0[1].isEmpty && own.contains($0[1]))
+            (connection.account(login.user, at: $0[0]), $0[1], !$0[1].isEmpty && ownHashes.contains($0[1]))
         }
     }
 
@@ -169,7 +179,8 @@ struct SingleUserAccount {
                 AND JSON_CONTAINS_PATH(user_attributes, 'one', '$.additional_password')
             """
         // Before 8.0.14 there is no such column, and no second password.
-        guard let rows = try connection.rows(query, unless: Self.accessDeniedCodes + [ER_BAD_FIELD_ERROR]) else {
+        guard let rows = try connection.rows(query, ignoringErrors: Self.accessDeniedCodes + [ER_BAD_FIELD_ERROR])
+        else {
             return connection.lastErrorCode == ER_BAD_FIELD_ERROR ? false : nil
         }
         return !rows.isEmpty
@@ -177,31 +188,33 @@ struct SingleUserAccount {
 
     private func canDiscardOldPassword() throws(Failure) -> Bool {
         guard try hasRetainedPassword() != false else { return false }
-        let subjects = try connection.run("SHOW GRANTS").compactMap(Grant.init).flatMap(\.traits).map(\.subject)
-        return subjects.contains("APPLICATION_PASSWORD_ADMIN ON *.*") || subjects.contains("CREATE USER ON *.*")
+        let traitNames = try connection.run("SHOW GRANTS").compactMap(Grant.init).flatMap(\.traits).map(\.name)
+        return traitNames.contains("APPLICATION_PASSWORD_ADMIN ON *.*") || traitNames.contains("CREATE USER ON *.*")
     }
 
-    private func notes(_ accounts: [SameNameAccount]?) throws(Failure) -> Notes {
-        var notes: Notes = []
-        var unseen = accounts == nil ? ["an account of this name for other hosts"] : []
+    private func collectWarnings(_ accounts: [SameNameAccount]?) throws(Failure) -> Warnings {
+        var warnings: Warnings = []
+        var uncheckedPlaces = accounts == nil ? ["an account of this name for other hosts"] : []
         if connection.isMariaDB {
-            let unknown = try connection.definition(of: "CURRENT_USER()").methods.filter(\.isUnknown).map(\.plugin)
-            if !unknown.isEmpty {
-                notes.append("\(name) also logs in by \(unknown.summary), whose password is not changed")
+            let unknownPlugins = try connection.definition(of: "CURRENT_USER()").methods.filter(\.isUnknownPlugin).map(
+                \.plugin)
+            if !unknownPlugins.isEmpty {
+                warnings.append(
+                    "\(accountName) also logs in by \(unknownPlugins.summary), whose password is not changed")
             }
         } else if try hasRetainedPassword() == nil, try !canDiscardOldPassword() {
-            unseen.insert("a retained second password (RETAIN CURRENT PASSWORD)", at: 0)
+            uncheckedPlaces.insert("a retained second password (RETAIN CURRENT PASSWORD)", at: 0)
         }
-        if !unseen.isEmpty {
-            notes.append(
-                "the user cannot read mysql.user, so it is unknown whether an old password survives as \(unseen.joined(separator: " or "))"
+        if !uncheckedPlaces.isEmpty {
+            warnings.append(
+                "the user cannot read mysql.user, so it is unknown whether an old password survives as \(uncheckedPlaces.joined(separator: " or "))"
             )
         }
         if let accounts, !accounts.isEmpty {
-            notes.append(
+            warnings.append(
                 "the password of \(accounts.map(\.account).summary) is not changed, and may be an old one of this secret"
             )
         }
-        return notes
+        return warnings
     }
 }

@@ -18,34 +18,36 @@ struct AccountTrait {
 
     /// Identifies the trait; unique within an account. It appears in messages, so it never contains a value that could
     /// be secret.
-    let subject: String
+    let name: String
     /// The statements that add and remove the trait. Each is nil if a rotation cannot or must not make that change.
-    let add: Change?
-    let remove: Change?
-    /// The subject of a trait that includes this one.
+    let addStatement: Change?
+    let removeStatement: Change?
+    /// The name of a trait that includes this one.
     var includedIn: String?
-    /// Whether a different `add` statement means a different value. False for a privilege whose statement also repeats
+    /// Whether a different `addStatement` means a different value. False for a privilege whose statement also repeats
     /// other privileges of the account.
-    var hasValue = true
+    var statementHoldsValue = true
 
-    init(_ subject: String, add: Change?, remove: Change?) {
-        self.subject = subject
-        self.add = add
-        self.remove = remove
+    init(_ name: String, addStatement: Change?, removeStatement: Change?) {
+        self.name = name
+        self.addStatement = addStatement
+        self.removeStatement = removeStatement
     }
 
     /// An ALTER USER option, with the clause that sets it and the clause that restores the default.
-    static func option(_ subject: String, _ set: String, default reset: String) -> AccountTrait {
-        AccountTrait(subject, add: Change("ALTER USER", set), remove: Change("ALTER USER", reset))
+    static func option(_ name: String, _ set: String, default reset: String) -> AccountTrait {
+        AccountTrait(name, addStatement: Change("ALTER USER", set), removeStatement: Change("ALTER USER", reset))
     }
 
     /// A trait that only an operator may add or remove.
-    static func manualOnly(_ subject: String) -> AccountTrait { AccountTrait(subject, add: nil, remove: nil) }
+    static func manualOnly(_ name: String) -> AccountTrait {
+        AccountTrait(name, addStatement: nil, removeStatement: nil)
+    }
 }
 
 extension [AccountTrait] {
-    /// A short list of subjects for a message, which the cluster truncates to 600 characters.
-    var summary: String { map(\.subject).summary }
+    /// A short list of trait names for a message, which the cluster truncates to 600 characters.
+    var summary: String { map(\.name).summary }
 }
 
 extension [String] {

@@ -12,21 +12,22 @@ extension UserPair {
     /// revokes the privileges on its columns.
     private static var passesMax: Int { 4 }
 
-    /// Makes the other user match the current one, or fails and names the difference. Returns notes for the operator.
+    /// Makes the other user match the current one, or fails and names the difference. Returns warnings for the
+    /// operator.
     func align() throws(Failure) -> [String] {
         var comparison = try compare()
         try comparison.checkCanAlign()
-        let notes = comparison.notes
+        let warnings = comparison.warnings
         for _ in 0..<Self.passesMax where !comparison.isMatching {
-            if comparison.extra.isEmpty {
-                for trait in comparison.missing { try apply(trait.add, about: trait) }
+            if comparison.extraTraits.isEmpty {
+                for trait in comparison.missingTraits { try apply(trait.addStatement, about: trait) }
             } else {
-                for trait in comparison.extra { try apply(trait.remove, about: trait) }
+                for trait in comparison.extraTraits { try apply(trait.removeStatement, about: trait) }
             }
             comparison = try compare()
         }
         try comparison.checkMatching()
-        return notes
+        return warnings
     }
 
     private func apply(_ change: AccountTrait.Change?, about trait: AccountTrait) throws(Failure) {
@@ -42,6 +43,6 @@ extension UserPair {
 extension Failure {
     /// Adds the trait that still differs to a refusal from the server.
     func annotated(_ trait: AccountTrait) -> Failure {
-        stage == .rights ? Failure(.rights, "the two users differ in \(trait.subject), and \(reason)") : self
+        stage == .permissions ? Failure(.permissions, "the two users differ in \(trait.name), and \(reason)") : self
     }
 }

@@ -32,8 +32,8 @@ extension PostgreSQLConnection {
             FROM pg_auth_members m JOIN pg_roles r ON r.oid = roleid WHERE member = \(oid.asLiteral) GROUP BY 1 ORDER BY 1
             """
         ).map { row in
-            let newer = zip(["INHERIT", "SET"], row[2...]).filter { !$1.isEmpty }.map { "\($0) \($1 == "t")" }
-            let options = (row[1] == "t" ? ["ADMIN OPTION"] : []) + newer
+            let newerOptions = zip(["INHERIT", "SET"], row[2...]).filter { !$1.isEmpty }.map { "\($0) \($1 == "t")" }
+            let options = (row[1] == "t" ? ["ADMIN OPTION"] : []) + newerOptions
             return PostgreSQLRole.Membership(
                 role: row[0], options: options.joined(separator: ", "), allowsSetRole: row[3] != "f")
         }
@@ -42,9 +42,9 @@ extension PostgreSQLConnection {
     /// Returns the line numbers of pg_hba.conf rules that name one of the two users and have no equivalent for the
     /// other. Empty if this session may not read the rules.
     func asymmetricHBALines(_ first: String, _ second: String) throws(Failure) -> [String] {
-        let rights =
+        let privilegeCheck =
             "has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')"
-        guard try run("SELECT \(rights)") == [["t"]] else { return [] }
+        guard try run("SELECT \(privilegeCheck)") == [["t"]] else { return [] }
         return try run(
             """
             SELECT min(line_number) FROM pg_hba_file_rules, unnest(user_name) name WHERE name IN (\(first.asLiteral), \(second.asLiteral))

@@ -6,11 +6,11 @@ import Glibc
 final class PostgreSQLConnection {
     private let handle: OpaquePointer
 
-    init(_ login: Login, authorities: String?) throws(Failure) {
+    init(_ login: Login, caFile: String?) throws(Failure) {
         let settings: KeyValuePairs = [
             "host": login.host, "port": String(login.port), "user": login.user, "password": login.password,
             "dbname": login.database ?? "postgres",
-            "sslmode": authorities == nil ? "disable" : "verify-full", "sslrootcert": authorities ?? "",
+            "sslmode": caFile == nil ? "disable" : "verify-full", "sslrootcert": caFile ?? "",
             "gssencmode": "disable",
             "client_encoding": "UTF8", "application_name": "conclave",
         ]
@@ -60,7 +60,8 @@ final class PostgreSQLConnection {
                     throw Failure(.connection, lastError)
                 }
                 refusal = Failure(
-                    .rights, "the server refuses '\(String(cString: PQuser(handle)))': \(String(cString: message))")
+                    .permissions, "the server refuses '\(String(cString: PQuser(handle)))': \(String(cString: message))"
+                )
                 continue
             }
             rows = (0..<PQntuples(result)).map { row in
@@ -92,17 +93,19 @@ final class PostgreSQLConnection {
     private func connect() throws(Failure) {
         let deadline = ContinuousClock.now + .seconds(serverTimeoutSeconds)
         var stage = Failure.Stage.network
-        var next = PGRES_POLLING_WRITING
-        while next != PGRES_POLLING_OK {
+        var pollStatus = PGRES_POLLING_WRITING
+        while pollStatus != PGRES_POLLING_OK {
             switch PQstatus(handle) {
             case CONNECTION_BAD:
                 // A dropped connection is not a rejected password. These messages come from libpq, which is not
                 // localized here.
-                let hungUp = ["closed the connection", "could not receive", "SSL SYSCALL", "expected authentication"]
-                    .contains {
-                        lastError.contains($0)
-                    }
-                var failure = Failure(hungUp ? .connection : stage, lastError)
+                let isDisconnected = [
+                    "closed the connection", "could not receive", "SSL SYSCALL", "expected authentication",
+                ]
+                .contains {
+                    lastError.contains($0)
+                }
+                var failure = Failure(isDisconnected ? .connection : stage, lastError)
                 // Poolers and Redshift use other codes for a wrong password, so match the text too.
                 failure.isWrongPassword =
                     failure.stage == .login && ["28P01", "authentication failed"].contains { lastError.contains($0) }
@@ -112,8 +115,9 @@ final class PostgreSQLConnection {
             default: stage = max(stage, .connection)
             }
             try wait(
-                for: next == PGRES_POLLING_READING ? POLLIN : POLLOUT, until: deadline, in: min(stage, .connection))
-            next = PQconnectPoll(handle)
+                for: pollStatus == PGRES_POLLING_READING ? POLLIN : POLLOUT, until: deadline,
+                in: min(stage, .connection))
+            pollStatus = PQconnectPoll(handle)
         }
     }
 
@@ -121,8 +125,8 @@ final class PostgreSQLConnection {
         throws(Failure)
     {
         var socket = pollfd(fd: PQsocket(handle), events: Int16(event), revents: 0)
-        let left = Int32((deadline - .now) / .milliseconds(1))
-        guard left > 0, poll(&socket, 1, left) > 0 else {
+        let remainingMilliseconds = Int32((deadline - .now) / .milliseconds(1))
+        guard remainingMilliseconds > 0, poll(&socket, 1, remainingMilliseconds) > 0 else {
             throw Failure(stage, "no answer within \(serverTimeoutSeconds) seconds")
         }
     }
@@ -131,7 +135,9 @@ final class PostgreSQLConnection {
     private var lastError: String {
         let text = String(cString: PQerrorMessage(handle)).split(separator: "\n").filter { !$0.hasPrefix("LOCATION:") }
             .joined(separator: "\n")
-        guard text.hasPrefix("connection to server"), let front = text.firstRange(of: " failed: ") else { return text }
-        return String(text[front.upperBound...])
+        guard text.hasPrefix("connection to server"), let prefixEnd = text.firstRange(of: " failed: ") else {
+            return text
+        }
+        return String(text[prefixEnd.upperBound...])
     }
 }

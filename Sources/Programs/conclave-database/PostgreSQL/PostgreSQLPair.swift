@@ -12,49 +12,53 @@ struct PostgreSQLPair: UserPair {
             try connection.run("CREATE ROLE \(other.asIdentifier) LOGIN IN ROLE \(current.asIdentifier)")
         }
         try Self.checkHasAdminOption(other, connection)
-        let first = try Self.role(current, connection)
-        let second = try Self.role(other, connection)
+        let currentRole = try Self.role(current, connection)
+        let otherRole = try Self.role(other, connection)
         let otherIsOriginal =
-            first.isMember(of: second) || (!second.isMember(of: first) && other.utf8.count < current.utf8.count)
+            currentRole.isMember(of: otherRole)
+            || (!otherRole.isMember(of: currentRole) && other.utf8.count < current.utf8.count)
         names = UserNames(current: current, other: other, otherIsOriginal: otherIsOriginal)
     }
 
     /// Makes the other user match the current one. A dry run also fails where a real rotation would continue and leave
     /// a difference.
-    func prepare(isDryRun: Bool) throws(Failure) -> Notes {
+    func ensureUsersMatch(isDryRun: Bool) throws(Failure) -> Warnings {
         let (original, clone) = try roles()
         let actsAsOriginal =
             clone.isMember(of: original) && [original.name, original.initialRole].contains(clone.initialRole)
         if !actsAsOriginal { try checkObjects(of: clone.name, original: original.name) }
         guard names.otherIsOriginal else {
             if !clone.isMember(of: original) { try grantMembership(clone, to: original) }
-            let notes = try align()
+            let warnings = try align()
             // Otherwise the clone would own the tables that it creates, and the original could not use them after the
             // next rotation.
             if try roles().clone.initialRole == clone.name {
                 try apply(AccountTrait.Change("ALTER ROLE", "SET role = \(original.name.asLiteral)"))
             }
-            return notes
+            return warnings
         }
-        let notes = actsAsOriginal ? [] : ["'\(clone.name)' acts as '\(original.name)' only from its next turn on"]
+        let warnings = actsAsOriginal ? [] : ["'\(clone.name)' acts as '\(original.name)' only from its next turn on"]
         // If the clone never received the original's settings, their absence means nothing. They are copied when the
         // clone is next rotated.
         guard !isDryRun, clone.isBareClone(of: original), original.canLogIn, !original.isExpired else {
-            return try notes + align()
+            return try warnings + align()
         }
-        let extra = try compare().extra
-        return notes
-            + (extra.isEmpty
+        let extraTraits = try compare().extraTraits
+        return warnings
+            + (extraTraits.isEmpty
                 ? []
-                : ["only '\(original.name)' has \(extra.summary); the next rotation copies that to '\(clone.name)'"])
+                : [
+                    "only '\(original.name)' has \(extraTraits.summary); the next rotation copies that to '\(clone.name)'"
+                ])
     }
 
     func compare() throws(Failure) -> UserComparison {
         let (original, clone) = try roles()
-        let first = original.traitsAsOriginal
-        let second = clone.traits(asCloneOf: original)
+        let originalTraits = original.traitsAsOriginal
+        let cloneTraits = clone.traits(asCloneOf: original)
         return UserComparison(
-            names, current: names.otherIsOriginal ? second : first, other: names.otherIsOriginal ? first : second)
+            names, current: names.otherIsOriginal ? cloneTraits : originalTraits,
+            other: names.otherIsOriginal ? originalTraits : cloneTraits)
     }
 
     func apply(_ change: AccountTrait.Change) throws(Failure) {
@@ -75,21 +79,25 @@ struct PostgreSQLPair: UserPair {
     /// Fails if the clone has objects or privileges of its own, which sessions in the original's role cannot use. Its
     /// privileges matter only if the application currently uses the clone.
     private func checkObjects(of clone: String, original: String) throws(Failure) {
-        let owned = try connection.objects(of: clone, beyond: original, includingGrants: false)
-        guard owned.isEmpty else {
+        let ownedObjects = try connection.objects(of: clone, beyond: original, includingGrants: false)
+        guard ownedObjects.isEmpty else {
             let advice = "REASSIGN OWNED BY \(clone.asIdentifier) TO \(original.asIdentifier)"
-            throw Failure(.users, "'\(clone)' owns \(owned.summary). Run in each database: \(advice)")
+            throw Failure(.userComparison, "'\(clone)' owns \(ownedObjects.summary). Run in each database: \(advice)")
         }
-        let granted =
+        let grantedObjects =
             names.otherIsOriginal ? try connection.objects(of: clone, beyond: original, includingGrants: true) : []
-        guard granted.isEmpty else {
-            throw Failure(.users, "only '\(clone)' has privileges on \(granted.summary). Grant them to '\(original)'")
+        guard grantedObjects.isEmpty else {
+            throw Failure(
+                .userComparison,
+                "only '\(clone)' has privileges on \(grantedObjects.summary). Grant them to '\(original)'")
         }
     }
 
     private static func role(_ name: String, _ connection: PostgreSQLConnection) throws(Failure) -> PostgreSQLRole {
         // A pooler may log in under a different name than the client gave.
-        guard let role = try connection.role(name) else { throw Failure(.rights, "the server has no role '\(name)'") }
+        guard let role = try connection.role(name) else {
+            throw Failure(.permissions, "the server has no role '\(name)'")
+        }
         return role
     }
 
@@ -102,7 +110,7 @@ struct PostgreSQLPair: UserPair {
             """)
         guard let administrator = rows.first?.first else { return }
         throw Failure(
-            .rights,
+            .permissions,
             "the administrator may not alter '\(user)'. Run: GRANT \(user.asIdentifier) TO \(administrator) WITH ADMIN OPTION"
         )
     }

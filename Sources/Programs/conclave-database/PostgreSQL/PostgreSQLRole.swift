@@ -13,8 +13,8 @@ struct PostgreSQLRole {
         var trait: AccountTrait {
             let grant = AccountTrait.Change("GRANT \(role.asIdentifier) TO", options.isEmpty ? "" : "WITH \(options)")
             return AccountTrait(
-                "the membership in '\(role)'", add: grant,
-                remove: AccountTrait.Change("REVOKE \(role.asIdentifier) FROM"))
+                "the membership in '\(role)'", addStatement: grant,
+                removeStatement: AccountTrait.Change("REVOKE \(role.asIdentifier) FROM"))
         }
     }
 
@@ -47,9 +47,10 @@ struct PostgreSQLRole {
 
     /// Returns the clone's traits, including those that it gets through the original.
     func traits(asCloneOf original: PostgreSQLRole) -> [AccountTrait] {
-        let inherited = original.roleTraits
-        let known = Set(inherited.map(\.subject) + memberships.filter { $0.role == original.name }.map(\.trait.subject))
-        return loginTraits(in: original) + inherited + roleTraits.filter { !known.contains($0.subject) }
+        let inheritedTraits = original.roleTraits
+        let coveredTraitNames = Set(
+            inheritedTraits.map(\.name) + memberships.filter { $0.role == original.name }.map(\.trait.name))
+        return loginTraits(in: original) + inheritedTraits + roleTraits.filter { !coveredTraitNames.contains($0.name) }
     }
 
     private var roleTraits: [AccountTrait] {

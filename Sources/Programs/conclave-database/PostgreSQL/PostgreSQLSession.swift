@@ -4,10 +4,10 @@ struct PostgreSQLSession: DatabaseSession {
     private let connection: PostgreSQLConnection
     private let login: Login
 
-    init(_ login: Login, authorities: String?) throws(Failure) {
+    init(_ login: Login, caFile: String?) throws(Failure) {
         try Self.checkLength(of: login.user)
         self.login = login
-        connection = try PostgreSQLConnection(login, authorities: authorities)
+        connection = try PostgreSQLConnection(login, caFile: caFile)
     }
 
     var isEncrypted: Bool { connection.isEncrypted }
@@ -19,10 +19,10 @@ struct PostgreSQLSession: DatabaseSession {
         guard try isBehindPooler() else { return }
         // A pooler with its own password list would reject the new password, while the database now rejects the old
         // one. Test a login while this session can still revert the change.
-        var renewed = login
-        renewed.password = password
+        var newLogin = login
+        newLogin.password = password
         do throws(Failure) {
-            _ = try Self.open(renewed, as: "the new password")
+            _ = try Self.open(newLogin, as: "the new password")
         } catch {
             guard error.isWrongPassword else { throw error }
             try commitOwnPassword(login.password)
@@ -31,50 +31,57 @@ struct PostgreSQLSession: DatabaseSession {
         }
     }
 
-    /// A role has only one password, so this only collects notes.
-    func retireOldPassword() throws(Failure) -> Notes {
+    /// A role has only one password, so this only collects warnings.
+    func retireOldPassword() throws(Failure) -> Warnings {
         try begin()
-        let notes: Notes
+        let warnings: Warnings
         do throws(Failure) {
-            notes = try passwordNotes(for: login)
+            warnings = try passwordWarnings(for: login)
         } catch {
-            guard error.stage == .rights else { throw error }
+            guard error.stage == .permissions else { throw error }
             try connection.run("ROLLBACK")
             return [
                 "the role's definition cannot be read, so it is unknown whether its passwords expire: \(error.reason)"
             ]
         }
         try connection.run("ROLLBACK")
-        return notes
+        return warnings
     }
 
-    func dryRunSetOwnPassword() throws(Failure) -> Notes {
+    func dryRunSetOwnPassword() throws(Failure) -> Warnings {
         try begin()
-        try set(Self.dryRunPassword, for: login.user, asMD5: login.wantsMD5)
+        try setPassword(Self.dryRunPassword, for: login.user, asMD5: login.wantsMD5)
         try connection.run("ROLLBACK")
-        return try retireOldPassword() + poolerNotes()
+        return try retireOldPassword() + poolerWarnings()
     }
 
-    func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes {
-        try Self.checkLength(of: other.user)
+    func ensureAlternateUser(_ alternateLogin: Login, clonedFrom sourceSession: Self) throws(Failure) -> Warnings {
+        try Self.checkLength(of: alternateLogin.user)
         try begin()
-        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other.user).prepare(
-            isDryRun: false)
-        try set(other.password, for: other.user, asMD5: other.wantsMD5)
-        let more = try passwordNotes(for: other) + hbaNotes(model.login.user, other.user)
+        let pairWarnings = try PostgreSQLPair(connection, current: sourceSession.login.user, other: alternateLogin.user)
+            .ensureUsersMatch(
+                isDryRun: false)
+        try setPassword(alternateLogin.password, for: alternateLogin.user, asMD5: alternateLogin.wantsMD5)
+        let loginWarnings =
+            try passwordWarnings(for: alternateLogin) + hbaWarnings(sourceSession.login.user, alternateLogin.user)
         try connection.run("COMMIT")
-        return notes + more
+        return pairWarnings + loginWarnings
     }
 
-    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes {
-        try Self.checkLength(of: other)
+    func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
+    {
+        try Self.checkLength(of: alternateUser)
         try begin()
-        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other).prepare(isDryRun: true)
+        let pairWarnings = try PostgreSQLPair(connection, current: sourceSession.login.user, other: alternateUser)
+            .ensureUsersMatch(isDryRun: true)
         // Also test the current user, whose password the following rotation must set.
-        for user in [other, model.login.user] { try set(Self.dryRunPassword, for: user, asMD5: model.login.wantsMD5) }
-        let more = try passwordNotes(for: model.login) + hbaNotes(model.login.user, other)
+        for user in [alternateUser, sourceSession.login.user] {
+            try setPassword(Self.dryRunPassword, for: user, asMD5: sourceSession.login.wantsMD5)
+        }
+        let loginWarnings =
+            try passwordWarnings(for: sourceSession.login) + hbaWarnings(sourceSession.login.user, alternateUser)
         try connection.run("ROLLBACK")
-        return try notes + more + poolerNotes()
+        return try pairWarnings + loginWarnings + poolerWarnings()
     }
 
     /// A random throwaway password for dry runs.
@@ -103,35 +110,35 @@ struct PostgreSQLSession: DatabaseSession {
 
     private func commitOwnPassword(_ password: String) throws(Failure) {
         try begin()
-        try set(password, for: login.user, asMD5: login.wantsMD5)
+        try setPassword(password, for: login.user, asMD5: login.wantsMD5)
         try connection.run("COMMIT")
     }
 
     /// Uses SCRAM unless the secret asks for MD5, regardless of the server's `password_encryption`: every password
     /// method in pg_hba.conf supports SCRAM, but not all support MD5.
-    private func set(_ password: String, for user: String, asMD5: Bool) throws(Failure) {
+    private func setPassword(_ password: String, for user: String, asMD5: Bool) throws(Failure) {
         try connection.run(
             "ALTER ROLE \(user.asIdentifier) PASSWORD \(connection.verifier(of: password, for: user, asMD5: asMD5).asLiteral)"
         )
     }
 
-    private func passwordNotes(for login: Login) throws(Failure) -> Notes {
-        var notes: Notes = []
-        if let end = try connection.role(login.user)?.validUntil {
-            notes.append(
-                "no password of '\(login.user)' works after \(end) (VALID UNTIL), and a rotation does not move that date"
+    private func passwordWarnings(for login: Login) throws(Failure) -> Warnings {
+        var warnings: Warnings = []
+        if let validUntil = try connection.role(login.user)?.validUntil {
+            warnings.append(
+                "no password of '\(login.user)' works after \(validUntil) (VALID UNTIL), and a rotation does not move that date"
             )
         }
         if !login.wantsMD5, try connection.run("SHOW password_encryption") == [["md5"]] {
-            notes.append(
+            warnings.append(
                 #"the server prefers MD5, but gets SCRAM; for clients without SCRAM, add "password_encryption": "md5" to the secret"#
             )
         }
-        return notes
+        return warnings
     }
 
-    /// Asymmetric pg_hba.conf rules only produce a note, since a later line may admit the other user too.
-    private func hbaNotes(_ current: String, _ other: String) throws(Failure) -> Notes {
+    /// Asymmetric pg_hba.conf rules only produce a warning, since a later line may admit the other user too.
+    private func hbaWarnings(_ current: String, _ other: String) throws(Failure) -> Warnings {
         let lines = try connection.asymmetricHBALines(current, other)
         return lines.isEmpty
             ? [] : ["pg_hba.conf names only one of '\(current)' and '\(other)' in line \(lines.summary)"]
@@ -146,7 +153,7 @@ struct PostgreSQLSession: DatabaseSession {
         try connection.run("SELECT pg_catalog.pg_backend_pid()") != [[String(connection.backendPID)]]
     }
 
-    private func poolerNotes() throws(Failure) -> Notes {
+    private func poolerWarnings() throws(Failure) -> Warnings {
         try isBehindPooler() ? ["a pooler answers. \(Self.poolerAdvice)"] : []
     }
 }

@@ -29,9 +29,9 @@ extension String {
         return elements == [""] ? [] : elements
     }
 
-    /// Splits a list whose parts may be double-quoted, such as `"$user", public`. Drops unquoted spaces; `folding`
+    /// Splits a list whose parts may be double-quoted, such as `"$user", public`. Drops unquoted spaces; `asciiLowercased`
     /// lowercases unquoted ASCII.
-    func names(separatedBy separators: String, folding: Bool = false) -> [String] {
+    func names(separatedBy separators: String, foldingCase: Bool = false) -> [String] {
         var names = [""]
         var isQuoted = false
         var last: Unicode.Scalar?
@@ -45,7 +45,8 @@ extension String {
             case _ where isQuoted: names[names.count - 1].unicodeScalars.append(scalar)
             case _ where separators.unicodeScalars.contains(scalar): names.append("")
             case " ": break
-            default: names[names.count - 1] += folding && scalar.isASCII ? String(scalar).lowercased() : String(scalar)
+            default:
+                names[names.count - 1] += foldingCase && scalar.isASCII ? String(scalar).lowercased() : String(scalar)
             }
         }
         return names

@@ -11,10 +11,10 @@ struct RoleSetting {
     /// Empty if the setting applies to all databases.
     let database: String
 
-    /// `stored` is `name=value`.
-    init(_ stored: String, in database: String = "") {
-        name = String(decoding: stored.utf8.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self).lowercased()
-        value = String(decoding: stored.utf8.drop { $0 != UInt8(ascii: "=") }.dropFirst(), as: UTF8.self)
+    /// `assignment` is `name=value`, as the catalog stores it.
+    init(_ assignment: String, in database: String = "") {
+        name = String(decoding: assignment.utf8.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self).lowercased()
+        value = String(decoding: assignment.utf8.drop { $0 != UInt8(ascii: "=") }.dropFirst(), as: UTF8.self)
         self.database = database
     }
 
@@ -24,7 +24,7 @@ struct RoleSetting {
     var trait: AccountTrait {
         let values =
             Self.listSettings.contains(name)
-            ? value.names(separatedBy: ",", folding: !name.hasSuffix("libraries")) : [value]
+            ? value.names(separatedBy: ",", foldingCase: !name.hasSuffix("libraries")) : [value]
         let scope = database.isEmpty ? "" : "IN DATABASE \(database.asIdentifier) "
         return .option(
             "the setting \(name)\(database.isEmpty ? "" : " in the database '\(database)'")",

@@ -18,13 +18,13 @@ struct RedshiftObject {
     var prefix = ""
 
     func traits(of user: String) -> [AccountTrait] {
-        // No grant gives another user all of an owner's rights.
+        // No grant gives another user all of an owner's privileges.
         guard owner != user else { return [.manualOnly("the ownership of \(name)")] }
         let entries = accessList.arrayElements.map { $0.names(separatedBy: "=/") }.filter {
             $0.count == 3 && $0[0] == user
         }
         let letters = Array(entries.map { $0[1] }.joined())
-        let grantable = Set(zip(letters, letters.dropFirst()).filter { $1 == "*" }.map(\.0))
+        let grantableLetters = Set(zip(letters, letters.dropFirst()).filter { $1 == "*" }.map(\.0))
         return Set(letters).subtracting(Self.ignoredLetters + "*").sorted().flatMap { letter -> [AccountTrait] in
             let scope = prefix.isEmpty ? name : "\(name) (\(prefix.dropLast()))"
             guard let privilege = Self.privileges[letter] else {
@@ -32,15 +32,15 @@ struct RedshiftObject {
             }
             let grant = "\(prefix)GRANT \(privilege) ON \(name) TO"
             let target = "\(privilege) ON \(name) FROM"
-            let plain = AccountTrait(
-                "\(privilege) ON \(scope)", add: AccountTrait.Change(grant),
-                remove: AccountTrait.Change("\(prefix)REVOKE \(target)"))
-            guard grantable.contains(letter) else { return [plain] }
+            let baseTrait = AccountTrait(
+                "\(privilege) ON \(scope)", addStatement: AccountTrait.Change(grant),
+                removeStatement: AccountTrait.Change("\(prefix)REVOKE \(target)"))
+            guard grantableLetters.contains(letter) else { return [baseTrait] }
             let remove = AccountTrait.Change("\(prefix)REVOKE GRANT OPTION FOR \(target)")
             return [
                 AccountTrait(
-                    "GRANT OPTION FOR \(plain.subject)", add: AccountTrait.Change(grant, "WITH GRANT OPTION"),
-                    remove: remove), plain,
+                    "GRANT OPTION FOR \(baseTrait.name)", addStatement: AccountTrait.Change(grant, "WITH GRANT OPTION"),
+                    removeStatement: remove), baseTrait,
             ]
         }
     }

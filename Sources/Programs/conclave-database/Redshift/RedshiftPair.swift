@@ -21,8 +21,8 @@ struct RedshiftPair: UserPair {
         canReadSystemViews = !rows.isEmpty
     }
 
-    /// Returns notes on what is neither compared nor copied.
-    func limitations() -> Notes {
+    /// Returns warnings about what is neither compared nor copied.
+    func limitationWarnings() -> Warnings {
         [
             "privileges in other databases, on columns and on datashares, scoped permissions and attached policies are not copied"
         ]
@@ -44,7 +44,7 @@ struct RedshiftPair: UserPair {
         let rows = try connection.run(
             "SELECT usesysid, usecreatedb, usesuper, valuntil, useconfig FROM pg_user WHERE usename = \(user.asLiteral)"
         )
-        guard let row = rows.first else { throw Failure(.rights, "the server has no user '\(user)'") }
+        guard let row = rows.first else { throw Failure(.permissions, "the server has no user '\(user)'") }
         var traits = row[4].arrayElements.map { RoleSetting($0).trait }
         if row[1] == "t" { traits.append(.option("CREATEDB", "CREATEDB", default: "NOCREATEDB")) }
         if row[2] == "t" { traits.append(.option("CREATEUSER", "CREATEUSER", default: "NOCREATEUSER")) }
@@ -57,8 +57,8 @@ struct RedshiftPair: UserPair {
             let prefix = "ALTER GROUP \(group[0].asIdentifier)"
             traits.append(
                 AccountTrait(
-                    "the group '\(group[0])'", add: AccountTrait.Change("\(prefix) ADD USER"),
-                    remove: AccountTrait.Change("\(prefix) DROP USER")))
+                    "the group '\(group[0])'", addStatement: AccountTrait.Change("\(prefix) ADD USER"),
+                    removeStatement: AccountTrait.Change("\(prefix) DROP USER")))
         }
         if canReadSystemViews { traits += try limits(of: user) + roles(of: user) }
         return traits + objects.flatMap { $0.traits(of: user) }
@@ -90,15 +90,16 @@ struct RedshiftPair: UserPair {
             .flatMap { row -> [AccountTrait] in
                 let grant = "GRANT ROLE \(row[0].asIdentifier) TO"
                 let role = "ROLE \(row[0].asIdentifier) FROM"
-                let plain = AccountTrait(
-                    "the role '\(row[0])'", add: AccountTrait.Change(grant),
-                    remove: AccountTrait.Change("REVOKE \(role)"))
-                guard row[1] == "t" else { return [plain] }
+                let baseTrait = AccountTrait(
+                    "the role '\(row[0])'", addStatement: AccountTrait.Change(grant),
+                    removeStatement: AccountTrait.Change("REVOKE \(role)"))
+                guard row[1] == "t" else { return [baseTrait] }
                 let remove = AccountTrait.Change("REVOKE ADMIN OPTION FOR \(role)")
                 return [
                     AccountTrait(
-                        "ADMIN OPTION for \(plain.subject)", add: AccountTrait.Change(grant, "WITH ADMIN OPTION"),
-                        remove: remove), plain,
+                        "ADMIN OPTION for \(baseTrait.name)",
+                        addStatement: AccountTrait.Change(grant, "WITH ADMIN OPTION"),
+                        removeStatement: remove), baseTrait,
                 ]
             }
     }
@@ -106,7 +107,7 @@ struct RedshiftPair: UserPair {
     /// Returns all databases and the objects in the administrator's database, except those in system and temporary
     /// schemas.
     private func objects() throws(Failure) -> [RedshiftObject] {
-        let isOrdinary = "substring(nspname, 1, 3) <> 'pg_' AND nspname <> 'information_schema'"
+        let userSchemaFilter = "substring(nspname, 1, 3) <> 'pg_' AND nspname <> 'information_schema'"
         var objects: [RedshiftObject] = []
         func add(_ query: String, named name: ([String]) -> String) throws(Failure) {
             objects += try connection.run(query).map {
@@ -114,23 +115,23 @@ struct RedshiftPair: UserPair {
             }
         }
         try add("SELECT pg_get_userbyid(datdba), datacl, datname FROM pg_database") { "DATABASE \($0[0].asIdentifier)" }
-        try add("SELECT pg_get_userbyid(nspowner), nspacl, nspname FROM pg_namespace WHERE \(isOrdinary)") {
+        try add("SELECT pg_get_userbyid(nspowner), nspacl, nspname FROM pg_namespace WHERE \(userSchemaFilter)") {
             "SCHEMA \($0[0].asIdentifier)"
         }
         try add(
             """
             SELECT pg_get_userbyid(relowner), relacl, nspname, relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
-            WHERE relkind IN ('r', 'v', 'm') AND \(isOrdinary)
+            WHERE relkind IN ('r', 'v', 'm') AND \(userSchemaFilter)
             """
         ) { "TABLE \($0[0].asIdentifier).\($0[1].asIdentifier)" }
         // Redshift has prokind only in pg_proc_info, and PostgreSQL only in pg_proc.
-        let info =
+        let procInfoQuery =
             "SELECT 1 FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = 'pg_proc_info' AND nspname = 'pg_catalog'"
-        let routines = try connection.run(info).isEmpty ? "pg_proc" : "pg_proc_info"
+        let routineTable = try connection.run(procInfoQuery).isEmpty ? "pg_proc" : "pg_proc_info"
         try add(
             """
             SELECT pg_get_userbyid(proowner), proacl, nspname, proname, oidvectortypes(proargtypes), prokind
-            FROM \(routines) JOIN pg_namespace n ON n.oid = pronamespace WHERE \(isOrdinary)
+            FROM \(routineTable) JOIN pg_namespace n ON n.oid = pronamespace WHERE \(userSchemaFilter)
             """
         ) { "\($0[3] == "p" ? "PROCEDURE" : "FUNCTION") \($0[0].asIdentifier).\($0[1].asIdentifier)(\($0[2]))" }
         return try objects + defaultPrivileges()

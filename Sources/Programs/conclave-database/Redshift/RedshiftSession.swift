@@ -4,9 +4,9 @@ struct RedshiftSession: DatabaseSession {
     private let connection: PostgreSQLConnection
     private let user: String
 
-    init(_ login: Login, authorities: String?) throws(Failure) {
+    init(_ login: Login, caFile: String?) throws(Failure) {
         user = login.user
-        connection = try PostgreSQLConnection(login, authorities: authorities)
+        connection = try PostgreSQLConnection(login, caFile: caFile)
     }
 
     var isEncrypted: Bool { connection.isEncrypted }
@@ -14,48 +14,54 @@ struct RedshiftSession: DatabaseSession {
     func confirmLogin() throws(Failure) { try connection.confirmPassword(of: user) }
 
     func setOwnPassword(_ password: String) throws(Failure) {
-        try connection.run("ALTER USER \(user.asIdentifier) \(clause(password, for: user))")
+        try connection.run("ALTER USER \(user.asIdentifier) \(passwordClause(password, for: user))")
     }
 
-    /// A user has only one password, so this only collects notes.
-    func retireOldPassword() throws(Failure) -> Notes { try expiryNotes(for: user) }
+    /// A user has only one password, so this only collects warnings.
+    func retireOldPassword() throws(Failure) -> Warnings { try expiryWarnings(for: user) }
 
-    func dryRunSetOwnPassword() throws(Failure) -> Notes {
+    func dryRunSetOwnPassword() throws(Failure) -> Warnings {
         try connection.run("BEGIN")
         try setOwnPassword(PostgreSQLSession.dryRunPassword)
         try connection.run("ROLLBACK")
-        return try expiryNotes(for: user)
+        return try expiryWarnings(for: user)
     }
 
-    func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes {
-        try prepare(other.user, password: other.password, like: model.user, ending: "COMMIT")
+    func ensureAlternateUser(_ alternateLogin: Login, clonedFrom sourceSession: Self) throws(Failure) -> Warnings {
+        try createOrUpdateUser(
+            alternateLogin.user, password: alternateLogin.password, clonedFrom: sourceSession.user,
+            finalStatement: "COMMIT")
     }
 
-    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes {
-        try prepare(other, password: PostgreSQLSession.dryRunPassword, like: model.user, ending: "ROLLBACK")
-    }
-
-    private func prepare(_ other: String, password: String, like model: String, ending: String) throws(Failure) -> Notes
+    func dryRunEnsureAlternateUser(_ alternateUser: String, clonedFrom sourceSession: Self) throws(Failure) -> Warnings
     {
-        let clause = try clause(password, for: other)
+        try createOrUpdateUser(
+            alternateUser, password: PostgreSQLSession.dryRunPassword, clonedFrom: sourceSession.user,
+            finalStatement: "ROLLBACK")
+    }
+
+    private func createOrUpdateUser(
+        _ alternateUser: String, password: String, clonedFrom sourceUser: String, finalStatement: String
+    ) throws(Failure) -> Warnings {
+        let clause = try passwordClause(password, for: alternateUser)
         // Prevent user-defined functions from running in the administrator's session.
         try connection.run("SET search_path TO pg_catalog")
         try connection.run("BEGIN")
-        let exists = try !connection.run("SELECT 1 FROM pg_user WHERE usename = \(other.asLiteral)").isEmpty
-        try connection.run("\(exists ? "ALTER" : "CREATE") USER \(other.asIdentifier) \(clause)")
-        let pair = try RedshiftPair(connection, current: model, other: other, passwordClause: clause)
-        let notes = try pair.align() + expiryNotes(for: model) + pair.limitations()
-        try connection.run(ending)
-        return notes
+        let exists = try !connection.run("SELECT 1 FROM pg_user WHERE usename = \(alternateUser.asLiteral)").isEmpty
+        try connection.run("\(exists ? "ALTER" : "CREATE") USER \(alternateUser.asIdentifier) \(clause)")
+        let pair = try RedshiftPair(connection, current: sourceUser, other: alternateUser, passwordClause: clause)
+        let warnings = try pair.align() + expiryWarnings(for: sourceUser) + pair.limitationWarnings()
+        try connection.run(finalStatement)
+        return warnings
     }
 
     /// Uses an MD5 hash, which is also how Redshift stores a plaintext password. Redshift does not accept a SCRAM
     /// verifier.
-    private func clause(_ password: String, for user: String) throws(Failure) -> String {
+    private func passwordClause(_ password: String, for user: String) throws(Failure) -> String {
         "PASSWORD \(try connection.verifier(of: password, for: user, asMD5: true).asLiteral)"
     }
 
-    private func expiryNotes(for user: String) throws(Failure) -> Notes {
+    private func expiryWarnings(for user: String) throws(Failure) -> Warnings {
         try connection.run("SELECT valuntil FROM pg_user WHERE usename = \(user.asLiteral)").joined().filter {
             !["", "infinity"].contains($0)
         }

@@ -24,15 +24,16 @@ final class ValkeyConnection {
 
     let login: Login
     private let stream: ValkeyStream
-    private var unread: ArraySlice<UInt8> = []
-    private var bytesLeft = 0
+    private var receiveBuffer: ArraySlice<UInt8> = []
+    private var replyBytesRemaining = 0
 
     /// Connects and authenticates. `label` identifies the login in error messages.
     static func open(_ login: Login, as label: String) throws(Failure) -> ValkeyConnection {
         do throws(Failure) {
-            let isPlain =
-                login.encryption == .verifiedOrPlain ? try answersWithoutTLS(login) : login.encryption == .plain
-            let connection = try ValkeyConnection(login, isPlain: isPlain)
+            let isPlaintext =
+                login.encryption == .verifiedTLSOrPlaintext
+                ? try answersWithoutTLS(login) : login.encryption == .plaintext
+            let connection = try ValkeyConnection(login, isPlaintext: isPlaintext)
             try connection.authenticate()
             return connection
         } catch {
@@ -43,14 +44,14 @@ final class ValkeyConnection {
     /// Probes for a plaintext port. A port serves either TLS or plaintext, and a plaintext port would leave a TLS
     /// handshake hanging, so plaintext is tried first.
     private static func answersWithoutTLS(_ login: Login) throws(Failure) -> Bool {
-        let probe = try ValkeyConnection(login, isPlain: true)
+        let probe = try ValkeyConnection(login, isPlaintext: true)
         return (try? probe.exchange(["PING"])) != nil
     }
 
-    private init(_ login: Login, isPlain: Bool) throws(Failure) {
-        let authorities = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? "/etc/ssl/certs/ca-certificates.crt"
+    private init(_ login: Login, isPlaintext: Bool) throws(Failure) {
+        let caFile = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? "/etc/ssl/certs/ca-certificates.crt"
         self.login = login
-        stream = try ValkeyStream(host: login.host, port: login.port, authorities: isPlain ? nil : authorities)
+        stream = try ValkeyStream(host: login.host, port: login.port, caFile: isPlaintext ? nil : caFile)
     }
 
     var isEncrypted: Bool { stream.isEncrypted }
@@ -75,17 +76,18 @@ final class ValkeyConnection {
         let reply = try send([command, subcommand] + arguments)
         guard case .refusal(let message) = reply else { return reply }
         let reason = message.firstRange(of: ", with args").map { message[..<$0.lowerBound] } ?? message[...]
-        throw Failure(.rights, "\(login.server) refuses '\(login.user)' \(command) \(subcommand): \(reason)")
+        throw Failure(.permissions, "\(login.server) refuses '\(login.user)' \(command) \(subcommand): \(reason)")
     }
 
     /// Sends a command and returns an error reply instead of throwing it, for callers that inspect the reply.
-    func send(_ words: [String]) throws(Failure) -> Reply {
-        do { return try exchange(words) } catch { throw Failure(error.stage, "\(login.server): \(error.reason)") }
+    func send(_ arguments: [String]) throws(Failure) -> Reply {
+        do { return try exchange(arguments) } catch { throw Failure(error.stage, "\(login.server): \(error.reason)") }
     }
 
-    private func exchange(_ words: [String]) throws(Failure) -> Reply {
-        try stream.write(Array(("*\(words.count)\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()).utf8))
-        bytesLeft = Self.replyBytesMax
+    private func exchange(_ arguments: [String]) throws(Failure) -> Reply {
+        try stream.write(
+            Array(("*\(arguments.count)\r\n" + arguments.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()).utf8))
+        replyBytesRemaining = Self.replyBytesMax
         return try readReply(depth: 0)
     }
 
@@ -107,28 +109,28 @@ final class ValkeyConnection {
     }
 
     private func readLine() throws(Failure) -> ArraySlice<UInt8> {
-        var searched = 0
+        var searchedCount = 0
         while true {
-            if let end = unread.dropFirst(searched).firstIndex(of: UInt8(ascii: "\n")) {
-                return try take(end + 1 - unread.startIndex).dropLast(2)
+            if let end = receiveBuffer.dropFirst(searchedCount).firstIndex(of: UInt8(ascii: "\n")) {
+                return try take(end + 1 - receiveBuffer.startIndex).dropLast(2)
             }
-            searched = unread.count
+            searchedCount = receiveBuffer.count
             try receive()
         }
     }
 
     private func take(_ count: Int) throws(Failure) -> ArraySlice<UInt8> {
-        while unread.count < count { try receive() }
-        defer { unread = unread.dropFirst(count) }
-        return unread.prefix(count)
+        while receiveBuffer.count < count { try receive() }
+        defer { receiveBuffer = receiveBuffer.dropFirst(count) }
+        return receiveBuffer.prefix(count)
     }
 
     private func receive() throws(Failure) {
         let chunk = try stream.read()
-        bytesLeft -= chunk.count
-        guard bytesLeft >= 0 else {
+        replyBytesRemaining -= chunk.count
+        guard replyBytesRemaining >= 0 else {
             throw Failure(.connection, "the answer is longer than \(Self.replyBytesMax >> 20) MiB")
         }
-        unread += chunk
+        receiveBuffer += chunk
     }
 }

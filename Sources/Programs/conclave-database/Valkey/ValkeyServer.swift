@@ -7,37 +7,37 @@ struct ValkeyServer {
     private typealias SaveCommand = (command: String, subcommand: String)
 
     private let connection: ValkeyConnection
-    private let information: [String: String]
+    private let infoFields: [String: String]
     private let saveCommand: SaveCommand
 
     /// - Parameter canRewriteConfiguration: Whether CONFIG REWRITE is allowed if the server has no ACL file.
     init(_ connection: ValkeyConnection, canRewriteConfiguration: Bool) throws(Failure) {
         let name = connection.login.server
-        var information: [String: String] = [:]
+        var infoFields: [String: String] = [:]
         for section in ["server", "replication", "cluster"] {
             for line in (try connection.run("INFO", section).text ?? "").split(whereSeparator: \.isNewline) {
                 let parts = line.split(separator: ":", maxSplits: 1)
-                if parts.count == 2 { information[String(parts[0])] = String(parts[1]) }
+                if parts.count == 2 { infoFields[String(parts[0])] = String(parts[1]) }
             }
         }
-        guard information["server_mode"] ?? information["redis_mode"] != "sentinel" else {
+        guard infoFields["server_mode"] ?? infoFields["redis_mode"] != "sentinel" else {
             throw Failure(.secret, "\(name) is a Sentinel; name the servers that it watches")
         }
         if try !Self.setting("aclfile", connection).isEmpty {
             saveCommand = ("ACL", "SAVE")
-        } else if information["config_file"] != nil, canRewriteConfiguration {
+        } else if infoFields["config_file"] != nil, canRewriteConfiguration {
             saveCommand = ("CONFIG", "REWRITE")
         } else {
             // CONFIG REWRITE is opt-in: it would duplicate a user defined in an included file, and the server would
             // then fail to start.
-            let other =
-                information["config_file"] == nil
+            let rewriteHint =
+                infoFields["config_file"] == nil
                 ? "" : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in the administrator's secret"
             throw Failure(
-                .secret, "\(name) would forget a new password at its next restart; give it an aclfile\(other)")
+                .secret, "\(name) would forget a new password at its next restart; give it an aclfile\(rewriteHint)")
         }
         self.connection = connection
-        self.information = information
+        self.infoFields = infoFields
     }
 
     var login: Login { connection.login }
@@ -64,7 +64,7 @@ struct ValkeyServer {
         guard let flags = definition["flags"]?.elements?.compactMap(\.text),
             let hashes = definition["passwords"]?.elements?.compactMap(\.text)
         else {
-            throw Failure(.rights, "\(name) does not show the passwords of '\(user)'")
+            throw Failure(.permissions, "\(name) does not show the passwords of '\(user)'")
         }
         guard !flags.contains("nopass") else {
             throw Failure(.login, "'\(user)' has nopass at \(name), so every password logs in")
@@ -97,22 +97,22 @@ struct ValkeyServer {
 
     /// Replaces the passwords in one command, so that a retained password is never briefly invalid. Does not affect
     /// open connections or the user's permissions.
-    func set(_ hashes: Set<String>, of user: String) throws(Failure) {
+    func setPasswordHashes(_ hashes: Set<String>, of user: String) throws(Failure) {
         try connection.run("ACL", "SETUSER", [user, "resetpass"] + hashes.sorted().map { "#" + $0 })
         try save()
     }
 
     func save() throws(Failure) { try connection.run(saveCommand.command, saveCommand.subcommand) }
 
-    /// Fails if `set` would be denied. Changes nothing.
+    /// Fails if `setPasswordHashes` would be denied. Changes nothing.
     ///
     /// - Returns: False if the server cannot test permissions, as with Redis 6.
-    func dryRunSet(of user: String) throws(Failure) -> Bool {
-        guard information["redis_version"]?.hasPrefix("6.") != true else { return false }
+    func dryRunSetPasswordHashes(of user: String) throws(Failure) -> Bool {
+        guard infoFields["redis_version"]?.hasPrefix("6.") != true else { return false }
         for words in [["ACL", "SETUSER", user], [saveCommand.command, saveCommand.subcommand]] {
             let verdict = try connection.run("ACL", "DRYRUN", [login.user] + words).text ?? ""
             guard verdict == "OK" else {
-                throw Failure(.rights, "\(name) would refuse '\(login.user)' \(words[0]) \(words[1]): \(verdict)")
+                throw Failure(.permissions, "\(name) would refuse '\(login.user)' \(words[0]) \(words[1]): \(verdict)")
             }
         }
         return true
@@ -124,48 +124,50 @@ struct ValkeyServer {
     /// never connected to.
     static func checkAllServersListed(_ servers: [ValkeyServer]) throws(Failure) {
         let advice = "users are not replicated, so name every server in \"servers\" of the administrator's secret"
-        var seen: [String: String] = [:]
+        var serverNameByRunID: [String: String] = [:]
         for server in servers {
-            guard let id = server.information["run_id"] else {
-                throw Failure(.rights, "\(server.name) does not show its run_id")
+            guard let id = server.infoFields["run_id"] else {
+                throw Failure(.permissions, "\(server.name) does not show its run_id")
             }
-            if let other = seen.updateValue(server.name, forKey: id) {
+            if let other = serverNameByRunID.updateValue(server.name, forKey: id) {
                 throw Failure(.secret, "\(other) and \(server.name) are the same server")
             }
         }
         // A primary and all its replicas, including chained ones, share one replication ID.
         for server in servers {
-            let group = servers.filter { $0.information["master_replid"] == server.information["master_replid"] }
-            let primaries = group.count { $0.information["role"] == "master" }
-            guard primaries > 0 else {
-                let primary = "\(server.information["master_host"] ?? ""):\(server.information["master_port"] ?? "")"
+            let group = servers.filter { $0.infoFields["master_replid"] == server.infoFields["master_replid"] }
+            let primaryCount = group.count { $0.infoFields["role"] == "master" }
+            guard primaryCount > 0 else {
+                let primary = "\(server.infoFields["master_host"] ?? ""):\(server.infoFields["master_port"] ?? "")"
                 throw Failure(
                     .secret,
                     "\(server.name) is a replica of \(primary), which is not named or not copied yet; \(advice)")
             }
-            let connected = group.reduce(0) { $0 + Int(UInt16($1.information["connected_slaves"] ?? "") ?? 0) }
-            let named = group.count { $0.information["master_link_status"] == "up" }
-            guard named >= connected else {
+            let connectedReplicaCount = group.reduce(0) {
+                $0 + Int(UInt16($1.infoFields["connected_slaves"] ?? "") ?? 0)
+            }
+            let named = group.count { $0.infoFields["master_link_status"] == "up" }
+            guard named >= connectedReplicaCount else {
                 throw Failure(
                     .secret,
-                    "\(server.name) has replicas that are not named or not in sync yet (\(connected - named)); \(advice)"
+                    "\(server.name) has replicas that are not named or not in sync yet (\(connectedReplicaCount - named)); \(advice)"
                 )
             }
         }
-        var nodes: [(id: Substring, address: Substring, isItself: Bool)] = []
-        for server in servers where server.information["cluster_enabled"] == "1" {
+        var clusterNodes: [(id: Substring, address: Substring, isItself: Bool)] = []
+        for server in servers where server.infoFields["cluster_enabled"] == "1" {
             for line in (try server.connection.run("CLUSTER", "NODES").text ?? "").split(separator: "\n") {
                 let fields = line.split(separator: " ")
                 guard fields.count > 2 else {
-                    throw Failure(.rights, "\(server.name) does not show the nodes of its cluster")
+                    throw Failure(.permissions, "\(server.name) does not show the nodes of its cluster")
                 }
                 // Skip the stale entry of a replaced node, which no client can reach.
                 guard !fields[2].split(separator: ",").contains("noaddr") else { continue }
-                nodes.append((fields[0], fields[1].prefix { $0 != "@" }, fields[2].contains("myself")))
+                clusterNodes.append((fields[0], fields[1].prefix { $0 != "@" }, fields[2].contains("myself")))
             }
         }
-        let named = Set(nodes.filter(\.isItself).map(\.id))
-        if let other = nodes.first(where: { !named.contains($0.id) }) {
+        let named = Set(clusterNodes.filter(\.isItself).map(\.id))
+        if let other = clusterNodes.first(where: { !named.contains($0.id) }) {
             throw Failure(.secret, "the cluster has the node \(other.address), which is not named; \(advice)")
         }
     }

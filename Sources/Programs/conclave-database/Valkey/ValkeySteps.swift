@@ -1,44 +1,44 @@
-/// setSecret, testSecret and the check for Valkey and Redis, where one user has two passwords. Each step is safe to
+/// setSecret, testSecret and the dry run for Valkey and Redis, where one user has two passwords. Each step is safe to
 /// repeat or to interrupt at any point.
 ///
 /// To avoid failed logins, the steps read the user's ACL over the admin connection first, and log in as the user only
-/// with a password that it lists.
+/// with a password that the ACL lists.
 struct ValkeySteps {
     private static let administratorSecretLabel = "the administrator's secret (\"masterarn\")"
 
     private let request: Request
-    private let current: Login
+    private let currentLogin: Login
 
     init(request: Request) throws(Failure) {
         self.request = request
-        current = try Login(request.current, named: "AWSCURRENT", for: .valkey)
+        currentLogin = try Login(request.current, named: "AWSCURRENT", for: .valkey)
     }
 
     /// Returns what was done, in words.
     func perform() throws(Failure) -> String {
         switch request.action {
-        case .set: try set()
-        case .test: try test()
-        case .check: try check()
+        case .set: try setPasswords()
+        case .test: try testPendingPassword()
+        case .check: try dryRun()
         }
     }
 
-    private func set() throws(Failure) -> String {
-        let wanted = Set([current, try pending()].map { ValkeyServer.hash($0.password) })
-        let servers = try inspect().map(\.server)
+    private func setPasswords() throws(Failure) -> String {
+        let desiredHashes = Set([currentLogin, try pendingLogin()].map { ValkeyServer.hash($0.password) })
+        let servers = try inspectServers().map(\.server)
         // Save first, so that a server that cannot save fails before any password has changed.
         for server in servers { try server.save() }
-        for server in servers { try server.set(wanted, of: current.user) }
+        for server in servers { try server.setPasswordHashes(desiredHashes, of: currentLogin.user) }
         return "The new password is set and saved."
     }
 
-    private func test() throws(Failure) -> String {
-        let pending = try pending()
-        let wanted = Set([current, pending].map { ValkeyServer.hash($0.password) })
-        for (server, hashes) in try inspect() {
-            guard hashes == wanted else {
+    private func testPendingPassword() throws(Failure) -> String {
+        let pending = try pendingLogin()
+        let expectedHashes = Set([currentLogin, pending].map { ValkeyServer.hash($0.password) })
+        for (server, hashes) in try inspectServers() {
+            guard hashes == expectedHashes else {
                 throw Failure(
-                    .login, "the passwords of '\(current.user)' at \(server.name) have changed since setSecret")
+                    .login, "the passwords of '\(currentLogin.user)' at \(server.name) have changed since setSecret")
             }
             _ = try ValkeyConnection.open(
                 try Self.redirectedLogin(request.pending, to: server.name, named: "AWSPENDING"), as: "AWSPENDING")
@@ -46,29 +46,29 @@ struct ValkeySteps {
         return "The new password works."
     }
 
-    private func check() throws(Failure) -> String {
-        let found = try inspect()
+    private func dryRun() throws(Failure) -> String {
+        let servers = try inspectServers()
         var isEncrypted = true
-        var areRightsKnown = true
+        var arePermissionsVerified = true
         var staleServers: [String] = []
-        for (server, hashes) in found {
-            if try !server.dryRunSet(of: current.user) { areRightsKnown = false }
-            if hashes.contains(ValkeyServer.hash(current.password)) {
+        for (server, hashes) in servers {
+            if try !server.dryRunSetPasswordHashes(of: currentLogin.user) { arePermissionsVerified = false }
+            if hashes.contains(ValkeyServer.hash(currentLogin.password)) {
                 let login = try Self.redirectedLogin(request.current, to: server.name, named: "AWSCURRENT")
                 if try !ValkeyConnection.open(login, as: "AWSCURRENT").isEncrypted { isEncrypted = false }
             } else {
                 staleServers.append(server.name)
             }
         }
-        return "Network: \(found.count == 1 ? "the server answers" : "\(found.count) servers answer"). "
+        return "Network: \(servers.count == 1 ? "the server answers" : "\(servers.count) servers answer"). "
             + "Connection: \(isEncrypted ? "TLS, verified" : "not encrypted"). "
             + "Login: AWSCURRENT works\(staleServers.isEmpty ? "" : ", except at \(staleServers.joined(separator: ", ")), which a rotation fixes"). "
-            + "Rights: \(areRightsKnown ? "the administrator may set and save the passwords" : "Redis 6 cannot test them")."
+            + "Rights: \(arePermissionsVerified ? "the administrator may set and save the passwords" : "Redis 6 cannot test them")."
     }
 
     /// Returns every server with the user's password hashes, starting with the server that the secret names. Fails if a
     /// rotation would miss a server or break a login.
-    private func inspect() throws(Failure) -> [(server: ValkeyServer, hashes: Set<String>)] {
+    private func inspectServers() throws(Failure) -> [(server: ValkeyServer, hashes: Set<String>)] {
         let canRewrite = try canRewriteConfiguration()
         var servers: [ValkeyServer] = []
         for login in try administratorLogins() {
@@ -77,32 +77,32 @@ struct ValkeySteps {
             servers.append(try ValkeyServer(connection, canRewriteConfiguration: canRewrite))
         }
         try ValkeyServer.checkAllServersListed(servers)
-        let user = current.user
-        let known = knownHashes
-        var found: [(server: ValkeyServer, hashes: Set<String>)] = []
+        let user = currentLogin.user
+        let secretHashes = secretPasswordHashes
+        var inspectedServers: [(server: ValkeyServer, hashes: Set<String>)] = []
         for server in servers {
             let hashes = try server.hashes(of: user)
             // Require the current password on the first server. Otherwise anyone who can edit the secret could reset
             // any user's password.
-            guard !found.isEmpty || hashes.contains(ValkeyServer.hash(current.password)) else {
+            guard !inspectedServers.isEmpty || hashes.contains(ValkeyServer.hash(currentLogin.password)) else {
                 throw Failure(.login, "'\(user)' does not have the password of AWSCURRENT at \(server.name)")
             }
-            guard hashes.isSubset(of: known) else {
+            guard hashes.isSubset(of: secretHashes) else {
                 throw Failure(
                     .secret,
                     "'\(user)' has a password at \(server.name) that the secret does not know. Move its clients to the secret, then remove it: "
                         + "ACL GETUSER lists the SHA-256 hashes, and ACL SETUSER with !HASH removes one")
             }
             try server.confirmNoServerLogsIn(as: user)
-            found.append((server, hashes))
+            inspectedServers.append((server, hashes))
         }
-        return found
+        return inspectedServers
     }
 
     // MARK: Secret values, each validated against the current one before connecting
 
     /// The hashes of the secret's own passwords, which a rotation may remove.
-    private var knownHashes: Set<String> {
+    private var secretPasswordHashes: Set<String> {
         var hashes: Set<String> = []
         for value in [request.current] + [request.pending].compactMap({ $0 }) + (request.versions ?? []) {
             if case .text(let password)? = value.members["password"] { hashes.insert(ValkeyServer.hash(password)) }
@@ -110,10 +110,10 @@ struct ValkeySteps {
         return hashes
     }
 
-    private func pending() throws(Failure) -> Login {
+    private func pendingLogin() throws(Failure) -> Login {
         let pending = try loginOnSameServer(request.pending, named: "AWSPENDING")
-        guard pending.hasUser(current.user) else {
-            throw Failure(.secret, "AWSPENDING names another user than '\(current.user)'")
+        guard pending.hasUser(currentLogin.user) else {
+            throw Failure(.secret, "AWSPENDING names another user than '\(currentLogin.user)'")
         }
         return pending
     }
@@ -124,7 +124,7 @@ struct ValkeySteps {
         let (value, name) = administratorSecret
         var logins = [try loginOnSameServer(value, named: name)]
         if request.administrator != nil {
-            guard !logins[0].hasUser(current.user) else {
+            guard !logins[0].hasUser(currentLogin.user) else {
                 throw Failure(
                     .secret,
                     "the administrator is the user itself, and would lose its password; leave \"masterarn\" out")
@@ -160,7 +160,7 @@ struct ValkeySteps {
 
     private func loginOnSameServer(_ value: DatabaseSecret?, named name: String) throws(Failure) -> Login {
         let login = try Login(value, named: name, for: .valkey)
-        guard login.server.lowercased() == current.server.lowercased() else {
+        guard login.server.lowercased() == currentLogin.server.lowercased() else {
             throw Failure(.secret, "\(name) names another host or port than AWSCURRENT")
         }
         return login

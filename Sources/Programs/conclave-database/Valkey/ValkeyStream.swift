@@ -6,10 +6,10 @@ final class ValkeyStream {
     private let socket: Int32
     private var tls: OpaquePointer?
 
-    /// Connects. If `authorities` names a CA bundle, uses TLS and verifies the server's certificate and host name.
-    init(host: String, port: UInt16, authorities: String?) throws(Failure) {
+    /// Connects. If `caFile` names a CA bundle, uses TLS and verifies the server's certificate and host name.
+    init(host: String, port: UInt16, caFile: String?) throws(Failure) {
         socket = try Self.connect(host, port)
-        if let authorities { try beginTLS(host, authorities) }
+        if let caFile { try beginTLS(host, caFile) }
     }
 
     deinit {
@@ -67,11 +67,11 @@ final class ValkeyStream {
             isTimeout ? "no answer within \(serverTimeoutSeconds) seconds" : "the server has closed the connection")
     }
 
-    private func beginTLS(_ host: String, _ authorities: String) throws(Failure) {
+    private func beginTLS(_ host: String, _ caFile: String) throws(Failure) {
         guard let context = SSL_CTX_new(TLS_client_method()) else { throw Failure(.connection, "out of memory") }
         defer { SSL_CTX_free(context) }
         guard shim_ctx_set_versions(context, TLS1_2_VERSION, TLS1_3_VERSION) == 1,
-            SSL_CTX_load_verify_file(context, authorities) == 1
+            SSL_CTX_load_verify_file(context, caFile) == 1
         else {
             throw Failure(.connection, "the runner has no certificate authorities; give it a --trust-file")
         }
@@ -89,13 +89,13 @@ final class ValkeyStream {
         errno = 0
         guard SSL_connect(tls) != 1 else { return }
         let cause = lastIOFailure.reason
-        let verdict = SSL_get_verify_result(tls)
-        guard verdict != X509_V_OK else {
+        let verifyResult = SSL_get_verify_result(tls)
+        guard verifyResult != X509_V_OK else {
             throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false does without TLS")
         }
         throw Failure(
             .connection,
-            "TLS: \(String(cString: X509_verify_cert_error_string(verdict))). The certificate must name the host, and its authority be in the "
+            "TLS: \(String(cString: X509_verify_cert_error_string(verifyResult))). The certificate must name the host, and its authority be in the "
                 + "runner's --trust-file; \"ssl\": false does without TLS")
     }
 
@@ -107,7 +107,7 @@ final class ValkeyStream {
         let status = getaddrinfo(host, String(port), &hints, &list)
         guard status == 0, let list else { throw Failure(.network, String(cString: gai_strerror(status))) }
         defer { freeaddrinfo(list) }
-        var cause: Int32 = 0
+        var lastErrno: Int32 = 0
         for entry in sequence(first: list.pointee, next: { $0.ai_next?.pointee }) {
             let socket = Glibc.socket(entry.ai_family, entry.ai_socktype, entry.ai_protocol)
             // On Linux the send timeout also applies to connect(2).
@@ -116,12 +116,13 @@ final class ValkeyStream {
                 setsockopt(socket, SOL_SOCKET, limit, &timeout, socklen_t(MemoryLayout<timeval>.size))
             }
             if Glibc.connect(socket, entry.ai_addr, entry.ai_addrlen) == 0 { return socket }
-            cause = errno
+            lastErrno = errno
             close(socket)
         }
         throw Failure(
             .network,
-            cause == EINPROGRESS ? "no answer within \(serverTimeoutSeconds) seconds" : String(cString: strerror(cause))
+            lastErrno == EINPROGRESS
+                ? "no answer within \(serverTimeoutSeconds) seconds" : String(cString: strerror(lastErrno))
         )
     }
 }

@@ -167,9 +167,9 @@ struct ServeFlags: ParsableArguments {
         for (name, flag) in Self.settings { flags[name] = self[keyPath: flag] }
         let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "config"))
         return SettingsSource(
-            flags: flags, variable: EnvironmentVariables.text,
+            flags: flags, environmentValue: EnvironmentVariables.text,
             file: try file.map { path throws(CommandFailure) in
-                try SettingsFile(path: path, names: ServeSettings.names, lists: ServeSettings.listSettings)
+                try SettingsFile(path: path, names: ServeSettings.names, listNames: ServeSettings.listSettings)
             }
         )
     }

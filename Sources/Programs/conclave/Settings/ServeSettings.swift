@@ -40,7 +40,7 @@ struct ServeSettings: Sendable {
     /// `join-identity-file`: a pod's service-account token, used to join if there is no join token.
     var joinIdentityFile: String?
     /// `join-authority-file`: the cluster's CA certificate, for a pod that joins.
-    var joinAuthorityFile: String?
+    var joinCAFile: String?
     /// `tls-names`: comma-separated DNS names and IP addresses for the API certificate, in addition to those stored in
     /// the data directory.
     var tlsNames: [String] = []
@@ -60,7 +60,7 @@ struct ServeSettings: Sendable {
     /// Default 10,000.
     var requestsPerSecondMax = 10_000
     /// `short-schedules`: whether rotation schedules may be given in seconds. Default false.
-    var takesShortSchedules = false
+    var allowsShortSchedules = false
     /// `log-level`: trace, debug, info, notice, warning, error or critical. Default info.
     var logLevel = Logger.Level.info
     /// `reserve-free-bytes`: writes are refused while the file system has less free space. Default 256 MiB.
@@ -69,7 +69,8 @@ struct ServeSettings: Sendable {
     var shutdownGraceSeconds = 30
     /// `audit` and `audit-...`. Nil with `audit: false`. Default: the node follows the cluster-wide audit setting.
     var audit: AuditSettings?
-    /// `audit-keep-...` and `audit-copy-keep-bytes`.
+    /// `audit-keep-...` and `audit-copy-keep-bytes`: how long and how much of the audit trail, and of the copies of
+    /// other nodes' trails, this node keeps.
     var auditRetention = Retention()
 
     static let names = ServeFlags.settings.map(\.name)
@@ -87,22 +88,25 @@ struct ServeSettings: Sendable {
         sealKeyFile =
             try source.read("seal-key-file", SettingParser.path)
             ?? DataDirectory(path: dataDirectory).defaultSealKeyFile
-        if let listener = try source.read("listen", SettingParser.listener) { (host, port) = listener }
-        if let listener = try source.read("peer-listen", SettingParser.listener) { (peerHost, peerPort) = listener }
+        if let listener = try source.read("listen", SettingParser.listenAddress) { (host, port) = listener }
+        if let listener = try source.read("peer-listen", SettingParser.listenAddress) {
+            (peerHost, peerPort) = listener
+        }
         peerAdvertise = try source.read("peer-advertise", SettingParser.address)
         apiAdvertise = try source.read("api-advertise", SettingParser.address)
-        opsAddress = try source.read("ops-listen", SettingParser.listener)
-        if peerAdvertise == nil, SettingParser.isWildcardAddress(peerHost), let given = source.rawSetting("peer-listen")
+        opsAddress = try source.read("ops-listen", SettingParser.listenAddress)
+        if peerAdvertise == nil, SettingParser.isWildcardAddress(peerHost),
+            let setting = source.rawSetting("peer-listen")
         {
             throw CommandFailure(
                 description:
-                    "'\(given.text)' (\(given.origin)) stands for every address of this machine, which no other node can dial; "
+                    "'\(setting.text)' (\(setting.origin)) stands for every address of this machine, which no other node can dial; "
                     + "say with peer-advertise (HOST:PORT) where the others reach this one")
         }
         joinAddresses = try source.readList("join", SettingParser.address)
         joinTokenFile = try source.read("join-token-file", SettingParser.path)
         joinIdentityFile = try source.read("join-identity-file", SettingParser.path)
-        joinAuthorityFile = try source.read("join-authority-file", SettingParser.path)
+        joinCAFile = try source.read("join-authority-file", SettingParser.path)
         tlsNames = try source.readList("tls-names", SettingParser.certificateName)
         switch (
             try source.read("tls-certificate-file", SettingParser.path),
@@ -126,7 +130,7 @@ struct ServeSettings: Sendable {
         if let number = try source.read("requests-per-second-max", SettingParser.number(in: 0...1_000_000_000)) {
             requestsPerSecondMax = number
         }
-        takesShortSchedules = try source.read("short-schedules", SettingParser.flag) ?? false
+        allowsShortSchedules = try source.read("short-schedules", SettingParser.flag) ?? false
         if let number = try source.read("reserve-free-bytes", SettingParser.number(in: 0...(1 << 50))) {
             reserveFreeByteCount = number
         }

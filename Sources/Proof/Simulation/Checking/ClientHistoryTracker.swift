@@ -22,13 +22,13 @@ struct ClientHistoryTracker {
         let number: UInt64
     }
 
-    private var proposals = AnswerTracker()
+    private var answerTracker = AnswerTracker()
     /// The index and reply of each executed proposal.
     private var effects: [ProposalID: Effect] = [:]
     /// The versions of each key, in ascending index order.
     private var versions: [UInt64: [Version]] = [:]
     /// The index at which each value was written.
-    private var written: [UInt64: LogIndex] = [:]
+    private var writeIndexByValue: [UInt64: LogIndex] = [:]
     private var tokens: Set<Token> = []
     /// The highest index whose effect any client has observed.
     private var observedIndex = LogIndex.zero
@@ -37,16 +37,18 @@ struct ClientHistoryTracker {
     /// The value of `observedIndex` when each operation began, by operation number.
     private var indexAtStart: [Int: LogIndex] = [:]
     /// The index and value of each served read attempt, by operation number.
-    private var served: [Int: [Version]] = [:]
+    private var servedReads: [Int: [Version]] = [:]
     /// The index of the read whose answer reached the client, by operation number.
-    private var readAt: [Int: LogIndex] = [:]
+    private var readIndexByOperation: [Int: LogIndex] = [:]
 
     // MARK: The state machine
 
     /// Records and checks the first time that any node applies this entry.
-    mutating func applied(_ command: RegisterCommand, at index: LogIndex, _ result: ApplyResult) throws(BrokenRule) {
+    mutating func recordApplied(_ command: RegisterCommand, at index: LogIndex, _ result: ApplyResult)
+        throws(BrokenRule)
+    {
         guard case .command(let id, let reply, let isRepeated) = result else { return }
-        try proposals.applied(id, at: index, reply, isRepeated: isRepeated)
+        try answerTracker.recordApplied(id, at: index, reply, isRepeated: isRepeated)
         guard !isRepeated, reply != .expired else { return }
         effects[id] = Effect(index: index, reply: reply)
         let correctReply = expectedReply(of: command)
@@ -77,7 +79,7 @@ struct ClientHistoryTracker {
 
     private mutating func recordWrite(_ value: UInt64, to key: UInt64, at index: LogIndex) throws(BrokenRule) {
         versions[key, default: []].append(Version(index: index, value: value))
-        guard let first = written.updateValue(index, forKey: value) else { return }
+        guard let first = writeIndexByValue.updateValue(index, forKey: value) else { return }
         throw BrokenRule(
             rule: "V12 exactly once", text: "\(value) is written to register \(key) at \(first) and at \(index)")
     }
@@ -95,21 +97,21 @@ struct ClientHistoryTracker {
 
     // MARK: Nodes
 
-    mutating func answered(_ id: ProposalID, _ answer: Result<CommandReply, ProposalFailure>) throws(BrokenRule) {
-        try proposals.answered(id, answer)
+    mutating func recordAnswer(_ id: ProposalID, _ answer: Result<CommandReply, ProposalFailure>) throws(BrokenRule) {
+        try answerTracker.recordAnswer(id, answer)
     }
 
-    /// Records and checks a read served by a node that has applied up to `applied`.
+    /// Records and checks a read served by a node that has applied up to `recordApplied`.
     ///
     /// - Parameter read: Returns a register's value on that node.
-    mutating func readServed(_ operation: ClientOperation, applied: LogIndex, value read: (UInt64) -> UInt64)
+    mutating func recordServedRead(_ operation: ClientOperation, applied: LogIndex, value read: (UInt64) -> UInt64)
         throws(BrokenRule)
     {
-        guard let floor = indexAtStart[operation.number] else { return }
+        guard let startIndex = indexAtStart[operation.number] else { return }
         let value = read(operation.key)
-        if applied < floor {
+        if applied < startIndex {
             throw BrokenRule(
-                rule: "V14 fresh reads", text: "a read at \(applied), but \(floor) had been seen when it began")
+                rule: "V14 fresh reads", text: "a read at \(applied), but \(startIndex) had been seen when it began")
         }
         let expected = self.value(of: operation.key, at: applied)
         if value != expected {
@@ -117,47 +119,53 @@ struct ClientHistoryTracker {
                 rule: "V13 linearizable",
                 text: "register \(operation.key) at \(applied) is \(expected), and \(value) is read")
         }
-        served[operation.number, default: []].append(Version(index: applied, value: value))
+        servedReads[operation.number, default: []].append(Version(index: applied, value: value))
     }
 
-    /// Checks a node's claim that its state at `applied` includes everything acknowledged before `time`.
+    /// Checks a node's claim that its state at `recordApplied` includes everything acknowledged before `time`.
     func checkIsCurrent(_ applied: LogIndex, asOf time: VirtualTime) throws(BrokenRule) {
-        guard let seen = observedIndexHistory.last(where: { $0.time < time }), applied < seen.index else { return }
+        guard let observation = observedIndexHistory.last(where: { $0.time < time }), applied < observation.index else {
+            return
+        }
         throw BrokenRule(
             rule: "V14 fresh reads",
-            text: "a state at \(applied) counts as that of \(time), and \(seen.index) was seen at \(seen.time)")
+            text:
+                "a state at \(applied) counts as that of \(time), and \(observation.index) was seen at \(observation.time)"
+        )
     }
 
     // MARK: Clients
 
-    mutating func invoked(_ operation: ClientOperation) { indexAtStart[operation.number] = observedIndex }
+    mutating func recordInvocation(_ operation: ClientOperation) { indexAtStart[operation.number] = observedIndex }
 
-    mutating func finished(_ operation: ClientOperation) throws(BrokenRule) {
-        let floor = indexAtStart.removeValue(forKey: operation.number) ?? .zero
+    mutating func recordCompletion(_ operation: ClientOperation) throws(BrokenRule) {
+        let startIndex = indexAtStart.removeValue(forKey: operation.number) ?? .zero
         switch operation.outcome {
         case .read(let value)?:
-            guard let index = served.removeValue(forKey: operation.number)?.first(where: { $0.value == value })?.index
+            guard
+                let index = servedReads.removeValue(forKey: operation.number)?.first(where: { $0.value == value })?
+                    .index
             else {
                 throw BrokenRule(
                     rule: "V13 linearizable",
                     text: "\(value) is read from register \(operation.key), and no node served it")
             }
-            readAt[operation.number] = index
+            readIndexByOperation[operation.number] = index
             advanceObservedIndex(index, operation)
         case .written?, .mismatch?:
             guard let index = index(of: operation) else {
                 throw BrokenRule(
                     rule: "V11 durability", text: "operation \(operation.number) is acknowledged and was never applied")
             }
-            if index <= floor {
+            if index <= startIndex {
                 throw BrokenRule(
                     rule: "V13 linearizable",
                     text:
-                        "operation \(operation.number) took effect at \(index), but \(floor) had been seen when it began"
+                        "operation \(operation.number) took effect at \(index), but \(startIndex) had been seen when it began"
                 )
             }
             advanceObservedIndex(index, operation)
-        case .unknown?, .failed?, nil: served[operation.number] = nil
+        case .unknown?, .failed?, nil: servedReads[operation.number] = nil
         }
     }
 
@@ -171,22 +179,24 @@ struct ClientHistoryTracker {
 
     /// Returns the index at which a write took effect or a read was served; nil if there is none.
     func index(of operation: ClientOperation) -> LogIndex? {
-        guard let value = operation.value else { return readAt[operation.number] }
-        guard case .mismatch(let found)? = operation.outcome else { return written[value] }
-        return operation.proposal.flatMap { effects[$0] }.flatMap { $0.reply == .mismatch(found) ? $0.index : nil }
+        guard let value = operation.value else { return readIndexByOperation[operation.number] }
+        guard case .mismatch(let actualValue)? = operation.outcome else { return writeIndexByValue[value] }
+        return operation.proposal.flatMap { effects[$0] }.flatMap {
+            $0.reply == .mismatch(actualValue) ? $0.index : nil
+        }
     }
 
     /// V11 and V27: every acknowledged write was applied, and no failed or mismatched write was.
     func checkFinalHistory(_ history: [ClientOperation]) throws(BrokenRule) {
         for operation in history {
             guard let value = operation.value else { continue }
-            let isDone = written[value] != nil
+            let isApplied = writeIndexByValue[value] != nil
             switch operation.outcome {
-            case .written? where !isDone:
+            case .written? where !isApplied:
                 throw BrokenRule(
                     rule: "V11 durability", text: "operation \(operation.number) is acknowledged and not in the history"
                 )
-            case .mismatch? where isDone, .failed? where isDone:
+            case .mismatch? where isApplied, .failed? where isApplied:
                 throw BrokenRule(
                     rule: "V27 refused is not done", text: "operation \(operation.number) failed and is in the history")
             default: break

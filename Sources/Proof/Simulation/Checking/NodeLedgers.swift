@@ -21,6 +21,6 @@ struct NodeLedgers {
         try reads.stepped(input, effects, core, before: before, now: now)
         try proposals.stepped(input, effects, core, before: before)
         try departure.stepped(input, core, now: now)
-        requests.stepped(input, effects)
+        requests.recordStep(input, effects)
     }
 }

@@ -196,7 +196,7 @@ package final class SafetyChecker: WorldObserver {
                 case .noop: break
                 case .membership(let membership): try memberships.commits(membership)
                 case .command(let command):
-                    if let request = RegisterCommand(command.payload, level: .max) { try clients.applied(request, at: entry.index, result) }
+                    if let request = RegisterCommand(command.payload, level: .max) { try clients.recordApplied(request, at: entry.index, result) }
                 }
             }
             try commits.state(node.machine.hash, at: entry.index)
@@ -212,24 +212,24 @@ package final class SafetyChecker: WorldObserver {
 
     // MARK: Clients
 
-    package func invoked(_ operation: ClientOperation, in world: World) { clients.invoked(operation) }
+    package func invoked(_ operation: ClientOperation, in world: World) { clients.recordInvocation(operation) }
 
-    package func proposed(_ id: ProposalID, at node: SimulatedNode, in world: World) { cores[node.position].requests.proposed(id) }
+    package func proposed(_ id: ProposalID, at node: SimulatedNode, in world: World) { cores[node.position].requests.recordProposal(id) }
 
     package func answered(_ id: ProposalID, _ answer: Result<CommandReply, ProposalFailure>, by node: SimulatedNode, in world: World) throws(Finding) {
-        cores[node.position].requests.answered(id)
-        try check(world, node) { () throws(BrokenRule) in try clients.answered(id, answer) }
+        cores[node.position].requests.recordAnswer(id)
+        try check(world, node) { () throws(BrokenRule) in try clients.recordAnswer(id, answer) }
     }
 
     package func swept(_ node: SimulatedNode, in world: World) throws(Finding) {
         try check(world, node) { () throws(BrokenRule) in
-            try cores[node.position].requests.swept(hasLeader: node.core.leader != nil, applied: node.desk.applied)
+            try cores[node.position].requests.recordSweep(hasLeader: node.core.leader != nil, applied: node.desk.appliedIndex)
         }
     }
 
     package func readServed(_ operation: ClientOperation, by node: SimulatedNode, in world: World) throws(Finding) {
         try check(world, node) { () throws(BrokenRule) in
-            try clients.readServed(operation, applied: node.machine.applied.index, value: node.machine.value(of:))
+            try clients.recordServedRead(operation, applied: node.machine.applied.index, value: node.machine.value(of:))
         }
     }
 
@@ -242,7 +242,7 @@ package final class SafetyChecker: WorldObserver {
     }
 
     package func finished(_ operation: ClientOperation, in world: World) throws(Finding) {
-        try check(world, nil) { () throws(BrokenRule) in try clients.finished(operation) }
+        try check(world, nil) { () throws(BrokenRule) in try clients.recordCompletion(operation) }
     }
 
     /// V11, V13, V19, V23 and V27 at the end.

@@ -4,20 +4,20 @@ import Requests
 /// A simulated client. It runs one operation at a time, retrying each until it gets an answer or gives up.
 struct Client {
     /// The current operation's index in ``World/history``; nil between operations.
-    var operation: Int?
+    var operationIndex: Int?
     /// The number of attempts at the current operation.
-    var attempts = 0
+    var attemptCount = 0
     /// Attempts that may have been executed, or may still be.
-    var openAttempts = 0
+    var openAttemptCount = 0
     /// Invalidates older timers and attempts; only those of the newest generation count.
     var generation = 0
     /// The node that received the last attempt.
-    var target: Int?
+    var targetNode: Int?
     /// The last known value of each register, used as the expected value in compare-and-set.
     var knownValues: [UInt64]
     /// Reads and writes that began and completed in the liveness phase.
-    var freshReads = 0
-    var freshWrites = 0
+    var livenessReadCount = 0
+    var livenessWriteCount = 0
 }
 
 /// One request from a client to a node.
@@ -31,7 +31,7 @@ struct Attempt {
     let number: UInt64
     let client: Int
     /// The operation's index in ``World/history``.
-    let operation: Int
+    let operationIndex: Int
     let key: UInt64
     let request: Request
     let generation: Int
@@ -42,7 +42,7 @@ struct Attempt {
 
 /// A node's response to a client, or the connection error that the client sees instead.
 struct Answer {
-    enum Content {
+    enum AttemptOutcome {
         case value(UInt64)
         case reply(CommandReply)
         case failure(ProposalFailure)
@@ -53,5 +53,5 @@ struct Answer {
     }
 
     let attempt: Attempt
-    let content: Content
+    let outcome: AttemptOutcome
 }

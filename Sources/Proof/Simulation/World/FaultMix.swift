@@ -83,8 +83,8 @@ struct FaultMix: Sendable {
     var batchByteCountMax = 4 << 20
     /// The same on all nodes; often so small that proposals are forgotten while copies of them are on their way.
     var memorySpan: UInt64 = 120
-    var flaw = RequestFlaw()
-    var memory: DeduplicationWindow { DeduplicationWindow(span: memorySpan, flaw: flaw) }
+    var flaw = RequestFaultInjector()
+    var memory: DeduplicationWindow { DeduplicationWindow(span: memorySpan, faultInjector: flaw) }
 
     init(rng: inout SplitMix) {
         nodeCount = rng.one(of: [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7])

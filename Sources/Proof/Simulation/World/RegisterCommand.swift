@@ -31,13 +31,13 @@ struct RegisterCommand: Hashable, Sendable {
     func encoded(padding: Int) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.byteCount + padding)
-        let (kind, first, second): (UInt8, UInt64, UInt64) =
+        let (kind, firstOperand, secondOperand): (UInt8, UInt64, UInt64) =
             switch action {
             case .put(let value, let token): (1, value, token)
             case .compareAndSet(let expected, let new): (2, expected, new)
             }
         bytes.append(kind)
-        for word in [id.high, id.low, basis, key, first, second] { bytes.append(word: word) }
+        for word in [id.high, id.low, basis, key, firstOperand, secondOperand] { bytes.append(word: word) }
         bytes.append(contentsOf: repeatElement(0, count: padding))
         return bytes
     }
@@ -52,11 +52,12 @@ struct RegisterCommand: Hashable, Sendable {
     /// - Returns: Nil if a node at this feature level does not know the command.
     init?(_ bytes: [UInt8], level: UInt16) {
         guard bytes.count >= Self.byteCount else { return nil }
-        let first = bytes.word(at: 33)
-        let second = bytes.word(at: 41)
+        let firstOperand = bytes.word(at: 33)
+        let secondOperand = bytes.word(at: 41)
         switch bytes[0] {
-        case 1: action = .put(first, token: second)
-        case 2 where level >= Self.compareAndSetLevel: action = .compareAndSet(expected: first, new: second)
+        case 1: action = .put(firstOperand, token: secondOperand)
+        case 2 where level >= Self.compareAndSetLevel:
+            action = .compareAndSet(expected: firstOperand, new: secondOperand)
         default: return nil
         }
         id = ProposalID(high: bytes.word(at: 1), low: bytes.word(at: 9))

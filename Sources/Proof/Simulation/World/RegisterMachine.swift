@@ -78,12 +78,12 @@ package struct RegisterMachine: Hashable, Sendable {
     private mutating func execute(_ command: RegisterCommand, at index: UInt64) -> ApplyResult {
         let reply: CommandReply
         switch memory.verdict(on: executed.last { $0.id == command.id }?.reply, basis: command.basis, at: index) {
-        case .repeated(let first): return .command(command.id, first, isRepeated: true)
+        case .duplicate(let first): return .command(command.id, first, isRepeated: true)
         case .expired: reply = .expired
-        case .fresh: reply = act(command.action, on: command.key)
+        case .execute: reply = act(command.action, on: command.key)
         }
         executed.append(Executed(index: index, id: command.id, reply: reply))
-        let forgotten = memory.forgottenThrough(at: index)
+        let forgotten = memory.pruneUpToIndex(at: index)
         executed.removeFirst(executed.firstIndex { $0.index > forgotten } ?? 0)
         return .command(command.id, reply, isRepeated: false)
     }

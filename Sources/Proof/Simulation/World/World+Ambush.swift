@@ -38,7 +38,7 @@ extension World {
     /// The old leader does not hear of the new one for a while. Clients go on asking it.
     private func strikeOldLeader(_ leader: SimulatedNode) {
         for other in nodes.indices where other != leader.position { cutOff(other, leader.position) }
-        for index in clients.indices where rng.chance(perMille: 500) { clients[index].target = leader.position }
+        for index in clients.indices where rng.chance(perMille: 500) { clients[index].targetNode = leader.position }
     }
 
     private func cutOff(_ from: Int, _ to: Int) {

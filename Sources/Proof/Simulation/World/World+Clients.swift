@@ -10,39 +10,41 @@ extension World {
     }
 
     /// Handles a client's timer: retries the current operation after a timeout, or starts the next one.
-    func clientTimerFires(_ index: Int, _ generation: Int) throws(Finding) {
-        guard clients[index].generation == generation else { return }
-        if clients[index].operation != nil { return try retry(index) }
-        if phase == .settling { return wait(index, mix.electionTimeout) }
-        try begin(index)
+    func clientTimerFires(_ clientIndex: Int, _ generation: Int) throws(Finding) {
+        guard clients[clientIndex].generation == generation else { return }
+        if clients[clientIndex].operationIndex != nil { return try retryOperation(clientIndex) }
+        if phase == .settling { return scheduleClientTimer(clientIndex, mix.electionTimeout) }
+        try beginRandomOperation(clientIndex)
     }
 
-    private func wait(_ index: Int, _ interval: Interval) {
-        clients[index].generation += 1
-        push(.client(index, generation: clients[index].generation), in: interval)
+    private func scheduleClientTimer(_ clientIndex: Int, _ interval: Interval) {
+        clients[clientIndex].generation += 1
+        push(.client(clientIndex, generation: clients[clientIndex].generation), in: interval)
     }
 
-    private func begin(_ index: Int) throws(Finding) {
+    private func beginRandomOperation(_ clientIndex: Int) throws(Finding) {
         let key = rng.below(mix.keyCount)
         if rng.chance(perMille: mix.readPerMille) {
-            try begin(index, .get, on: key)
+            try beginOperation(clientIndex, .get, on: key)
         } else if rng.chance(perMille: mix.compareAndSetPerMille) {
-            try begin(index, .compareAndSet(expected: clients[index].knownValues[key], new: newValue()), on: key)
+            try beginOperation(
+                clientIndex, .compareAndSet(expected: clients[clientIndex].knownValues[key], new: newValue()), on: key)
         } else {
-            try begin(index, .put(newValue()), on: key)
+            try beginOperation(clientIndex, .put(newValue()), on: key)
         }
     }
 
-    func begin(_ index: Int, _ kind: ClientOperation.Kind, on key: Int) throws(Finding) {
+    func beginOperation(_ clientIndex: Int, _ kind: ClientOperation.Kind, on key: Int) throws(Finding) {
         let operation = ClientOperation(
-            number: history.count, client: index, key: UInt64(key), kind: kind, begin: now, end: nil, outcome: nil,
+            number: history.count, client: clientIndex, key: UInt64(key), kind: kind, begin: now, end: nil,
+            outcome: nil,
             proposal: nil)
         history.append(operation)
-        clients[index].operation = operation.number
-        clients[index].attempts = 0
-        clients[index].openAttempts = 0
+        clients[clientIndex].operationIndex = operation.number
+        clients[clientIndex].attemptCount = 0
+        clients[clientIndex].openAttemptCount = 0
         try observer.invoked(operation, in: self)
-        attempt(operation)
+        startAttempt(operation)
     }
 
     /// Returns a number that is unique among all values and tokens.
@@ -57,20 +59,20 @@ extension World {
         switch operation.kind {
         case .get: return .read
         case .put(let value):
-            let isRenewed = isPlanted(.retryUnderNewToken) && clients[operation.client].attempts > 0
-            return .write(.put(value, token: isRenewed ? newValue() : value))
+            let usesNewToken = isPlanted(.retryUnderNewToken) && clients[operation.client].attemptCount > 0
+            return .write(.put(value, token: usesNewToken ? newValue() : value))
         case .compareAndSet(let expected, let new): return .write(.compareAndSet(expected: expected, new: new))
         }
     }
 
-    private func attempt(_ operation: ClientOperation) {
+    private func startAttempt(_ operation: ClientOperation) {
         let index = operation.client
-        if clients[index].attempts > 0, operation.isWrite { coverage.mark(.writeRetried) }
+        if clients[index].attemptCount > 0, operation.isWrite { coverage.mark(.writeRetried) }
         let request = request(for: operation)
         let target = chooseTarget(index)
-        clients[index].target = target
-        clients[index].attempts += 1
-        wait(index, rng.between(mix.electionTimeout, mix.electionTimeout * 3))
+        clients[index].targetNode = target
+        clients[index].attemptCount += 1
+        scheduleClientTimer(index, rng.between(mix.electionTimeout, mix.electionTimeout * 3))
         send(request, for: operation, to: target, in: rng.around(mix.delayMean))
         // Sometimes send a duplicate with its own target and delay; it may arrive after the client has moved on to
         // another operation.
@@ -82,9 +84,9 @@ extension World {
     }
 
     private func send(_ request: Attempt.Request, for operation: ClientOperation, to node: Int, in delay: Interval) {
-        clients[operation.client].openAttempts += 1
+        clients[operation.client].openAttemptCount += 1
         let attempt = Attempt(
-            number: nextAttempt, client: operation.client, operation: operation.number, key: operation.key,
+            number: nextAttempt, client: operation.client, operationIndex: operation.number, key: operation.key,
             request: request,
             generation: clients[operation.client].generation, node: node)
         nextAttempt += 1
@@ -97,8 +99,8 @@ extension World {
 
     /// Usually picks the node of the last attempt, and otherwise a random one. In the liveness phase, picks only healed
     /// nodes.
-    private func chooseTarget(_ index: Int) -> Int {
-        if let target = clients[index].target, rng.chance(perMille: 800),
+    private func chooseTarget(_ clientIndex: Int) -> Int {
+        if let target = clients[clientIndex].targetNode, rng.chance(perMille: 800),
             survivors.isEmpty || survivors.contains(target)
         {
             return target
@@ -107,48 +109,52 @@ extension World {
         return rng.below(nodes.count)
     }
 
-    private func retry(_ index: Int) throws(Finding) {
-        guard let number = clients[index].operation else { return }
-        clients[index].target = nil
-        if clients[index].attempts >= mix.attemptsMax, phase != .liveness || rng.chance(perMille: 300) {
-            return try giveUp(index)
+    private func retryOperation(_ clientIndex: Int) throws(Finding) {
+        guard let number = clients[clientIndex].operationIndex else { return }
+        clients[clientIndex].targetNode = nil
+        if clients[clientIndex].attemptCount >= mix.attemptsMax, phase != .liveness || rng.chance(perMille: 300) {
+            return try abandonOperation(clientIndex)
         }
-        attempt(history[number])
+        startAttempt(history[number])
     }
 
     // MARK: Completion
 
-    private func giveUp(_ index: Int) throws(Finding) {
-        guard let number = clients[index].operation else { return }
-        let isOpen = history[number].isWrite && clients[index].openAttempts > 0 && !isPlanted(.unknownReportedAsFailed)
-        if isOpen { coverage.mark(.writeUnknown) }
-        try finish(index, isOpen ? .unknown : .failed)
+    private func abandonOperation(_ clientIndex: Int) throws(Finding) {
+        guard let number = clients[clientIndex].operationIndex else { return }
+        let mayHaveExecuted =
+            history[number].isWrite && clients[clientIndex].openAttemptCount > 0 && !isPlanted(.unknownReportedAsFailed)
+        if mayHaveExecuted { coverage.mark(.writeUnknown) }
+        try finishOperation(clientIndex, mayHaveExecuted ? .unknown : .failed)
     }
 
-    private func finish(_ index: Int, _ outcome: ClientOperation.Outcome, by attempt: Attempt? = nil) throws(Finding) {
-        guard let number = clients[index].operation else { return }
+    private func finishOperation(_ clientIndex: Int, _ outcome: ClientOperation.Outcome, by attempt: Attempt? = nil)
+        throws(Finding)
+    {
+        guard let number = clients[clientIndex].operationIndex else { return }
         history[number].end = now
         history[number].outcome = outcome
         history[number].proposal = attempt?.proposal
-        updateClientState(index, outcome, history[number])
-        clients[index].operation = nil
-        note { "client \(index) finishes \(self.history[number])" }
+        updateClientState(clientIndex, outcome, history[number])
+        clients[clientIndex].operationIndex = nil
+        note { "client \(clientIndex) finishes \(self.history[number])" }
         try observer.finished(history[number], in: self)
-        wait(index, rng.around(mix.thinkMean) + Interval(nanoseconds: 1_000))
+        scheduleClientTimer(clientIndex, rng.around(mix.thinkMean) + Interval(nanoseconds: 1_000))
     }
 
-    private func updateClientState(_ index: Int, _ outcome: ClientOperation.Outcome, _ operation: ClientOperation) {
-        let isFresh = phase == .liveness && operation.begin >= livenessBegin
+    private func updateClientState(_ clientIndex: Int, _ outcome: ClientOperation.Outcome, _ operation: ClientOperation)
+    {
+        let beganInLivenessPhase = phase == .liveness && operation.begin >= livenessBegin
         switch outcome {
         case .read(let value):
-            clients[index].knownValues[Int(operation.key)] = value
-            if isFresh { clients[index].freshReads += 1 }
+            clients[clientIndex].knownValues[Int(operation.key)] = value
+            if beganInLivenessPhase { clients[clientIndex].livenessReadCount += 1 }
         case .mismatch(let value):
-            clients[index].knownValues[Int(operation.key)] = value
-            if isFresh { clients[index].freshWrites += 1 }
+            clients[clientIndex].knownValues[Int(operation.key)] = value
+            if beganInLivenessPhase { clients[clientIndex].livenessWriteCount += 1 }
         case .written:
-            clients[index].knownValues[Int(operation.key)] = operation.value ?? 0
-            if isFresh { clients[index].freshWrites += 1 }
+            clients[clientIndex].knownValues[Int(operation.key)] = operation.value ?? 0
+            if beganInLivenessPhase { clients[clientIndex].livenessWriteCount += 1 }
         case .unknown, .failed: break
         }
     }
@@ -156,35 +162,36 @@ extension World {
     func answerArrives(_ slot: Int) throws(Finding) {
         let answer = replies.take(slot)
         let index = answer.attempt.client
-        guard clients[index].operation == answer.attempt.operation else { return }
-        switch answer.content {
-        case .value(let value): try finish(index, .read(value))
+        guard clients[index].operationIndex == answer.attempt.operationIndex else { return }
+        switch answer.outcome {
+        case .value(let value): try finishOperation(index, .read(value))
         case .reply(.written), .reply(.recognized):
             coverage.mark(.writeAnswered)
-            try finish(index, .written, by: answer.attempt)
+            try finishOperation(index, .written, by: answer.attempt)
         case .reply(.mismatch(let value)):
             // The mismatch is conclusive only for a sole attempt: another one may have written earlier, or may write
             // later.
-            let isOnlyAttempt = clients[index].openAttempts == 1
+            let isOnlyAttempt = clients[index].openAttemptCount == 1
             coverage.mark(isOnlyAttempt ? .writeAnswered : .writeUnknown)
-            try finish(index, isOnlyAttempt ? .mismatch(value) : .unknown, by: answer.attempt)
-        case .reply(.expired), .failure(.outcomeUnknown), .connectionBroken: try attemptFailed(answer, isOpen: true)
-        case .failure, .connectionRefused: try attemptFailed(answer, isOpen: false)
+            try finishOperation(index, isOnlyAttempt ? .mismatch(value) : .unknown, by: answer.attempt)
+        case .reply(.expired), .failure(.outcomeUnknown), .connectionBroken:
+            try attemptFailed(answer, mayHaveExecuted: true)
+        case .failure, .connectionRefused: try attemptFailed(answer, mayHaveExecuted: false)
         }
     }
 
-    private func attemptFailed(_ answer: Answer, isOpen: Bool) throws(Finding) {
+    private func attemptFailed(_ answer: Answer, mayHaveExecuted: Bool) throws(Finding) {
         let index = answer.attempt.client
-        if !isOpen { clients[index].openAttempts -= 1 }
+        if !mayHaveExecuted { clients[index].openAttemptCount -= 1 }
         if case .write = answer.attempt.request {
-            coverage.mark(isOpen ? .writeUnknown : .writeRefused)
+            coverage.mark(mayHaveExecuted ? .writeUnknown : .writeRefused)
         } else {
             coverage.mark(.readFailed)
         }
         guard clients[index].generation == answer.attempt.generation else { return }
-        if case .failure(.needsUpgrade) = answer.content { return try giveUp(index) }
+        if case .failure(.needsUpgrade) = answer.outcome { return try abandonOperation(index) }
         // Back off, since there may be no leader for a while. The timer triggers the retry.
-        wait(
+        scheduleClientTimer(
             index, rng.around(Interval(nanoseconds: mix.electionTimeout.nanoseconds / 4)) + Interval(nanoseconds: 1_000)
         )
     }

@@ -17,9 +17,9 @@ extension World {
             if survivors.contains(node.position) { heal(node) } else if node.isMember { try breakForEver(node) }
         }
         note { "survivors: \(self.survivors.map { self.nodes[$0].id })" }
-        for index in clients.indices { clients[index].target = nil }
+        for index in clients.indices { clients[index].targetNode = nil }
         try run(until: "every client has a fresh answer to a read and to a write") {
-            self.clients.allSatisfy { $0.freshReads > 0 && $0.freshWrites > 0 }
+            self.clients.allSatisfy { $0.livenessReadCount > 0 && $0.livenessWriteCount > 0 }
         }
     }
 
@@ -52,7 +52,7 @@ extension World {
 
     var isConverged: Bool {
         let leaders = survivors.map { nodes[$0] }.filter { $0.isRunning && $0.core.role == .leader }
-        guard clients.allSatisfy({ $0.operation == nil }), nodes.allSatisfy({ !survivors.contains($0.position) || !$0.isRunning || $0.desk.unanswered == 0 }),
+        guard clients.allSatisfy({ $0.operationIndex == nil }), nodes.allSatisfy({ !survivors.contains($0.position) || !$0.isRunning || $0.desk.unansweredCount == 0 }),
             let leader = leaders.max(by: { $0.core.term < $1.core.term }) else { return false }
         let core = leader.core
         guard core.commit == core.lastEntry.index, core.term(at: core.commit) == core.term, !core.membership.isJoint else { return false }

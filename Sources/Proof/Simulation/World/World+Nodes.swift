@@ -28,7 +28,7 @@ extension World {
             let node = SimulatedNode(
                 id: id, position: nodes.count,
                 core: try makeCore(id: id, life: 1, level: level, joinGeneration: joinGeneration, recovered: merge(recovered, machine, founding), clock: clock),
-                disk: disk, log: log, machine: machine, desk: ClientRequestTracker(mix, applied: machine.applied.index), founding: founding,
+                disk: disk, log: log, machine: machine, desk: ClientRequestTracker(mix, appliedIndex: machine.applied.index), founding: founding,
                 joinGeneration: joinGeneration, programLevel: level, clock: clock)
             nodes.append(node)
             network.grow(to: nodes.count)
@@ -162,7 +162,7 @@ extension World {
                 id: node.id, life: node.life, level: node.programLevel, joinGeneration: node.joinGeneration,
                 recovered: withStaging(recovered, of: node), clock: node.clock)
             node.core = core
-            node.desk = ClientRequestTracker(mix, applied: core.applied)
+            node.desk = ClientRequestTracker(mix, appliedIndex: core.applied)
         } catch {
             return try cannotStart(node, "\(error)")
         }

@@ -15,16 +15,17 @@ extension World {
         }
         if postpone(.request(slot: slot), for: node) { return }
         _ = requests.take(slot)
-        node.desk.unanswered += 1
+        node.desk.unansweredCount += 1
         scheduleSweep(node)
         let deadline = node.clock.reading(at: now) + mix.requestTime
         switch attempt.request {
         case .read:
             if node.core.isReadable {
                 coverage.mark(.readWithoutRound)
-                return try serve(attempt, at: node)
+                return try serveRead(attempt, at: node)
             }
-            try wake(node, node.desk.new.add(ClientRead(deadline: deadline, client: attempt)), for: attempt)
+            try wakeDriver(
+                node, node.desk.newRequests.add(ClientRead(deadline: deadline, client: attempt)), for: attempt)
         case .write(let action): try propose(action, deadline: deadline, for: attempt, at: node)
         }
     }
@@ -47,41 +48,41 @@ extension World {
             coverage.mark(.requestRefused)
             return try answer(attempt, .failure(.overloaded), by: node)
         }
-        try wake(node, node.desk.new.add(id, deadline: deadline), for: attempt)
+        try wakeDriver(node, node.desk.newRequests.add(id, deadline: deadline), for: attempt)
     }
 
-    private func wake(_ node: SimulatedNode, _ added: NewRequests<Attempt>.AddResult, for attempt: Attempt)
+    private func wakeDriver(_ node: SimulatedNode, _ addResult: NewRequests<Attempt>.AddResult, for attempt: Attempt)
         throws(Finding)
     {
-        switch added {
-        case .first:
+        switch addResult {
+        case .needsWakeUp:
             push(.takeRequests(node: node.position, life: node.life), in: rng.around(Interval(nanoseconds: 50_000)))
-        case .more: break
+        case .wakeUpPending: break
         case .refusedFull, .refusedClosed:
             coverage.mark(.requestRefused)
             try answer(attempt, .failure(.overloaded), by: node)
         }
     }
 
-    private func serve(_ attempt: Attempt, at node: SimulatedNode) throws(Finding) {
+    private func serveRead(_ attempt: Attempt, at node: SimulatedNode) throws(Finding) {
         coverage.mark(node.core.role == .leader ? .readAtLeader : .readAtFollower)
-        try observer.readServed(history[attempt.operation], by: node, in: self)
+        try observer.readServed(history[attempt.operationIndex], by: node, in: self)
         try answer(attempt, .value(node.machine.value(of: attempt.key)), by: node)
     }
 
     // MARK: The driver
 
     func takeRequests(_ node: SimulatedNode) throws(Finding) {
-        let batch = node.desk.new.take()
+        let batch = node.desk.newRequests.take()
         node.desk.attempts.add(batch.proposals)
-        try proposeGathered(node)
+        try proposeBatch(node)
         try submitReads(batch.reads, at: node)
     }
 
-    func proposeGathered(_ node: SimulatedNode) throws(Finding) {
+    func proposeBatch(_ node: SimulatedNode) throws(Finding) {
         guard node.isRunning else { return }
-        let desk = node.desk
-        let proposals = desk.attempts.next(ticket: desk.nextTicket, command: desk.proposals.command(of:))
+        let tracker = node.desk
+        let proposals = tracker.attempts.nextBatch(ticket: tracker.nextTicket, command: tracker.proposals.command(of:))
         guard !proposals.isEmpty else { return }
         if proposals.count > 1 { coverage.mark(.proposalsGathered) }
         try step(node, .propose(proposals))
@@ -95,15 +96,15 @@ extension World {
     }
 
     func conclude(_ result: ProposalResult, at node: SimulatedNode) throws(Finding) {
-        markResult(result)
-        switch node.desk.attempts.conclude(result, applied: node.desk.applied) {
+        markResultCoverage(result)
+        switch node.desk.attempts.handleResult(result, applied: node.desk.appliedIndex) {
         case .mayBeInLog(let id)?: node.desk.proposals.markMayBeInLog(id)
-        case .refused(let id, let failure)?: try giveUp(id, failure, at: node)
+        case .refused(let id, let failure)?: try failProposal(id, failure, at: node)
         case nil: break
         }
     }
 
-    private func markResult(_ result: ProposalResult) {
+    private func markResultCoverage(_ result: ProposalResult) {
         switch result.outcome {
         case .committed: break
         case .refused: coverage.mark(.attemptRefused)
@@ -112,46 +113,48 @@ extension World {
     }
 
     func conclude(_ result: ReadResult, at node: SimulatedNode) throws(Finding) {
-        node.desk.reads.conclude(result)
+        node.desk.reads.handleResult(result)
         try completeReads(node)
     }
 
     private func completeReads(_ node: SimulatedNode) throws(Finding) {
-        for read in node.desk.reads.take(through: node.desk.applied) { try serve(read.client, at: node) }
+        for read in node.desk.reads.takeServable(through: node.desk.appliedIndex) {
+            try serveRead(read.client, at: node)
+        }
         if let moment = node.desk.reads.currentAsOf { try observer.isCurrent(node, asOf: moment, in: self) }
     }
 
     /// Notifies the driver of the state machine's applied index.
     func applierAdvanced(_ node: SimulatedNode) throws(Finding) {
         let applied = node.machine.applied.index
-        guard applied > node.desk.applied else { return }
-        node.desk.applied = applied
-        node.desk.attempts.applied(applied)
+        guard applied > node.desk.appliedIndex else { return }
+        node.desk.appliedIndex = applied
+        node.desk.attempts.recordApplied(applied)
         try step(node, .applied(applied))
         if node.isRunning { try completeReads(node) }
     }
 
     /// Notifies the driver that a snapshot has replaced the state.
-    func installed(_ image: SnapshotImage, at node: SimulatedNode) throws(Finding) {
-        node.desk.applied = image.last.index
-        node.desk.attempts.applied(image.last.index)
-        try step(node, .snapshotInstalled(image))
+    func snapshotInstalled(_ snapshot: SnapshotImage, at node: SimulatedNode) throws(Finding) {
+        node.desk.appliedIndex = snapshot.last.index
+        node.desk.attempts.recordApplied(snapshot.last.index)
+        try step(node, .snapshotInstalled(snapshot))
         if node.isRunning { try completeReads(node) }
     }
 
     /// Retries refused proposals and reads if a leader is known.
     func retryParked(_ node: SimulatedNode) throws(Finding) {
         guard node.isRunning, node.core.leader != nil else { return }
-        node.desk.attempts.retryParked()
-        try proposeGathered(node)
-        if node.isRunning { try submitReads(node.desk.reads.takeParked(), at: node) }
+        node.desk.attempts.requeueRetries()
+        try proposeBatch(node)
+        if node.isRunning { try submitReads(node.desk.reads.takeRetries(), at: node) }
     }
 
     // MARK: Periodic sweeps
 
     /// Schedules a sweep only while a request is unanswered, so that sweeps do not dominate a run.
     func scheduleSweep(_ node: SimulatedNode) {
-        guard !node.desk.isSweepScheduled, node.desk.unanswered > 0 else { return }
+        guard !node.desk.isSweepScheduled, node.desk.unansweredCount > 0 else { return }
         node.desk.isSweepScheduled = true
         push(
             .sweep(node: node.position, life: node.life), in: Interval(nanoseconds: mix.electionTimeout.nanoseconds / 5)
@@ -159,22 +162,26 @@ extension World {
     }
 
     func sweepRequests(_ node: SimulatedNode) throws(Finding) {
-        let desk = node.desk
-        let clock = node.clock.reading(at: now)
-        desk.isSweepScheduled = false
-        for (id, isInFlight) in desk.attempts.takeOverdue(at: clock) {
-            try giveUp(id, .unavailable, isInFlight: isInFlight, at: node)
+        let tracker = node.desk
+        let nodeTime = node.clock.reading(at: now)
+        tracker.isSweepScheduled = false
+        for (id, isInFlight) in tracker.attempts.takeExpired(at: nodeTime) {
+            try failProposal(id, .unavailable, isInFlight: isInFlight, at: node)
         }
-        for read in desk.reads.takeOverdue(at: clock) { try answer(read.client, .failure(.unavailable), by: node) }
-        desk.attempts.release()
+        for read in tracker.reads.takeExpired(at: nodeTime) {
+            try answer(read.client, .failure(.unavailable), by: node)
+        }
+        tracker.attempts.unblockNextBatch()
         try retryParked(node)
-        try proposeGathered(node)
+        try proposeBatch(node)
         guard node.isRunning else { return }
         try observer.swept(node, in: self)
         scheduleSweep(node)
     }
 
-    private func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false, at node: SimulatedNode)
+    private func failProposal(
+        _ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false, at node: SimulatedNode
+    )
         throws(Finding)
     {
         guard let (attempt, failure) = node.desk.proposals.giveUp(id, refusal, isInFlight: isInFlight) else { return }
@@ -190,38 +197,38 @@ extension World {
         if isRepeated { coverage.mark(.proposalRepeated) }
         if reply == .expired { coverage.mark(.proposalExpired) }
         if reply == .recognized { coverage.mark(.writeRecognized) }
-        guard let attempt = node.desk.proposals.applied(id) else { return }
+        guard let attempt = node.desk.proposals.removeApplied(id) else { return }
         if isRepeated { coverage.mark(.answeredFromMemory) }
         try answer(attempt, .reply(reply), by: node)
     }
 
-    private func answer(_ attempt: Attempt, _ content: Answer.Content, by node: SimulatedNode) throws(Finding) {
-        node.desk.unanswered -= 1
+    private func answer(_ attempt: Attempt, _ outcome: Answer.AttemptOutcome, by node: SimulatedNode) throws(Finding) {
+        node.desk.unansweredCount -= 1
         if let id = attempt.proposal {
-            switch content {
+            switch outcome {
             case .reply(let reply): try observer.answered(id, .success(reply), by: node, in: self)
             case .failure(let failure): try observer.answered(id, .failure(failure), by: node, in: self)
             case .value, .connectionBroken, .connectionRefused: preconditionFailure("no node says this to a proposer")
             }
         }
-        send(content, to: attempt)
+        send(outcome, to: attempt)
     }
 
-    private func send(_ content: Answer.Content, to attempt: Attempt) {
+    private func send(_ outcome: Answer.AttemptOutcome, to attempt: Attempt) {
         if shouldDropClientMessage { return }
-        push(.reply(slot: replies.put(Answer(attempt: attempt, content: content))), in: rng.around(mix.delayMean))
+        push(.reply(slot: replies.put(Answer(attempt: attempt, outcome: outcome))), in: rng.around(mix.delayMean))
     }
 
     // MARK: Shutdown and crashes
 
     /// Handles a graceful shutdown: fails every pending request with what the node knows of its outcome.
     func failPendingRequests(of node: SimulatedNode) throws(Finding) {
-        let desk = node.desk
-        desk.new.close()
+        let tracker = node.desk
+        tracker.newRequests.close()
         coverage.mark(.clientsDismissed)
-        let reads = desk.new.take().reads + desk.reads.takeAll()
-        for attempt in inOrder(reads.map(\.client)) { try answer(attempt, .failure(.stopping), by: node) }
-        let writes = desk.proposals.giveUpAll(.stopping, inFlight: desk.attempts.inFlight)
+        let reads = tracker.newRequests.take().reads + tracker.reads.takeAll()
+        for attempt in sortedByNumber(reads.map(\.client)) { try answer(attempt, .failure(.stopping), by: node) }
+        let writes = tracker.proposals.giveUpAll(.stopping, inFlight: tracker.attempts.inFlight)
         for (attempt, failure) in writes.sorted(by: { $0.client.number < $1.client.number }) {
             try answer(attempt, .failure(failure), by: node)
         }
@@ -229,14 +236,14 @@ extension World {
 
     /// Handles a crash: some clients see their connection break, and the others get no response.
     func breakClientConnections(of node: SimulatedNode) {
-        let desk = node.desk
-        let reads = desk.new.take().reads + desk.reads.takeAll()
-        let writes = desk.proposals.giveUpAll(.stopping, inFlight: [])
-        for attempt in inOrder(reads.map(\.client) + writes.map(\.client)) where rng.chance(perMille: 500) {
+        let tracker = node.desk
+        let reads = tracker.newRequests.take().reads + tracker.reads.takeAll()
+        let writes = tracker.proposals.giveUpAll(.stopping, inFlight: [])
+        for attempt in sortedByNumber(reads.map(\.client) + writes.map(\.client)) where rng.chance(perMille: 500) {
             send(.connectionBroken, to: attempt)
         }
     }
 
     /// Sorts attempts for determinism, since they come from hash tables.
-    private func inOrder(_ attempts: [Attempt]) -> [Attempt] { attempts.sorted { $0.number < $1.number } }
+    private func sortedByNumber(_ attempts: [Attempt]) -> [Attempt] { attempts.sorted { $0.number < $1.number } }
 }

@@ -91,7 +91,7 @@ extension World {
     }
 
     func inputArrives(_ input: Input, at node: SimulatedNode) throws(Finding) {
-        if case .snapshotInstalled(let image) = input { return try installed(image, at: node) }
+        if case .snapshotInstalled(let image) = input { return try snapshotInstalled(image, at: node) }
         try step(node, input)
     }
 

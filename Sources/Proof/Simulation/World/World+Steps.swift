@@ -22,7 +22,7 @@ extension World {
             if node.core.role == .recovering { try step(node, .read([Self.repairTicket])) }
             try retryParked(node)
         }
-        try proposeGathered(node)
+        try proposeBatch(node)
     }
 
     private func traceStep(_ node: SimulatedNode, _ input: Input, _ effects: Effects) {

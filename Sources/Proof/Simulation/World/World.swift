@@ -49,7 +49,7 @@ package final class World {
         self.mutant = mutant
         rng = SplitMix(seed: seed)
         mix = FaultMix(rng: &rng)
-        if case .requests(let fault)? = mutant { mix.flaw = RequestFlaw(fault) }
+        if case .requests(let fault)? = mutant { mix.flaw = RequestFaultInjector(fault) }
     }
     #else
     package init(seed: UInt64, observer: any WorldObserver) {

@@ -15,18 +15,18 @@ package struct ContainerEndpoint: Equatable, Sendable {
     /// Path and query.
     let target: String
 
-    var subject: String { "the container endpoint \(Self.scheme)\(address)" }
+    var displayName: String { "the container endpoint \(Self.scheme)\(address)" }
 
     /// Returns nil if no environment variable names an endpoint.
-    init?(_ variable: (String) -> String?) throws(CommandFailure) {
+    init?(_ environmentValue: (String) -> String?) throws(CommandFailure) {
         let advice = "conclave asks only an endpoint on loopback, such as that of 'conclave agent'"
         // In botocore, the relative URI takes precedence over the full URI.
-        guard variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") == nil else {
+        guard environmentValue("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") == nil else {
             throw CommandFailure(
                 description:
                     "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not supported: \(advice); unset it, or give a profile")
         }
-        guard let url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") else { return nil }
+        guard let url = environmentValue("AWS_CONTAINER_CREDENTIALS_FULL_URI") else { return nil }
         let rest = url.dropFirst(Self.scheme.count)
         let authority = String(rest.prefix { $0 != "/" && $0 != "?" })
         guard url.isVisibleASCII, url.lowercased().hasPrefix(Self.scheme),
@@ -44,25 +44,26 @@ package struct ContainerEndpoint: Equatable, Sendable {
 
     func fetch() async throws(ClientFailure) -> SecretBytes {
         var head = HTTPRequestHead(version: .http1_1, method: .GET, uri: target, headers: ["host": address.description])
-        if let token = try Self.token() { head.headers.add(name: "authorization", value: token) }
-        let answer: ClientResponse
-        do { answer = try await send(head) } catch {
+        if let token = try Self.readToken() { head.headers.add(name: "authorization", value: token) }
+        let response: ClientResponse
+        do { response = try await send(head) } catch {
             let reason = error is HTTPParserError ? "it does not speak HTTP" : ClientFailure.reason(error, advice: "")
-            throw ClientFailure("no answer from \(subject): \(reason); check that the agent runs", isRetryable: true)
+            throw ClientFailure(
+                "no answer from \(displayName): \(reason); check that the agent runs", isRetryable: true)
         }
-        guard answer.status == 200 else {
+        guard response.status == 200 else {
             let advice =
-                [401, 403].contains(answer.status)
+                [401, 403].contains(response.status)
                 ? "check AWS_CONTAINER_AUTHORIZATION_TOKEN or its _FILE" : "see the agent's log"
             throw ClientFailure(
-                "\(subject) answers with status \(answer.status); \(advice)",
-                isRetryable: answer.status >= 500 || answer.status == 429)
+                "\(displayName) answers with status \(response.status); \(advice)",
+                isRetryable: response.status >= 500 || response.status == 429)
         }
-        return answer.body
+        return response.body
     }
 
     /// Rereads the token each time, since a restarted agent may write a new one.
-    private static func token() throws(ClientFailure) -> String? {
+    private static func readToken() throws(ClientFailure) -> String? {
         var token = EnvironmentVariables.text("AWS_CONTAINER_AUTHORIZATION_TOKEN")
         if let file = EnvironmentVariables.text("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
             do throws(CommandFailure) { token = try TextFile.read(file).trimmed } catch {
@@ -85,13 +86,13 @@ package struct ContainerEndpoint: Equatable, Sendable {
                     try pipeline.addHTTPClientHandlers()
                     try pipeline.addHandler(
                         NIOHTTPClientResponseAggregator(maxContentLength: ExternalCredentials.byteCountMax))
-                    try pipeline.addHandler(OutgoingRequestHandler(ready: nil, answerTimeout: Self.timeout))
+                    try pipeline.addHandler(OutgoingRequestHandler(ready: nil, responseTimeout: Self.timeout))
                 }
             }
         let channel = try await bootstrap.connect(to: socket).get()
         defer { channel.close(promise: nil) }
         let answer = channel.eventLoop.makePromise(of: ClientResponse.self)
-        channel.writeAndFlush(OutgoingRequest(head: head, body: ByteBuffer(), answer: answer)).whenFailure {
+        channel.writeAndFlush(OutgoingRequest(head: head, body: ByteBuffer(), responsePromise: answer)).whenFailure {
             answer.fail($0)
         }
         return try await answer.futureResult.get()

@@ -14,17 +14,17 @@ package struct CredentialProcess: Equatable, Sendable {
     private static let script = #"(exec "$@"); printf %03d $?"#
     private static let statusByteCount = 3
 
-    let subject: String
+    let displayName: String
     /// The environment variable that locates the file containing the command.
     let fileVariable: String
-    private let words: [String]
+    private let commandWords: [String]
 
     init(_ command: String, profile: String, fileVariable: String) throws(CommandFailure) {
-        subject = "the credential_process of the profile \(profile.asOneLine)"
+        displayName = "the credential_process of the profile \(profile.asOneLine)"
         guard let words = Self.split(command), !words.isEmpty else {
-            throw CommandFailure(description: "\(subject) is not a valid command: check its quotes and backslashes")
+            throw CommandFailure(description: "\(displayName) is not a valid command: check its quotes and backslashes")
         }
-        self.words = words
+        self.commandWords = words
         self.fileVariable = fileVariable
     }
 
@@ -56,7 +56,7 @@ package struct CredentialProcess: Equatable, Sendable {
     /// Runs the process and returns its output. Cancelling the task kills it.
     func output() async throws(ClientFailure) -> SecretBytes {
         guard EnvironmentVariables.text(Self.recursionGuardVariable) == nil else {
-            throw ClientFailure("\(subject) cannot run within another credential_process")
+            throw ClientFailure("\(displayName) cannot run within another credential_process")
         }
         let timer = ProcessTimer(.seconds(Self.timeoutSeconds))
         do {
@@ -65,7 +65,7 @@ package struct CredentialProcess: Equatable, Sendable {
             } onCancel: {
                 timer.expire()
             }
-        } catch { throw ClientFailure("\(subject) \(error); run it by hand to see why") }
+        } catch { throw ClientFailure("\(displayName) \(error); run it by hand to see why") }
     }
 
     private func start() throws(CommandFailure) -> (pid_t, OwnedDescriptor) {
@@ -80,7 +80,7 @@ package struct CredentialProcess: Equatable, Sendable {
             withExtendedLifetime(devNull) {}
         }
         let environment = EnvironmentVariables.entries { $0 != Self.recursionGuardVariable } + [entry, nil]
-        let arguments = ["-c", Self.script, "sh"] + words
+        let arguments = ["-c", Self.script, "sh"] + commandWords
         return (
             try ChildProcess.start(
                 "/bin/sh", arguments, environment: environment, output: ends[1], error: devNull.rawValue), reader
@@ -93,11 +93,11 @@ package struct CredentialProcess: Equatable, Sendable {
         var hasEnded = false
         let output = SecretBytes(count: ExternalCredentials.byteCountMax + Self.statusByteCount + 1) { bytes in
             while !hasEnded, count < bytes.count, !timer.hasExpired {
-                var request = pollfd(fd: reader.rawValue, events: Int16(POLLIN), revents: 0)
-                guard poll(&request, 1, 50) > 0 else { continue }
-                let more = read(reader.rawValue, bytes.baseAddress?.advanced(by: count), bytes.count - count)
-                count = count + max(0, more)
-                hasEnded = more == 0
+                var pollEntry = pollfd(fd: reader.rawValue, events: Int16(POLLIN), revents: 0)
+                guard poll(&pollEntry, 1, 50) > 0 else { continue }
+                let readCount = read(reader.rawValue, bytes.baseAddress?.advanced(by: count), bytes.count - count)
+                count = count + max(0, readCount)
+                hasEnded = readCount == 0
             }
         }
         if !hasEnded { kill(-process, SIGKILL) }

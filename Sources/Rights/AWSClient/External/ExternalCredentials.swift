@@ -15,20 +15,20 @@ package enum ExternalCredentials: Equatable, Sendable {
     func fetch() async throws(ClientFailure) -> AccessCredentials {
         switch self {
         case .process(let process):
-            try Self.parse(try await process.output(), from: process.subject, isFromProcess: true)
+            try Self.parse(try await process.output(), from: process.displayName, isFromProcess: true)
         case .container(let endpoint):
-            try Self.parse(try await endpoint.fetch(), from: endpoint.subject, isFromProcess: false)
+            try Self.parse(try await endpoint.fetch(), from: endpoint.displayName, isFromProcess: false)
         }
     }
 
     /// Parses the credentials JSON. Errors never quote the input.
-    private static func parse(_ text: SecretBytes, from subject: String, isFromProcess: Bool) throws(ClientFailure)
+    private static func parse(_ text: SecretBytes, from sourceName: String, isFromProcess: Bool) throws(ClientFailure)
         -> AccessCredentials
     {
         func member(_ name: String, of json: JSONValue) throws(ClientFailure) -> String? {
             guard let value = json[name], value.kind != .null, value.text != "" else { return nil }
             guard let text = value.text, text.isVisibleASCII else {
-                throw ClientFailure("\(subject) gave an invalid \(name)")
+                throw ClientFailure("\(sourceName) gave an invalid \(name)")
             }
             return text
         }
@@ -38,7 +38,7 @@ package enum ExternalCredentials: Equatable, Sendable {
             !isFromProcess || json["Version"]?.integer(in: 1...1) != nil
         else {
             throw ClientFailure(
-                "\(subject) gave no JSON object with \(isFromProcess ? "Version 1, " : "")AccessKeyId and SecretAccessKey"
+                "\(sourceName) gave no JSON object with \(isFromProcess ? "Version 1, " : "")AccessKeyId and SecretAccessKey"
             )
         }
         var credentials = AccessCredentials(
@@ -46,13 +46,13 @@ package enum ExternalCredentials: Equatable, Sendable {
             sessionToken: try member(isFromProcess ? "SessionToken" : "Token", of: json))
         if let time = try member("Expiration", of: json) {
             guard let expiry = LoginToken.parseTime(time) else {
-                throw ClientFailure("\(subject) gave an Expiration that is not in RFC 3339")
+                throw ClientFailure("\(sourceName) gave an Expiration that is not in RFC 3339")
             }
             credentials.expiry = expiry
         }
         guard credentials.isValid(at: WallClock.seconds) else {
             throw ClientFailure(
-                "\(subject) gave expired credentials; renew them there, or check the clock of this machine")
+                "\(sourceName) gave expired credentials; renew them there, or check the clock of this machine")
         }
         return credentials
     }
@@ -67,36 +67,42 @@ extension ClientSettingsSource {
     func withExternalCredentials() throws(CommandFailure) -> ClientSettingsSource {
         var source = self
         switch try? ClientIdentity(self) {
-        case .variables?, .webIdentity?, .external?: return self
+        case .environmentVariables?, .webIdentity?, .external?: return self
         case .login(let profile)?: guard profile.cache == nil else { return self }
         case .profile?, nil: break
         }
-        let name = given("profile")?.text ?? "default"
-        var stored: [String: String]?
+        let name = rawSetting("profile")?.text ?? "default"
+        var credentialsFileValues: [String: String]?
         if let path = try? credentialsFile() {
             var status = stat()
             if stat(path, &status) == 0 ? status.st_mode & S_IFMT == S_IFREG : errno != ENOENT && errno != ENOTDIR {
                 // An unreadable file or an incomplete key is reported later, with its own error.
                 guard let text = try? PrivateFile.read(path), CredentialsFile.credentials(of: name, in: text) == nil
                 else { return self }
-                stored = SharedConfig(TextEncoding.ascii(text).revealed).values(in: name)
-                guard stored?["aws_access_key_id"] == nil else { return self }
+                credentialsFileValues = SharedConfig(TextEncoding.ascii(text).unwipedString).values(in: name)
+                guard credentialsFileValues?["aws_access_key_id"] == nil else { return self }
             }
         }
         // Without HOME there may be no files to look for.
         let configFile = try? expandingHome(variable("AWS_CONFIG_FILE") ?? "~/.aws/config")
-        let configured = try configFile.flatMap { path throws(CommandFailure) in
+        let configFileValues = try configFile.flatMap { path throws(CommandFailure) in
             try LoginProfile.config(at: path).values(in: SharedConfig.section(ofProfile: name))
         }
-        let values = (configured ?? [:]).merging(stored ?? [:]) { _, stored in stored }.filter { !$0.value.isEmpty }
+        let values = (configFileValues ?? [:]).merging(credentialsFileValues ?? [:]) { _, credentialsFileValues in
+            credentialsFileValues
+        }.filter { !$0.value.isEmpty }
         try Self.checkSupported(values, profile: name)
         if let command = values["credential_process"] {
-            let fileVariable = stored?["credential_process"] == nil ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE"
-            source.external = .process(try CredentialProcess(command, profile: name, fileVariable: fileVariable))
-            source.login = try? LoginProfile(self)
-        } else if configured != nil || stored != nil || (name == "default" && flags["shared-credentials-file"] == nil) {
+            let fileVariable =
+                credentialsFileValues?["credential_process"] == nil ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE"
+            source.externalCredentials = .process(
+                try CredentialProcess(command, profile: name, fileVariable: fileVariable))
+            source.loginProfile = try? LoginProfile(self)
+        } else if configFileValues != nil || credentialsFileValues != nil
+            || (name == "default" && flags["shared-credentials-file"] == nil)
+        {
             // A mistyped profile or file name must not fall back to the container's identity.
-            source.external = try ContainerEndpoint(variable).map { .container($0) }
+            source.externalCredentials = try ContainerEndpoint(variable).map { .container($0) }
         }
         return source
     }
@@ -109,14 +115,14 @@ extension ClientSettingsSource {
                     "the profile \(profile.asOneLine) has both login_session and credential_process; remove one of them"
             )
         }
-        let keys =
+        let unsupportedKeys =
             ["web_identity_token_file", "role_arn", "sso_session", "sso_account_id", "sso_role_name"]
             + (hasProcess ? [] : ["aws_access_key_id"])
-        guard let key = keys.first(where: { values[$0] != nil }) else { return }
-        let word = (try? SharedConfig.profileName(profile)) ?? profile.asOneLine.shellQuoted
+        guard let key = unsupportedKeys.first(where: { values[$0] != nil }) else { return }
+        let quotedProfile = (try? SharedConfig.profileName(profile)) ?? profile.asOneLine.shellQuoted
         throw CommandFailure(
             description:
-                "the profile \(word) has \(key), which conclave does not support in AWS's configuration; use a second profile with: "
-                + "credential_process = aws configure export-credentials --format process --profile \(word)")
+                "the profile \(quotedProfile) has \(key), which conclave does not support in AWS's configuration; use a second profile with: "
+                + "credential_process = aws configure export-credentials --format process --profile \(quotedProfile)")
     }
 }

@@ -10,15 +10,15 @@ package struct LoginCache: Sendable {
     private static let readAttemptsMax = 3
 
     /// The ARN in `login_session`.
-    package let session: String
+    package let sessionARN: String
     package let directory: String
 
-    package init(session: String, directory: String) {
-        self.session = session
+    package init(sessionARN: String, directory: String) {
+        self.sessionARN = sessionARN
         self.directory = directory
     }
 
-    package var path: String { "\(directory)/\(SHA256.hash(session.utf8.span.bytes).hex).json" }
+    package var path: String { "\(directory)/\(SHA256.hash(sessionARN.utf8.span.bytes).hex).json" }
 
     /// - Returns: Nil if there is no file.
     package func read(advice: String) async throws(ClientFailure) -> LoginToken? {

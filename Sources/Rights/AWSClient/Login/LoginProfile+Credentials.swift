@@ -17,23 +17,23 @@ extension LoginProfile {
     /// - Parameter endpoint: The endpoint that the command calls. Used for renewal if the profile's own endpoint is
     ///   missing or unresponsive, provided that it belongs to the cluster that issued the session.
     func credentials(
-        calling endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount
+        calling endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount
     ) async throws(ClientFailure) -> AccessCredentials {
-        let profile = "the profile \(name.asOneLine)"
-        guard let cache, var token = try await cache.read(advice: advice) else {
-            throw ClientFailure(refusal: "\(profile) is not signed in; \(advice)")
+        let profileDescription = "the profile \(name.asOneLine)"
+        guard let cache, var token = try await cache.read(advice: signInAdvice) else {
+            throw ClientFailure(refusal: "\(profileDescription) is not signed in; \(signInAdvice)")
         }
         if !token.credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
             do throws(ClientFailure) {
                 if let renewed = try await renew(
-                    token, calling: endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout)
+                    token, calling: endpoint, caFile: caFile, responseTimeout: responseTimeout)
                 {
                     token = renewed
                     // A failed cache write only costs the next process a renewal.
                     try? await cache.update(renewed)
                 } else if !token.credentials.isValid(at: WallClock.seconds + Self.remainingSecondsMin) {
                     throw ClientFailure(
-                        "the credentials of \(profile) have expired, and conclave renews none at AWS; renew them with the AWS CLI, "
+                        "the credentials of \(profileDescription) have expired, and conclave renews none at AWS; renew them with the AWS CLI, "
                             + "or give the profile of a cluster")
                 }
             } catch {
@@ -41,7 +41,8 @@ extension LoginProfile {
                     let cause =
                         error.code == "INSUFFICIENT_PERMISSIONS"
                         ? "you may no longer assume its role" : "it has expired or was ended"
-                    throw ClientFailure(refusal: "the session of \(profile) cannot be renewed: \(cause); \(advice)")
+                    throw ClientFailure(
+                        refusal: "the session of \(profileDescription) cannot be renewed: \(cause); \(signInAdvice)")
                 }
                 guard error.isRetryable, token.credentials.isValid(at: WallClock.seconds + Self.remainingSecondsMin)
                 else { throw error }
@@ -49,28 +50,30 @@ extension LoginProfile {
         }
         var credentials = token.credentials
         credentials.rejectionMessage =
-            "the session of \(profile) has ended, or belongs to another cluster or region; \(advice)"
+            "the session of \(profileDescription) has ended, or belongs to another cluster or region; \(signInAdvice)"
         return credentials
     }
 
     /// - Returns: Nil if the session or all endpoints belong to AWS. An AWS refresh token is never sent to a cluster,
     ///   and no refresh token is ever sent to AWS.
     private func renew(
-        _ token: LoginToken, calling endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount
+        _ token: LoginToken, calling endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount
     ) async throws(ClientFailure) -> LoginToken? {
         guard !token.isIssuedByAWS else { return nil }
         let profileEndpoint = try? rawSetting("endpoint-url")?.parse(APIEndpoint.parse)
         var failure: ClientFailure?
         for endpoint in profileEndpoint == endpoint ? [endpoint] : [profileEndpoint, endpoint].compactMap(\.self) {
             guard
-                let server = try? SignInClient(endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout)
+                let signInClient = try? SignInClient(endpoint, caFile: caFile, responseTimeout: responseTimeout)
             else { continue }
-            do throws(ClientFailure) { if endpoint != profileEndpoint { try await server.checkIssuer(token) } } catch {
+            do throws(ClientFailure) {
+                if endpoint != profileEndpoint { try await signInClient.checkIssuer(token) }
+            } catch {
                 failure = ClientFailure(
                     [failure, error].compactMap { $0?.description }.joined(separator: "; "), isRetryable: true)
                 continue
             }
-            do throws(ClientFailure) { return try await server.renew(token) } catch {
+            do throws(ClientFailure) { return try await signInClient.renew(token) } catch {
                 guard error.isRetryable else { throw error }
                 failure = error
             }

@@ -9,7 +9,9 @@ package struct LoginProfile: Equatable, Sendable {
         "aws_access_key_id", "credential_process", "role_arn", "sso_account_id", "sso_role_name", "sso_session",
         "web_identity_token_file",
     ]
-    private static let settings = ["endpoint-url": "endpoint_url", "region": "region", "ca-bundle": "ca_bundle"]
+    private static let configKeyBySetting = [
+        "endpoint-url": "endpoint_url", "region": "region", "ca-bundle": "ca_bundle",
+    ]
 
     package let name: String
     package let configFile: String
@@ -20,7 +22,7 @@ package struct LoginProfile: Equatable, Sendable {
 
     /// Reads the profile named in the settings, or `default`.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
-        name = source.given("profile")?.text ?? "default"
+        name = source.rawSetting("profile")?.text ?? "default"
         configFile = try source.expandingHome(source.variable("AWS_CONFIG_FILE") ?? "~/.aws/config")
         cacheDirectory = try source.expandingHome(source.variable("AWS_LOGIN_CACHE_DIRECTORY") ?? "~/.aws/login/cache")
         credentialsFile = try source.credentialsFile()
@@ -37,24 +39,26 @@ package struct LoginProfile: Equatable, Sendable {
     package subscript(_ key: String) -> String? { values?[key].flatMap { $0.isEmpty ? nil : $0 } }
 
     /// The session's cache file; nil before the first sign-in.
-    package var cache: LoginCache? { self["login_session"].map { LoginCache(session: $0, directory: cacheDirectory) } }
+    package var cache: LoginCache? {
+        self["login_session"].map { LoginCache(sessionARN: $0, directory: cacheDirectory) }
+    }
 
     /// Describes where the profile has another kind of credentials, if it has any.
-    package var conflict: String? {
+    package var conflictingCredentials: String? {
         if let key = Self.conflictingKeys.first(where: { self[$0] != nil }) { return "\(key) in '\(configFile)'" }
         let key = (try? PrivateFile.read(credentialsFile)).flatMap { CredentialsFile.credentials(of: name, in: $0) }
         return key.map { _ in "a key in '\(credentialsFile)'" }
     }
 
     /// Sign-in advice to append to a message about a missing or ended session.
-    package var advice: String {
-        let word = (try? SharedConfig.profileName(name)) ?? name.asOneLine.shellQuoted
-        return "run 'conclave login --profile \(word)' or 'aws login --profile \(word)'"
+    package var signInAdvice: String {
+        let quotedName = (try? SharedConfig.profileName(name)) ?? name.asOneLine.shellQuoted
+        return "run 'conclave login --profile \(quotedName)' or 'aws login --profile \(quotedName)'"
     }
 
     /// - Parameter setting: The setting's flag name, such as `endpoint-url`.
     package func rawSetting(_ setting: String) -> RawSetting? {
-        guard let key = Self.settings[setting], let text = self[key] else { return nil }
+        guard let key = Self.configKeyBySetting[setting], let text = self[key] else { return nil }
         return RawSetting(text: text, origin: "\(key) of the profile \(name.asOneLine) in '\(configFile)'")
     }
 }

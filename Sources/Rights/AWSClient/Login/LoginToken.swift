@@ -38,11 +38,11 @@ package struct LoginToken: Sendable {
         self.init(fixedMembers.map(JSONMember.init), answer: answer, account: .string(String(arn[4])), at: now)
     }
 
-    private init?(_ old: [JSONMember], answer: JSONValue, account: JSONValue, at now: Int64) {
+    private init?(_ existingMembers: [JSONMember], answer: JSONValue, account: JSONValue, at now: Int64) {
         guard let seconds = answer["expiresIn"]?.integer(in: 1...86_400), let refreshToken = answer["refreshToken"]
         else { return nil }
         let expiry = UTCTime(millisecondsSince1970: (now + Int64(seconds)) * 1_000).text.prefix(19) + "Z"
-        let access =
+        let accessTokenMembers =
             ["accessKeyId", "secretAccessKey", "sessionToken"].map {
                 JSONMember(name: $0, value: answer["accessToken"]?[$0] ?? .null)
             }
@@ -50,20 +50,20 @@ package struct LoginToken: Sendable {
                 JSONMember(name: "accountId", value: account),
                 JSONMember(name: "expiresAt", value: .string(String(expiry))),
             ]
-        let new = [
-            JSONMember(name: "accessToken", value: .object(access)),
+        let newMembers = [
+            JSONMember(name: "accessToken", value: .object(accessTokenMembers)),
             JSONMember(name: "refreshToken", value: refreshToken),
         ]
-        self.init(new + old.filter { member in !new.contains { $0.name == member.name } })
+        self.init(newMembers + existingMembers.filter { member in !newMembers.contains { $0.name == member.name } })
     }
 
     private init?(_ members: [JSONMember]) {
-        let all = JSONValue.object(members)
-        guard let access = all["accessToken"], let id = access["accessKeyId"]?.text,
-            case .secret(let secret)? = access["secretAccessKey"],
-            let token = access["sessionToken"]?.text, id.isVisibleASCII, token.isVisibleASCII,
-            let expiry = access["expiresAt"]?.text.flatMap(Self.parseTime), let clientID = all["clientId"]?.text,
-            case .secret(let refreshToken)? = all["refreshToken"], case .secret(let pem)? = all["dpopKey"],
+        let json = JSONValue.object(members)
+        guard let accessToken = json["accessToken"], let id = accessToken["accessKeyId"]?.text,
+            case .secret(let secret)? = accessToken["secretAccessKey"],
+            let token = accessToken["sessionToken"]?.text, id.isVisibleASCII, token.isVisibleASCII,
+            let expiry = accessToken["expiresAt"]?.text.flatMap(Self.parseTime), let clientID = json["clientId"]?.text,
+            case .secret(let refreshToken)? = json["refreshToken"], case .secret(let pem)? = json["dpopKey"],
             let key = try? ES256Key(pem: pem)
         else { return nil }
         credentials = AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token, expiry: expiry)
@@ -89,7 +89,7 @@ package struct LoginToken: Sendable {
     }
 
     /// The ARN by which a profile refers to the session.
-    package var session: String? { Self.claim("sub", of: JSONValue.object(members)["idToken"]) }
+    package var sessionARN: String? { Self.claim("sub", of: JSONValue.object(members)["idToken"]) }
 
     /// The public URL of the cluster that issued the session.
     var issuer: String? { Self.claim("iss", of: JSONValue.object(members)["idToken"]) }

@@ -1,6 +1,6 @@
 package import CommandLine
 
-/// The AWS shared configuration file, parsed like Python's `configparser` does. Edits leave all other lines unchanged.
+/// The AWS shared configuration file, parsed as Python's `configparser` does. Edits leave all other lines unchanged.
 package struct SharedConfig: Sendable {
     private struct Entry {
         let name: String
@@ -41,7 +41,7 @@ package struct SharedConfig: Sendable {
 
     /// Returns a section's values by lower-case name, or nil if the section does not exist.
     package func values(in section: String) -> [String: String]? {
-        find(section).map { Dictionary($0.entries.map { ($0.name, $0.value) }) { _, last in last } }
+        findSection(section).map { Dictionary($0.entries.map { ($0.name, $0.value) }) { _, last in last } }
     }
 
     /// Whether any section has this setting.
@@ -51,17 +51,17 @@ package struct SharedConfig: Sendable {
 
     /// Sets a value, adding the section if it does not exist.
     package mutating func set(_ name: String, to value: String, in section: String) {
-        guard let found = find(section) else { return append("[\(section)]\n\(name) = \(value)\n") }
-        let old = found.entries.last { $0.name == name }
-        guard old?.value != value else { return }
-        let end = found.entries.last?.lines.upperBound ?? found.line + 1
+        guard let existingSection = findSection(section) else { return append("[\(section)]\n\(name) = \(value)\n") }
+        let existingEntry = existingSection.entries.last { $0.name == name }
+        guard existingEntry?.value != value else { return }
+        let end = existingSection.entries.last?.lines.upperBound ?? existingSection.line + 1
         // Copy the indentation of a neighbouring line. With less, the following lines would be parsed as continuations
         // of the new one.
         let referenceLine =
-            old?.lines.lowerBound ?? found.entries.last?.lines.lowerBound
+            existingEntry?.lines.lowerBound ?? existingSection.entries.last?.lines.lowerBound
             ?? (end..<lines.count).first { Self.hasContent(lines[$0]) }
         let indentation = referenceLine.map { String(lines[$0].prefix(while: \.isWhitespace)) } ?? ""
-        lines.replaceSubrange(old?.lines ?? end..<end, with: ["\(indentation)\(name) = \(value)\(lineEnd)"])
+        lines.replaceSubrange(existingEntry?.lines ?? end..<end, with: ["\(indentation)\(name) = \(value)\(lineEnd)"])
     }
 
     /// Appends whole sections, preceded by an empty line.
@@ -73,29 +73,30 @@ package struct SharedConfig: Sendable {
     private var lineEnd: String { lines.first?.utf8.last == UInt8(ascii: "\r") ? "\r" : "" }
 
     /// If two sections have the same name, the last one wins.
-    private func find(_ name: String) -> Section? { sections.last { $0.name == name } }
+    private func findSection(_ name: String) -> Section? { sections.last { $0.name == name } }
 
     private var sections: [Section] {
         var sections: [Section] = []
         var entryIndentation: Int?
-        for (number, line) in lines.enumerated() where Self.hasContent(line) {
+        for (lineIndex, line) in lines.enumerated() where Self.hasContent(line) {
             let text = line.trimmed
             let depth = line.prefix(while: \.isWhitespace).count
             if let entryIndentation, depth > entryIndentation,
                 var entry = sections[sections.count - 1].entries.popLast()
             {
-                entry.lines = entry.lines.lowerBound..<number + 1
+                entry.lines = entry.lines.lowerBound..<lineIndex + 1
                 sections[sections.count - 1].entries.append(entry)
             } else if text.hasPrefix("["), let end = text.lastIndex(of: "]") {
-                let words = text[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(
+                let sectionName = text[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(
                     whereSeparator: \.isWhitespace
                 ).joined(separator: " ")
-                sections.append(Section(name: words == "profile default" ? "default" : words, line: number))
+                sections.append(
+                    Section(name: sectionName == "profile default" ? "default" : sectionName, line: lineIndex))
                 entryIndentation = nil
             } else if !sections.isEmpty, let separator = text.firstIndex(where: { $0 == "=" || $0 == ":" }) {
                 let entry = Entry(
                     name: text[..<separator].trimmed.lowercased(), value: text[separator...].dropFirst().trimmed,
-                    lines: number..<number + 1)
+                    lines: lineIndex..<lineIndex + 1)
                 sections[sections.count - 1].entries.append(entry)
                 entryIndentation = depth
             }

@@ -11,11 +11,11 @@ package struct SignInClient: Sendable {
     private static let attemptsMax = 3
 
     package let endpoint: APIEndpoint
-    private let authoritiesFile: String?
-    private let answerTimeout: TimeAmount
+    private let caFile: String?
+    private let responseTimeout: TimeAmount
 
     /// - Throws: ``ClientFailure`` for an AWS endpoint, which must never receive a cluster's token.
-    package init(_ endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount = .seconds(20))
+    package init(_ endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount = .seconds(20))
         throws(ClientFailure)
     {
         guard !AWSHost.isAWS(endpoint.address.host) else {
@@ -24,8 +24,8 @@ package struct SignInClient: Sendable {
             )
         }
         self.endpoint = endpoint
-        self.authoritiesFile = authoritiesFile
-        self.answerTimeout = answerTimeout
+        self.caFile = caFile
+        self.responseTimeout = responseTimeout
     }
 
     /// Returns the URL at which users reach the cluster.
@@ -65,7 +65,9 @@ package struct SignInClient: Sendable {
             json.member("codeVerifier", verifier)
             json.member("redirectUri", redirect)
         }
-        guard let token = LoginToken(answer: answer, clientID: clientID, key: key, at: now) else { throw noCredentials }
+        guard let token = LoginToken(answer: answer, clientID: clientID, key: key, at: now) else {
+            throw noCredentialsError
+        }
         return token
     }
 
@@ -76,7 +78,7 @@ package struct SignInClient: Sendable {
             json.member("grantType", "refresh_token")
             json.member("refreshToken", secretText: token.refreshToken)
         }
-        guard let renewed = token.renewed(by: answer, at: now) else { throw noCredentials }
+        guard let renewed = token.renewed(by: answer, at: now) else { throw noCredentialsError }
         return renewed
     }
 
@@ -88,7 +90,9 @@ package struct SignInClient: Sendable {
         }
     }
 
-    private var noCredentials: ClientFailure { ClientFailure("the answer of \(endpoint.url) holds no credentials") }
+    private var noCredentialsError: ClientFailure {
+        ClientFailure("the answer of \(endpoint.url) holds no credentials")
+    }
 
     private func post(_ path: String, key: ES256Key, _ members: (inout JSONWriter) -> Void) async throws(ClientFailure)
         -> JSONValue
@@ -96,7 +100,7 @@ package struct SignInClient: Sendable {
         let (status, answer) = try await sendWithRetry { connection async throws(ClientFailure) in
             var json = JSONWriter(capacity: 4_096)
             json.object(members)
-            let proof = try Self.proof(of: key, for: endpoint.url + path, at: WallClock.seconds)
+            let proof = try Self.makeDPoPProof(of: key, for: endpoint.url + path, at: WallClock.seconds)
             let headers = [("host", endpoint.hostHeader), ("content-type", "application/json"), ("dpop", proof)]
             return try await connection.post(path, headers: headers, body: json.finish())
         }
@@ -110,11 +114,11 @@ package struct SignInClient: Sendable {
     private func sendWithRetry(
         _ request: (HTTPSConnection) async throws(ClientFailure) -> ClientResponse
     ) async throws(ClientFailure) -> (status: Int, answer: JSONValue) {
-        var schedule = RetrySchedule(due: .now)
+        var schedule = RetrySchedule(nextRunAt: .now)
         var attempt = 1
         while true {
             let connection = try await HTTPSConnection.open(
-                endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout)
+                endpoint, caFile: caFile, responseTimeout: responseTimeout)
             let result: Result<ClientResponse, ClientFailure>
             do throws(ClientFailure) { result = .success(try await request(connection)) } catch {
                 result = .failure(error)
@@ -124,16 +128,17 @@ package struct SignInClient: Sendable {
             let members = (try? JSONReader.read(answer.body.bytes, secretMembers: LoginToken.secretMembers)) ?? .null
             guard answer.status == 429 || answer.status >= 500 else { return (answer.status, members) }
             guard answer.status == 429, attempt < Self.attemptsMax else {
-                throw ClientFailure(busy: endpoint, refusal: members["message"]?.text ?? "status \(answer.status)")
+                throw ClientFailure(
+                    unavailable: endpoint, refusal: members["message"]?.text ?? "status \(answer.status)")
             }
             attempt += 1
             schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
             // If the task was cancelled, the next attempt fails immediately.
-            try? await Task.sleep(until: schedule.due)
+            try? await Task.sleep(until: schedule.nextRunAt)
         }
     }
 
-    static func proof(of key: ES256Key, for url: String, at now: Int64) throws(ClientFailure) -> String {
+    static func makeDPoPProof(of key: ES256Key, for url: String, at now: Int64) throws(ClientFailure) -> String {
         let header = JSONWriter.text { json in
             json.member("typ", "dpop+jwt")
             json.member("alg", "ES256")
@@ -146,8 +151,8 @@ package struct SignInClient: Sendable {
             json.member("iat", now)
             json.member("jti", Base64URL.encode(SecureRandom.bytes(16)))
         }
-        let signed = [header, claims].map { Base64URL.encode(Array($0.utf8)) }.joined(separator: ".")
-        do { return signed + "." + Base64URL.encode(try key.sign(Array(signed.utf8))) } catch {
+        let signingInput = [header, claims].map { Base64URL.encode(Array($0.utf8)) }.joined(separator: ".")
+        do { return signingInput + "." + Base64URL.encode(try key.sign(Array(signingInput.utf8))) } catch {
             throw ClientFailure("\(error)")
         }
     }

@@ -13,33 +13,33 @@ package struct FetchedVersion: Sendable {
     /// Nil for a secret.
     var parameterType: String?
 
-    private var subject: String { "the \(parameterType == nil ? "secret" : "parameter") '\(name.asOneLine)'" }
+    private var displayName: String { "the \(parameterType == nil ? "secret" : "parameter") '\(name.asOneLine)'" }
 
     /// Returns one member of the JSON value: a string without its quotes and escapes, or any other type as JSON.
-    package func member(_ wanted: String) throws(ClientFailure) -> SecretBytes {
+    package func member(_ memberName: String) throws(ClientFailure) -> SecretBytes {
         // The other members' names are part of the secret value, so the error does not list them.
-        guard let member = try object().first(where: { $0.name.hasSameBytes(as: wanted) }) else {
-            throw ClientFailure("\(subject) has no member '\(wanted.asOneLine)'")
+        guard let member = try parseObject().first(where: { $0.name.hasSameBytes(as: memberName) }) else {
+            throw ClientFailure("\(displayName) has no member '\(memberName.asOneLine)'")
         }
         return Self.bytes(of: member.value)
     }
 
     /// Returns all members in order, each formatted as by ``member(_:)``.
     package func members() throws(ClientFailure) -> [(name: String, value: SecretBytes)] {
-        try object().map { ($0.name, Self.bytes(of: $0.value)) }
+        try parseObject().map { ($0.name, Self.bytes(of: $0.value)) }
     }
 
-    private func object() throws(ClientFailure) -> [JSONMember] {
+    private func parseObject() throws(ClientFailure) -> [JSONMember] {
         var limits = JSONLimits()
         // The limit on a value's size already bounds both counts.
         limits.values = max(value.bytes.count, 1)
         limits.numberBytes = max(value.bytes.count, 1)
-        let failure = "\(subject) has no members: its value is"
+        let errorPrefix = "\(displayName) has no members: its value is"
         let json: JSONValue
         do throws(JSONError) { json = try JSONReader.readSecret(withoutByteOrderMark.bytes, limits: limits) } catch {
-            throw ClientFailure("\(failure) not JSON (\(error))")
+            throw ClientFailure("\(errorPrefix) not JSON (\(error))")
         }
-        guard case .object(let members) = json else { throw ClientFailure("\(failure) JSON, but not an object") }
+        guard case .object(let members) = json else { throw ClientFailure("\(errorPrefix) JSON, but not an object") }
         return members
     }
 

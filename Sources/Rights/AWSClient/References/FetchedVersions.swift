@@ -15,22 +15,24 @@ package struct FetchedVersions: Sendable {
     ///   read.
     package func version(of reference: ValueReference) throws(ClientFailure) -> FetchedVersion {
         guard let result = results[reference.source.withExplicitStage] else {
-            throw ClientFailure("\(reference.source.subject) was not fetched")
+            throw ClientFailure("\(reference.source.displayName) was not fetched")
         }
-        let reading = try result.get()
-        if let wanted = reference.isSecureString, let type = reading.parameterType, wanted != (type == "SecureString") {
+        let fetchedVersion = try result.get()
+        if let requiresSecureString = reference.isSecureString, let type = fetchedVersion.parameterType,
+            requiresSecureString != (type == "SecureString")
+        {
             throw ClientFailure(
-                "\(reference.source.subject) is a \(type.asOneLine); use 'resolve:\(wanted ? "ssm" : "ssm-secure"):' for it"
+                "\(reference.source.displayName) is a \(type.asOneLine); use 'resolve:\(requiresSecureString ? "ssm" : "ssm-secure"):' for it"
             )
         }
-        return reading
+        return fetchedVersion
     }
 
     /// The whole value, or the member that the reference names.
     package func value(of reference: ValueReference) throws(ClientFailure) -> SecretBytes {
-        let reading = try version(of: reference)
-        guard let member = reference.member else { return reading.value.bytes }
-        return try reading.member(member)
+        let fetchedVersion = try version(of: reference)
+        guard let member = reference.member else { return fetchedVersion.value.bytes }
+        return try fetchedVersion.member(member)
     }
 
     /// Returns the distinct versions that these references resolved to, in the order of the references.
@@ -39,22 +41,23 @@ package struct FetchedVersions: Sendable {
         return references.compactMap { try? version(of: $0) }.filter { seen.insert([$0.arn, $0.versionID]).inserted }
     }
 
-    func has(_ source: ValueReference.Source) -> Bool { results[source] != nil }
+    func contains(_ source: ValueReference.Source) -> Bool { results[source] != nil }
 
     /// - Parameter answer: The response to GetSecretValue or GetParameter.
     mutating func add(_ answer: SecretsAnswer, for source: ValueReference.Source) {
-        let subject = "cannot read \(source.subject)"
+        let errorContext = "cannot read \(source.displayName)"
         guard answer.status == 200 else {
             results[source] = .failure(
-                ClientFailure(status: answer.status, code: answer.code, message: answer.message).withContext(subject))
+                ClientFailure(status: answer.status, code: answer.code, message: answer.message).withContext(
+                    errorContext))
             return
         }
         let fetched =
             source.kind == .secret
             ? FetchedVersion(secret: answer, id: source.id)
-            : answer.members?["Parameter"].flatMap(FetchedVersion.init(parameter:))
+            : answer.json?["Parameter"].flatMap(FetchedVersion.init(parameter:))
         guard let fetched else {
-            results[source] = .failure(ClientFailure("\(subject): the answer holds no value"))
+            results[source] = .failure(ClientFailure("\(errorContext): the answer holds no value"))
             return
         }
         add(fetched, for: source)
@@ -63,17 +66,17 @@ package struct FetchedVersions: Sendable {
     fileprivate mutating func add(_ fetched: FetchedVersion, for source: ValueReference.Source) {
         var canonicalSource = source
         canonicalSource.id = fetched.arn
-        let first = firstVersions[canonicalSource] ?? fetched
-        firstVersions[canonicalSource] = first
-        results[source] = .success(first)
+        let firstVersion = firstVersions[canonicalSource] ?? fetched
+        firstVersions[canonicalSource] = firstVersion
+        results[source] = .success(firstVersion)
     }
 }
 
 extension FetchedVersion {
     fileprivate init?(secret answer: SecretsAnswer, id: String) {
-        guard let versionID = answer.members?["VersionId"]?.text, let value = answer.value else { return nil }
+        guard let versionID = answer.json?["VersionId"]?.text, let value = answer.value else { return nil }
         self.init(
-            arn: answer.members?["ARN"]?.text ?? id, name: answer.members?["Name"]?.text ?? id, versionID: versionID,
+            arn: answer.json?["ARN"]?.text ?? id, name: answer.json?["Name"]?.text ?? id, versionID: versionID,
             value: value)
     }
 }
@@ -89,13 +92,15 @@ extension FailoverClient {
     /// Fetches each secret once. A missing or denied secret does not affect the others; ``FetchedVersions`` throws when
     /// it is accessed.
     ///
-    /// - Parameter known: Earlier results to extend. Their secrets are not fetched again.
+    /// - Parameter earlierVersions: Earlier results to extend. Their secrets are not fetched again.
     /// - Throws: ``ClientFailure`` if there are no credentials or no node responds.
-    package mutating func read(_ references: [ValueReference], adding known: FetchedVersions = FetchedVersions())
+    package mutating func read(
+        _ references: [ValueReference], adding earlierVersions: FetchedVersions = FetchedVersions()
+    )
         async throws(ClientFailure) -> FetchedVersions
     {
-        var versions = known
-        for source in references.map(\.source.withExplicitStage) where !versions.has(source) {
+        var versions = earlierVersions
+        for source in references.map(\.source.withExplicitStage) where !versions.contains(source) {
             versions.add(try await get(source), for: source)
         }
         return versions
@@ -110,11 +115,11 @@ extension FailoverClient {
         var references: [ValueReference] = []
         var token: String?
         repeat {
-            let page = try await page(of: "GetParametersByPath", ParameterEntry.service) { json in
+            let page = try await fetchPage(of: "GetParametersByPath", ParameterEntry.service) { json in
                 json.member("Path", path)
                 json.member("Recursive", true)
                 json.member("WithDecryption", true)
-                json.member("NextToken", ifAny: token)
+                json.member("NextToken", ifPresent: token)
             }
             for entry in page.list("Parameters") {
                 guard let fetched = FetchedVersion(parameter: entry) else {
@@ -135,12 +140,12 @@ extension FailoverClient {
         case .secret:
             try await call("GetSecretValue") { json in
                 json.member("SecretId", source.id)
-                json.member("VersionStage", ifAny: source.stage)
-                json.member("VersionId", ifAny: source.versionID)
+                json.member("VersionStage", ifPresent: source.stage)
+                json.member("VersionId", ifPresent: source.versionID)
             }
         case .parameter:
             try await call("GetParameter", of: ParameterEntry.service) { json in
-                json.member("Name", source.selectedName)
+                json.member("Name", source.nameWithSelector)
                 json.member("WithDecryption", true)
             }
         }

@@ -7,7 +7,7 @@ extension ValueReference {
 
     /// `arn:partition:ssm:region:account:parameter/name`.
     private static let parameterARNFieldCount = 6
-    private static let secretsReferencePath = "/aws/reference/secretsmanager/"
+    private static let secretAliasPrefix = "/aws/reference/secretsmanager/"
 
     /// Returns the text after `ssm:`, or the whole text if it is a Parameter Store ARN. Returns nil if the text refers
     /// to a secret.
@@ -22,11 +22,12 @@ extension ValueReference {
     /// Parses `PARAMETER`, `PARAMETER:version` or `PARAMETER:label`, each with an optional `#member`, where PARAMETER
     /// is a name or an ARN.
     package static func parseParameter(_ text: String) throws(InvalidValue) -> ValueReference {
-        let selected = text.unicodeScalars.prefix { $0 != "#" }
+        let nameAndSelector = text.unicodeScalars.prefix { $0 != "#" }
         let member =
-            selected.count < text.unicodeScalars.count ? String(text.unicodeScalars.dropFirst(selected.count + 1)) : nil
+            nameAndSelector.count < text.unicodeScalars.count
+            ? String(text.unicodeScalars.dropFirst(nameAndSelector.count + 1)) : nil
         guard member != "" else { throw InvalidValue("has no member after '#'; write it like ssm:/prod/db#host") }
-        let fields = selected.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
+        let fields = nameAndSelector.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
         let isARN = fields.count > 2 && fields[0] == "arn"
         try checkName(isARN ? try name(inARN: fields) : fields[0])
 
@@ -51,7 +52,7 @@ extension ValueReference {
         guard path == "/" || isHierarchy(path.dropLast()) else {
             throw InvalidValue("is not a path of parameters, like ssm:/prod/app/")
         }
-        try refuseSecret(path)
+        try rejectSecretAlias(path)
         return path
     }
 
@@ -66,7 +67,7 @@ extension ValueReference {
     }
 
     private static func checkName(_ name: String) throws(InvalidValue) {
-        try refuseSecret(name)
+        try rejectSecretAlias(name)
         guard isPathSegment(name[...]) || isHierarchy(name[...]) else {
             throw InvalidValue(
                 "has no name of a parameter; a name with levels begins with a slash, like ssm:/prod/db/host")
@@ -74,9 +75,9 @@ extension ValueReference {
     }
 
     /// Rejects Parameter Store's aliases for secrets, since a secret cannot be watched under such a name.
-    private static func refuseSecret(_ name: String) throws(InvalidValue) {
-        if name.hasPrefix(secretsReferencePath) {
-            throw InvalidValue("stands for a secret; give only what follows \(secretsReferencePath)")
+    private static func rejectSecretAlias(_ name: String) throws(InvalidValue) {
+        if name.hasPrefix(secretAliasPrefix) {
+            throw InvalidValue("stands for a secret; give only what follows \(secretAliasPrefix)")
         }
     }
 
@@ -92,5 +93,5 @@ extension ValueReference {
 
 extension ValueReference.Source {
     /// A parameter's name with its version or label selector, as GetParameter expects it.
-    var selectedName: String { [id, stage, versionID].compactMap { $0 }.joined(separator: ":") }
+    var nameWithSelector: String { [id, stage, versionID].compactMap { $0 }.joined(separator: ":") }
 }

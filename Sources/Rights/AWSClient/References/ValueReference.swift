@@ -14,7 +14,7 @@ package struct ValueReference: Hashable, Sendable, CustomStringConvertible {
         package var kind = Kind.secret
 
         /// For messages, like "the secret 'prod/db'".
-        package var subject: String { "the \(kind) '\(id)'" }
+        package var displayName: String { "the \(kind) '\(id)'" }
     }
 
     /// `arn:partition:service:region:account:secret:name`.
@@ -63,7 +63,7 @@ package struct ValueReference: Hashable, Sendable, CustomStringConvertible {
     /// The reference in a form that ``parse(_:)`` accepts.
     package var description: String {
         let memberSuffix = member.map { "#\($0)" } ?? ""
-        if source.kind == .parameter { return Self.parameterPrefix + source.selectedName + memberSuffix }
+        if source.kind == .parameter { return Self.parameterPrefix + source.nameWithSelector + memberSuffix }
         guard source.stage != nil || source.versionID != nil else { return source.id + memberSuffix }
         return [source.id, member ?? "", source.stage ?? "", source.versionID ?? ""].joined(separator: ":")
     }

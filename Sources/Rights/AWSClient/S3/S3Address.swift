@@ -12,7 +12,7 @@ package struct S3Address: Equatable, Sendable, CustomStringConvertible {
     private var segments: [String]
 
     /// Whether `text` is meant as an S3 address rather than a file path.
-    package static func isMeant(by text: String) -> Bool { text.lowercased().hasPrefix(scheme) }
+    package static func hasScheme(by text: String) -> Bool { text.lowercased().hasPrefix(scheme) }
 
     /// Parses an address, ignoring a trailing slash.
     package static func parse(_ text: String) throws(InvalidValue) -> S3Address {
@@ -21,7 +21,7 @@ package struct S3Address: Equatable, Sendable, CustomStringConvertible {
         )
         .map { String(decoding: $0, as: UTF8.self) }
         let bucket = parts.removeFirst()
-        guard isMeant(by: text), (3...63).contains(bucket.count), bucket.first != ".",
+        guard hasScheme(by: text), (3...63).contains(bucket.count), bucket.first != ".",
             bucket.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) })
         else { throw InvalidValue("is not an address like s3://BUCKET/PREFIX") }
         if parts.last == "" { parts.removeLast() }

@@ -20,11 +20,12 @@ final class S3Client: Sendable {
         var body: [UInt8] = []
         var createsObject = false
         /// Maximum attempts while the failure is retryable.
-        var attempts = 3
+        var attemptsMax = 3
     }
 
     /// Allows a whole part to be transferred over a link as slow as 70 kB/s.
-    private static let answerTimeout = TimeAmount.seconds(120)
+    private static let responseTimeout = TimeAmount.seconds(120)
+    /// Role credentials are renewed this long before they expire.
     private static let renewalLeadSeconds: Int64 = 300
 
     private let settings: S3Settings
@@ -51,7 +52,7 @@ final class S3Client: Sendable {
                 throw refusal
             } catch let failure as ClientFailure {
                 try Task.checkCancellation()
-                guard failure.isRetryable, failure.certificateError == nil, attempt < request.attempts else {
+                guard failure.isRetryable, failure.certificateError == nil, attempt < request.attemptsMax else {
                     throw failure
                 }
             }
@@ -66,12 +67,14 @@ final class S3Client: Sendable {
     }
 
     private func credentials() async throws -> AccessCredentials {
-        if let kept = roleCredentials.withLock({ $0 }), kept.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
-            return kept
+        if let cachedCredentials = roleCredentials.withLock({ $0 }),
+            cachedCredentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds)
+        {
+            return cachedCredentials
         }
         var fetcher = CredentialsFetcher(settings: settings.credentialSettings)
-        fetcher.server = "STS at \(settings.credentialSettings.endpoint.url)"
-        fetcher.advice = settings.tls.advice
+        fetcher.serverName = "STS at \(settings.credentialSettings.endpoint.url)"
+        fetcher.unknownCAAdvice = settings.tls.unknownCAAdvice
         let fetched = try await fetcher.fetch()
         if settings.credentialSettings.roleARN != nil { roleCredentials.withLock { $0 = fetched } }
         return fetched
@@ -89,20 +92,22 @@ final class S3Client: Sendable {
             let answer = try await connection.send(
                 request.method, target, headers: headers, body: ByteBuffer(bytes: request.body))
             // A store may reject a request before reading its body, which leaves the connection unusable.
-            var spare: HTTPSConnection? = connection
-            if answer.status < 300 { idleConnection.withLock { swap(&$0, &spare) } }
-            await spare?.close()
+            var connectionToClose: HTTPSConnection? = connection
+            if answer.status < 300 { idleConnection.withLock { swap(&$0, &connectionToClose) } }
+            await connectionToClose?.close()
             return answer
         }
         // The store may be closing the idle connection, so fall back to a new one on failure.
-        if let kept = idleConnection.withLock({ $0.take() }), kept.isOpen, let answer = try? await send(on: kept) {
+        if let reusedConnection = idleConnection.withLock({ $0.take() }), reusedConnection.isOpen,
+            let answer = try? await send(on: reusedConnection)
+        {
             return answer
         }
         try Task.checkCancellation()
         return try await send(
             on: try await HTTPSConnection.open(
-                endpoint, tls: settings.tls, answerTimeout: Self.answerTimeout,
-                answerByteCountMax: S3Folder.partByteCount))
+                endpoint, tls: settings.tls, responseTimeout: Self.responseTimeout,
+                responseByteCountMax: S3Folder.partByteCount))
     }
 
     /// - Parameter path: Not encoded. The signer encodes it once, which is how S3 signs; other services encode twice.
@@ -114,8 +119,8 @@ final class S3Client: Sendable {
             request.headers + [
                 ("host", endpoint.hostHeader), ("x-amz-content-sha256", SHA256.hash(body.span.bytes).hex),
             ]
-        if request.method == .PUT, let sum = MD5.hash(body.span.bytes) {
-            headers.append(("content-md5", Data(sum).base64EncodedString()))
+        if request.method == .PUT, let md5 = MD5.hash(body.span.bytes) {
+            headers.append(("content-md5", Data(md5).base64EncodedString()))
         }
         if request.createsObject { headers += settings.encryptionHeaders }
         if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
@@ -159,14 +164,14 @@ final class S3Client: Sendable {
         let message = document.text("Message").map {
             String($0.prefix(1_000).dropLast($0.hasSuffix(".") ? 1 : 0)).asOneLine
         }
-        let words = [message, advice].compactMap(\.self).joined(separator: "; ")
+        let detail = [message, advice].compactMap(\.self).joined(separator: "; ")
         var failure = ClientFailure(
-            status: answer.status, code: code, message: words.isEmpty ? nil : words, from: "the store")
-        let retryable = [
+            status: answer.status, code: code, message: detail.isEmpty ? nil : detail, from: "the store")
+        let retryableCodes = [
             "InternalError", "ServiceUnavailable", "SlowDown", "RequestTimeout", "BadDigest",
             "XAmzContentSHA256Mismatch",
         ]
-        if let code, retryable.contains(code) { failure.isRetryable = true }
+        if let code, retryableCodes.contains(code) { failure.isRetryable = true }
         return failure
     }
 }

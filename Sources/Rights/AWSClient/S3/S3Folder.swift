@@ -22,14 +22,14 @@ package struct S3Folder: Sendable {
 
     /// Checks with a single request that the store responds and accepts the credentials.
     package func checkConnection() async throws {
-        _ = try await listPage(of: "", [("max-keys", "1")], attempts: 1)
+        _ = try await listPage(of: "", [("max-keys", "1")], attemptsMax: 1)
     }
 
     /// Checks with a single request whether the object exists. Throws if the caller may not read it.
     package func contains(_ name: String) async throws -> Bool {
         do {
             _ = try await client.send(
-                .init(method: .GET, key: address.key(of: name), headers: [("range", "bytes=0-0")], attempts: 1))
+                .init(method: .GET, key: address.key(of: name), headers: [("range", "bytes=0-0")], attemptsMax: 1))
             return true
         } catch let failure as ClientFailure
             where ["NoSuchKey", "InvalidRange", "InvalidObjectState"].contains(failure.code)
@@ -43,24 +43,27 @@ package struct S3Folder: Sendable {
     /// listed.
     package func list(_ namePrefix: String) async throws -> [(name: String, byteCount: Int)] {
         var objects: [(name: String, byteCount: Int)] = []
-        var token: String? = nil
+        var continuationToken: String? = nil
         while true {
-            let page = try await listPage(of: namePrefix, token.map { [("continuation-token", $0)] } ?? [])
+            let page = try await listPage(of: namePrefix, continuationToken.map { [("continuation-token", $0)] } ?? [])
             let keys = page.texts("Key")
             let sizes = page.texts("Size").compactMap { Int($0) }
             guard keys.count == sizes.count else { throw client.notS3Failure }
             objects += zip(keys, sizes).compactMap { key, size in name(of: key).map { ($0, size) } }
             guard page.text("IsTruncated") == "true" else { return objects }
-            guard let next = page.text("NextContinuationToken"), next != token else { throw client.notS3Failure }
-            token = next
+            guard let next = page.text("NextContinuationToken"), next != continuationToken else {
+                throw client.notS3Failure
+            }
+            continuationToken = next
         }
     }
 
-    private func listPage(of namePrefix: String, _ extraQuery: [(name: String, value: String)], attempts: Int = 3)
+    private func listPage(of namePrefix: String, _ extraQuery: [(name: String, value: String)], attemptsMax: Int = 3)
         async throws -> XMLAnswer
     {
         let query = [("list-type", "2"), ("prefix", address.key(of: namePrefix)), ("delimiter", "/")] + extraQuery
-        let page = XMLAnswer(body: try await client.send(.init(method: .GET, query: query, attempts: attempts)).body)
+        let page = XMLAnswer(
+            body: try await client.send(.init(method: .GET, query: query, attemptsMax: attemptsMax)).body)
         guard page.text("IsTruncated") != nil else { throw client.notS3Failure }
         return page
     }
@@ -117,34 +120,36 @@ package struct S3Folder: Sendable {
     /// - Parameter read: Returns the given byte range of the content.
     package func upload(_ name: String, byteCount: Int, read: (Range<Int>) async throws -> [UInt8]) async throws {
         let key = address.key(of: name)
-        let created = try await client.send(
+        let createResponse = try await client.send(
             .init(method: .POST, key: key, query: [("uploads", "")], createsObject: true))
-        guard let id = XMLAnswer(body: created.body).text("UploadId") else { throw client.notS3Failure }
+        guard let uploadID = XMLAnswer(body: createResponse.body).text("UploadId") else { throw client.notS3Failure }
         do {
             let partSize = max(Self.partByteCount, byteCount / Self.partCountMax + 1)
-            var parts = ""
-            for (number, offset) in zip(1..., stride(from: 0, to: byteCount, by: partSize)) {
-                let query = [("partNumber", "\(number)"), ("uploadId", id)]
+            var partsXML = ""
+            for (partNumber, offset) in zip(1..., stride(from: 0, to: byteCount, by: partSize)) {
+                let query = [("partNumber", "\(partNumber)"), ("uploadId", uploadID)]
                 let part = try await read(offset..<min(offset + partSize, byteCount))
-                guard let tag = try await client.send(.init(method: .PUT, key: key, query: query, body: part)).entityTag
+                guard
+                    let entityTag = try await client.send(.init(method: .PUT, key: key, query: query, body: part))
+                        .entityTag
                 else { throw client.notS3Failure }
-                parts += "<Part><PartNumber>\(number)</PartNumber><ETag>\(tag)</ETag></Part>"
+                partsXML += "<Part><PartNumber>\(partNumber)</PartNumber><ETag>\(entityTag)</ETag></Part>"
             }
-            try await complete(id, of: name, parts: parts)
+            try await completeUpload(uploadID, of: name, partsXML: partsXML)
         } catch {
-            try? await abort(id, of: key, attempts: 1)
+            try? await abortUpload(uploadID, of: key, attemptsMax: 1)
             throw error
         }
     }
 
-    private func complete(_ id: String, of name: String, parts: String) async throws {
-        let list =
-            #"<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">"# + parts
+    private func completeUpload(_ uploadID: String, of name: String, partsXML: String) async throws {
+        let bodyXML =
+            #"<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">"# + partsXML
             + "</CompleteMultipartUpload>"
         let request = S3Client.Request(
-            method: .POST, key: address.key(of: name), query: [("uploadId", id)],
+            method: .POST, key: address.key(of: name), query: [("uploadId", uploadID)],
             headers: [("content-type", "application/xml")],
-            body: Array(list.utf8))
+            body: Array(bodyXML.utf8))
         do { _ = try await client.send(request) } catch let failure as ClientFailure
             where failure.code == "NoSuchUpload"
         {
@@ -162,13 +167,14 @@ package struct S3Folder: Sendable {
         let ids = page.texts("UploadId")
         guard keys.count == ids.count else { throw client.notS3Failure }
         for (key, id) in zip(keys, ids) where name(of: key).map(isAbandoned) == true {
-            try await abort(id, of: key, attempts: 3)
+            try await abortUpload(id, of: key, attemptsMax: 3)
         }
     }
 
-    private func abort(_ id: String, of key: String, attempts: Int) async throws {
+    private func abortUpload(_ uploadID: String, of key: String, attemptsMax: Int) async throws {
         do {
-            _ = try await client.send(.init(method: .DELETE, key: key, query: [("uploadId", id)], attempts: attempts))
+            _ = try await client.send(
+                .init(method: .DELETE, key: key, query: [("uploadId", uploadID)], attemptsMax: attemptsMax))
         } catch {
             guard (error as? ClientFailure)?.code == "NoSuchUpload" else { throw error }
         }

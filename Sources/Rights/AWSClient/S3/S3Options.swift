@@ -52,9 +52,9 @@ package struct S3Options: ParsableArguments {
     }
 
     /// Builds the settings from these flags, falling back to environment variables.
-    package func read() throws(CommandFailure) -> S3Settings {
+    package func makeSettings() throws(CommandFailure) -> S3Settings {
         var flags: [String: String] = [:]
         for (name, flag) in Self.settings { flags[name] = self[keyPath: flag] }
-        return try S3Settings(SettingsSource(flags: flags, variable: EnvironmentVariables.text))
+        return try S3Settings(SettingsSource(flags: flags, environmentValue: EnvironmentVariables.text))
     }
 }

@@ -24,7 +24,7 @@ package struct S3Settings: Sendable {
 
     /// Checks that the CA file and the credentials file are readable and valid.
     package func checkFiles() throws(CommandFailure) {
-        if let file = tls.authorities { _ = try TextFile.readPEM(file) }
+        if let file = tls.caPath { _ = try TextFile.readPEM(file) }
         do throws(ClientFailure) { _ = try credentialSettings.identity.userCredentials() } catch {
             throw CommandFailure(description: error.description)
         }
@@ -32,9 +32,9 @@ package struct S3Settings: Sendable {
 
     /// - Parameter variable: Looks up the `AWS_…` environment variables.
     init(_ source: SettingsSource, variable: (String) -> String?) throws(CommandFailure) {
-        let base = try source.read("s3-endpoint-url", Self.endpointWithPath)
-        let endpoint = base?.endpoint
-        basePath = base?.path ?? ""
+        let endpointSetting = try source.read("s3-endpoint-url", Self.parseEndpointWithPath)
+        let endpoint = endpointSetting?.endpoint
+        basePath = endpointSetting?.path ?? ""
         isVirtualHosted = try source.read("s3-addressing-style") { text throws(InvalidValue) in
             guard ["path", "virtual"].contains(text) else { throw InvalidValue("is neither path nor virtual") }
             let isIPAddress =
@@ -51,7 +51,7 @@ package struct S3Settings: Sendable {
         // sent to the store.
         let isForOtherServer =
             variable("AWS_ENDPOINT_URL").map {
-                endpoint == nil || (try? Self.endpointWithPath($0))?.endpoint != endpoint
+                endpoint == nil || (try? Self.parseEndpointWithPath($0))?.endpoint != endpoint
             } ?? false
         func awsVariable(_ name: String) -> RawSetting? {
             isForOtherServer ? nil : variable(name).map { RawSetting(text: $0, origin: name) }
@@ -59,19 +59,19 @@ package struct S3Settings: Sendable {
 
         let region =
             try (source.rawSetting("s3-region") ?? awsVariable("AWS_REGION") ?? awsVariable("AWS_DEFAULT_REGION"))?
-            .parse(Self.region) ?? "us-east-1"
-        let authorities = try source.read("s3-ca-file", SettingParser.file)
-        let keyFile = try source.read("s3-credentials-file", SettingParser.file)
-        let tokenFile = try source.read("s3-web-identity-token-file", SettingParser.file)
+            .parse(Self.parseRegion) ?? "us-east-1"
+        let caFile = try source.read("s3-ca-file", SettingParser.outputFile)
+        let credentialsFile = try source.read("s3-credentials-file", SettingParser.outputFile)
+        let tokenFile = try source.read("s3-web-identity-token-file", SettingParser.outputFile)
         var role = source.rawSetting("s3-role-arn")
         let identity: ClientIdentity
-        switch (keyFile, tokenFile) {
+        switch (credentialsFile, tokenFile) {
         case (_?, _?):
             throw CommandFailure(
                 description: "s3-credentials-file and s3-web-identity-token-file exclude each other; give one of them")
         case (let file?, nil): identity = .profile("default", file: file)
         case (nil, let file?): identity = .webIdentity(tokenFile: file)
-        case (nil, nil) where awsVariable("AWS_ACCESS_KEY_ID") != nil: identity = .variables
+        case (nil, nil) where awsVariable("AWS_ACCESS_KEY_ID") != nil: identity = .environmentVariables
         case (nil, nil):
             guard let file = awsVariable("AWS_WEB_IDENTITY_TOKEN_FILE") else {
                 throw CommandFailure(
@@ -87,16 +87,16 @@ package struct S3Settings: Sendable {
         if role == nil, case .webIdentity(let file) = identity {
             throw CommandFailure(description: "no role for the token in '\(file)': give s3-role-arn")
         }
-        let sts = try source.read("s3-sts-endpoint-url", Self.endpoint)
+        let stsEndpoint = try source.read("s3-sts-endpoint-url", Self.parseEndpoint)
         let awsSTS = try Self.endpoint(of: "sts", in: region)
-        var signIn = ClientSettings(
-            endpoint: sts ?? endpoint ?? awsSTS, region: region, authoritiesFile: authorities, identity: identity)
-        signIn.roleARN = try role?.parse(ClientSettings.roleARN)
+        var credentialSettings = ClientSettings(
+            endpoint: stsEndpoint ?? endpoint ?? awsSTS, region: region, caFile: caFile, identity: identity)
+        credentialSettings.roleARN = try role?.parse(ClientSettings.parseRoleARN)
         awsEndpoint = try Self.endpoint(of: "s3", in: region)
         self.endpoint = endpoint
         self.region = region
-        self.credentialSettings = signIn
-        tls = ClientTLS(authorities: authorities, advice: "name the store's certificate authority in s3-ca-file")
+        self.credentialSettings = credentialSettings
+        tls = ClientTLS(caPath: caFile, unknownCAAdvice: "name the store's certificate authority in s3-ca-file")
     }
 
     /// Returns a bucket's endpoint and path prefix. By default, AWS buckets use virtual-hosted style if a certificate
@@ -118,17 +118,17 @@ package struct S3Settings: Sendable {
             }
             return text
         }
-        let key = try source.read("s3-kms-key-id") { text throws(InvalidValue) in
+        let kmsKeyID = try source.read("s3-kms-key-id") { text throws(InvalidValue) in
             guard !text.isEmpty, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
                 throw InvalidValue("is not the id or ARN of a key")
             }
             guard algorithm != "AES256" else { throw InvalidValue("does not go with s3-server-side-encryption AES256") }
             return text
         }
-        guard let key else { return algorithm.map { [("x-amz-server-side-encryption", $0)] } ?? [] }
+        guard let kmsKeyID else { return algorithm.map { [("x-amz-server-side-encryption", $0)] } ?? [] }
         return [
             ("x-amz-server-side-encryption", algorithm ?? "aws:kms"),
-            ("x-amz-server-side-encryption-aws-kms-key-id", key),
+            ("x-amz-server-side-encryption-aws-kms-key-id", kmsKeyID),
         ]
     }
 
@@ -136,25 +136,27 @@ package struct S3Settings: Sendable {
         let domain =
             region.hasPrefix("cn-") ? "amazonaws.com.cn" : region.hasPrefix("eusc-") ? "amazonaws.eu" : "amazonaws.com"
         return try RawSetting(text: region, origin: "s3-region").parse { _ throws(InvalidValue) in
-            try endpoint("https://\(service).\(region).\(domain)")
+            try parseEndpoint("https://\(service).\(region).\(domain)")
         }
     }
 
-    private static func endpoint(_ text: String) throws(InvalidValue) -> APIEndpoint {
+    private static func parseEndpoint(_ text: String) throws(InvalidValue) -> APIEndpoint {
         guard let endpoint = try? APIEndpoint.parse(text) else {
             throw InvalidValue("is not an address like https://s3.example.org:9000; it needs https, and takes no path")
         }
         return endpoint
     }
 
-    private static func endpointWithPath(_ text: String) throws(InvalidValue) -> (endpoint: APIEndpoint, path: String) {
+    private static func parseEndpointWithPath(_ text: String) throws(InvalidValue) -> (
+        endpoint: APIEndpoint, path: String
+    ) {
         let parts = text.trimmed.split(separator: "/", omittingEmptySubsequences: false)
         let segments = parts.dropFirst(3).filter { !$0.isEmpty }
-        let isPlain = { (character: Character) in
+        let isUnreserved = { (character: Character) in
             character.isASCII && (character.isLetter || character.isNumber || "-._~".contains(character))
         }
         guard let endpoint = try? APIEndpoint.parse(parts.prefix(3).joined(separator: "/")),
-            segments.allSatisfy({ $0.allSatisfy(isPlain) && $0 != "." && $0 != ".." })
+            segments.allSatisfy({ $0.allSatisfy(isUnreserved) && $0 != "." && $0 != ".." })
         else {
             throw InvalidValue(
                 "is not an address like https://s3.example.org:9000 or https://example.org/storage/s3; it needs https")
@@ -163,7 +165,7 @@ package struct S3Settings: Sendable {
     }
 
     /// Validates a region name, which becomes part of a host name.
-    private static func region(_ text: String) throws(InvalidValue) -> String {
+    private static func parseRegion(_ text: String) throws(InvalidValue) -> String {
         guard !text.isEmpty, text.lowercased().allSatisfy(isDNSLabelCharacter) else {
             throw InvalidValue("is not the name of a region, like eu-central-1")
         }

@@ -22,36 +22,37 @@ private struct NameCompletion: Sendable {
     var kind: CompletionKind {
         // In zsh, ArgumentParser truncates the prefix of a word that starts with a quote, so use the whole word.
         .custom { words, wordIndex, _ async in
-            let typed = words.indices.contains(wordIndex) ? words[wordIndex] : ""
+            let currentWord = words.indices.contains(wordIndex) ? words[wordIndex] : ""
             let watchdog = Task {
                 try await Task.sleep(for: Self.timeout)
                 _exit(0)
             }
             defer { watchdog.cancel() }
-            return (try? await completions(for: String(typed.filter { !"'\"\\".contains($0) }), in: words)) ?? []
+            return (try? await completions(for: String(currentWord.filter { !"'\"\\".contains($0) }), in: words)) ?? []
         }
     }
 
-    private func completions(for typed: String, in words: [String]) async throws -> [String] {
-        var variable = ""
+    private func completions(for currentWord: String, in words: [String]) async throws -> [String] {
+        var assignmentPrefix = ""
         if isAssignment {
-            guard let equals = typed.firstIndex(of: "=") else { return [] }
-            variable = String(typed[...equals])
+            guard let equals = currentWord.firstIndex(of: "=") else { return [] }
+            assignmentPrefix = String(currentWord[...equals])
         }
-        var search = SecretSearch(prefix: String(typed.dropFirst(variable.count)), includesDeleted: includesDeleted)
+        var search = SecretSearch(
+            prefix: String(currentWord.dropFirst(assignmentPrefix.count)), includesDeleted: includesDeleted)
         search.groupsByFolder = true
-        var client = try FailoverClient(try IdentityOptions.parse(Self.identityFlags(in: words)).source())
-        var found = try await client.search(search, pagesMax: Self.pagesMax)
+        var client = try FailoverClient(try IdentityOptions.parse(Self.identityFlags(in: words)).settingsSource())
+        var results = try await client.search(search, pagesMax: Self.pagesMax)
         // The shell appends a space after a single completion, so replace a lone folder with its contents.
-        while found.secrets.isEmpty, found.folders.count == 1, found.folders[0].count > search.prefix.count {
-            search.prefix = found.folders[0]
-            found = try await client.search(search, pagesMax: Self.pagesMax)
+        while results.secrets.isEmpty, results.folders.count == 1, results.folders[0].count > search.prefix.count {
+            search.prefix = results.folders[0]
+            results = try await client.search(search, pagesMax: Self.pagesMax)
         }
         // The shell inserts the completions' common prefix, which must not exclude names that a truncated search left
         // out.
-        let candidates = found.folders + found.names + (found.isComplete ? [] : [search.prefix])
+        let candidates = results.folders + results.names + (results.isComplete ? [] : [search.prefix])
         // Bash expands completions, so drop any with special characters.
-        return candidates.map { variable + $0 }.filter(\.hasOnlySecretNameCharacters)
+        return candidates.map { assignmentPrefix + $0 }.filter(\.hasOnlySecretNameCharacters)
     }
 
     /// Extracts the flags that select the cluster and the credentials from a command line.

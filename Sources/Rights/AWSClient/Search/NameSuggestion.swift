@@ -22,9 +22,9 @@ extension FailoverClient {
     /// Returns all names if they fit on one page. Otherwise adds the names that contain either half of `name`, since a
     /// single typo leaves one half intact.
     private mutating func candidates(for name: String) async throws(ClientFailure) -> Set<String> {
-        let first = try await search(SecretSearch(), pagesMax: 1)
-        var names = Set(first.names)
-        guard !first.isComplete else { return names }
+        let firstPage = try await search(SecretSearch(), pagesMax: 1)
+        var names = Set(firstPage.names)
+        guard !firstPage.isComplete else { return names }
         // The character in the middle is in neither half, because it may have been swapped with a neighbour.
         for half in [name.prefix(name.count / 2), name.dropFirst(name.count / 2 + 1)] where !half.isEmpty {
             names.formUnion(try await search(SecretSearch(text: String(half)), pagesMax: Self.pagesPerHalfMax).names)

@@ -67,44 +67,44 @@ extension FailoverClient {
                 of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
         } catch {
             guard error.code == "UnknownOperationException" else { throw error }
-            var found = try await fetchPages(
+            var results = try await fetchPages(
                 of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
-            found.secrets.removeAll { !search.matches($0) }
-            return found
+            results.secrets.removeAll { !search.matches($0) }
+            return results
         }
     }
 
     private mutating func fetchPages(
         of operation: String, _ service: String, _ search: SecretSearch, pagesMax: Int,
-        _ write: (inout JSONWriter) -> Void
+        _ writeRequest: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretSearch.Results {
-        var found = SecretSearch.Results()
+        var results = SecretSearch.Results()
         var token: String?
         for _ in 0..<pagesMax {
-            let page = try await page(of: operation, service) { json in
-                write(&json)
+            let page = try await fetchPage(of: operation, service) { json in
+                writeRequest(&json)
                 json.member("IncludePlannedDeletion", search.includesDeleted)
-                json.member("NextToken", ifAny: token)
+                json.member("NextToken", ifPresent: token)
             }
-            found.secrets += page.list("SecretList")
-            found.folders += page.list("Folders").compactMap { $0["Name"]?.text }
+            results.secrets += page.list("SecretList")
+            results.folders += page.list("Folders").compactMap { $0["Name"]?.text }
             token = page["NextToken"]?.text
-            found.isComplete = token == nil
-            if found.isComplete { break }
+            results.isComplete = token == nil
+            if results.isComplete { break }
         }
-        return found
+        return results
     }
 
     /// Fetches one page, retrying for up to three seconds while the cluster throttles.
-    mutating func page(
-        of operation: String, _ service: String, _ write: (inout JSONWriter) -> Void
+    mutating func fetchPage(
+        of operation: String, _ service: String, _ writeRequest: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> JSONValue {
-        var answer = try await call(operation, of: service, write)
+        var answer = try await call(operation, of: service, writeRequest)
         for milliseconds in [200, 400, 800, 1_600] where answer.isThrottled {
             try? await Task.sleep(for: .milliseconds(milliseconds))
-            answer = try await call(operation, of: service, write)
+            answer = try await call(operation, of: service, writeRequest)
         }
-        return try answer.accepted()
+        return try answer.successBody()
     }
 }
 

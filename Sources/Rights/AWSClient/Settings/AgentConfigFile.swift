@@ -18,24 +18,28 @@ package struct AgentConfigFile: Sendable {
     init(_ text: String, path: String) throws(CommandFailure) {
         self.path = path
         let root = try YAMLReader.read(text, path: path)
-        let known = ClientSettingsSource.awsSettingNames + ClientSettingsSource.agentSettingNames
-        guard let root, let members = try members(root, "'\(path)'", known: known, lists: ["secrets", "templates"])
+        let knownNames = ClientSettingsSource.awsSettingNames + ClientSettingsSource.agentSettingNames
+        guard let root,
+            let members = try scalarMembers(
+                root, "'\(path)'", knownNames: knownNames, listNames: ["secrets", "templates"])
         else { return }
         values = members
-        for entry in try entries("secret", in: root, known: Self.secretMembers) { secrets.append(try entry.secret()) }
-        for entry in try entries("template", in: root, known: Self.templateMembers) {
+        for entry in try entries("secret", in: root, knownNames: Self.secretMembers) {
+            secrets.append(try entry.secret())
+        }
+        for entry in try entries("template", in: root, knownNames: Self.templateMembers) {
             templates.append(try entry.template())
         }
     }
 
     package var isEmpty: Bool { values.isEmpty && secrets.isEmpty && templates.isEmpty }
 
-    func given(_ name: String) -> RawSetting? {
+    func rawSetting(_ name: String) -> RawSetting? {
         values[name].map { RawSetting(text: $0, origin: "\(name) in '\(path)'") }
     }
 
     /// Reads the list whose key is the plural of `kind`.
-    private func entries(_ kind: String, in root: YAMLValue, known: [String]) throws(CommandFailure)
+    private func entries(_ kind: String, in root: YAMLValue, knownNames: [String]) throws(CommandFailure)
         -> [OutputFileEntry]
     {
         guard let list = root["\(kind)s"], !list.isNull else { return [] }
@@ -44,12 +48,13 @@ package struct AgentConfigFile: Sendable {
         }
         return try items.enumerated().map { index, item throws(CommandFailure) in
             let origin = "\(kind) \(index + 1) in '\(path)'"
-            return OutputFileEntry(members: try members(item, origin, known: known) ?? [:], origin: origin)
+            return OutputFileEntry(
+                members: try scalarMembers(item, origin, knownNames: knownNames) ?? [:], origin: origin)
         }
     }
 
     /// Returns a mapping's scalars, omitting empty and null ones. Returns nil if the node itself is null.
-    private func members(_ node: YAMLValue, _ origin: String, known: [String], lists: [String] = [])
+    private func scalarMembers(_ node: YAMLValue, _ origin: String, knownNames: [String], listNames: [String] = [])
         throws(CommandFailure) -> [String: String]?
     {
         if node.isNull { return nil }
@@ -59,11 +64,11 @@ package struct AgentConfigFile: Sendable {
         var members: [String: String] = [:]
         for (key, value) in mapping {
             let name = key.text ?? "?"
-            if lists.contains(name) { continue }
-            guard known.contains(name) else {
+            if listNames.contains(name) { continue }
+            guard knownNames.contains(name) else {
                 throw CommandFailure(
                     description:
-                        "\(origin) has the unknown name '\(name)'; known are \((known + lists).joined(separator: ", "))"
+                        "\(origin) has the unknown name '\(name)'; known are \((knownNames + listNames).joined(separator: ", "))"
                 )
             }
             guard !value.isNull else { continue }
@@ -86,7 +91,7 @@ private struct OutputFileEntry {
     let origin: String
 
     func secret() throws(CommandFailure) -> SecretFileSpec {
-        guard let name = given("name"), let path = given("path") else {
+        guard let name = rawSetting("name"), let path = rawSetting("path") else {
             throw CommandFailure(description: "\(origin) needs a name and a path")
         }
         var reference = try name.parse(ValueReference.parse)
@@ -98,23 +103,23 @@ private struct OutputFileEntry {
             reference[keyPath: field] = text
         }
         return SecretFileSpec(
-            reference: reference, path: try path.parse(SettingParser.file), mode: try mode(), owner: try owner())
+            reference: reference, path: try path.parse(SettingParser.outputFile), mode: try mode(), owner: try owner())
     }
 
     func template() throws(CommandFailure) -> TemplateFileSpec {
-        guard let template = given("template"), let path = given("path") else {
+        guard let template = rawSetting("template"), let path = rawSetting("path") else {
             throw CommandFailure(description: "\(origin) needs a template and a path")
         }
         return TemplateFileSpec(
-            template: try template.parse(SettingParser.file), path: try path.parse(SettingParser.file),
+            template: try template.parse(SettingParser.outputFile), path: try path.parse(SettingParser.outputFile),
             mode: try mode(), owner: try owner())
     }
 
-    private func given(_ name: String) -> RawSetting? {
+    private func rawSetting(_ name: String) -> RawSetting? {
         members[name].map { RawSetting(text: $0, origin: "\(name) of \(origin)") }
     }
     private func mode() throws(CommandFailure) -> mode_t {
-        try given("mode")?.parse(SecretFileSpec.mode) ?? SecretFileSpec.modeDefault
+        try rawSetting("mode")?.parse(SecretFileSpec.parseMode) ?? SecretFileSpec.modeDefault
     }
-    private func owner() throws(CommandFailure) -> FileOwner? { try given("owner")?.parse(FileOwner.read) }
+    private func owner() throws(CommandFailure) -> FileOwner? { try rawSetting("owner")?.parse(FileOwner.parse) }
 }

@@ -24,9 +24,9 @@ package struct ClientSettingsSource {
     package var file: AgentConfigFile?
     /// The login profile. Set only if the client has no other credentials, since a profile with an access key says
     /// nothing about the cluster.
-    package var login: LoginProfile?
-    /// Set by ``withExternalCredentials()``. If set, `login` supplies only settings, not credentials.
-    var external: ExternalCredentials?
+    package var loginProfile: LoginProfile?
+    /// Set by ``withExternalCredentials()``. If set, `loginProfile` supplies only settings, not credentials.
+    var externalCredentials: ExternalCredentials?
 
     package init(
         flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil },
@@ -37,27 +37,28 @@ package struct ClientSettingsSource {
         self.file = file
         guard case .profile? = try? ClientIdentity(self), let profile = try? LoginProfile(self) else { return }
         // Before the first sign-in, use the profile only if it is the sole source of an endpoint.
-        let isForSignIn = profile.cache != nil || (profile["endpoint_url"] != nil && given("endpoint-url") == nil)
-        if isForSignIn, profile.conflict == nil { login = profile }
+        let usesLoginProfile =
+            profile.cache != nil || (profile["endpoint_url"] != nil && rawSetting("endpoint-url") == nil)
+        if usesLoginProfile, profile.conflictingCredentials == nil { loginProfile = profile }
     }
 
-    func given(_ name: String, in layer: Layer) -> RawSetting? {
+    func rawSetting(_ name: String, in layer: Layer) -> RawSetting? {
         switch layer {
         case .flag: flags[name].map { RawSetting(text: $0, origin: "--\(name)") }
         case .variable:
-            Self.variables(of: name).lazy.compactMap { variable in
+            Self.variableNames(of: name).lazy.compactMap { variable in
                 self.variable(variable).map { RawSetting(text: $0, origin: variable) }
             }.first
-        case .file: file?.given(name)
+        case .file: file?.rawSetting(name)
         }
     }
 
-    package func given(_ name: String) -> RawSetting? {
-        Layer.allCases.lazy.compactMap { given(name, in: $0) }.first ?? login?.rawSetting(name)
+    package func rawSetting(_ name: String) -> RawSetting? {
+        Layer.allCases.lazy.compactMap { rawSetting(name, in: $0) }.first ?? loginProfile?.rawSetting(name)
     }
 
     func credentialsFile() throws(CommandFailure) -> String {
-        try expandingHome(given("shared-credentials-file")?.text ?? "~/.aws/credentials")
+        try expandingHome(rawSetting("shared-credentials-file")?.text ?? "~/.aws/credentials")
     }
 
     func expandingHome(_ path: String) throws(CommandFailure) -> String {
@@ -72,8 +73,8 @@ package struct ClientSettingsSource {
     package func read<Value>(_ name: String, _ reader: (String) throws(InvalidValue) -> Value) throws(CommandFailure)
         -> Value?
     {
-        guard let given = given(name) else { return nil }
-        return try given.parse(reader)
+        guard let setting = rawSetting(name) else { return nil }
+        return try setting.parse(reader)
     }
 
     /// Parses a required setting.
@@ -83,14 +84,14 @@ package struct ClientSettingsSource {
         throws(CommandFailure) -> Value
     {
         if let value = try read(name, reader) { return value }
-        throw missing(
-            what, advice: "give --\(name), or \(Self.variables(of: name)[0]), or \(name) in the configuration file")
+        throw missingSettingError(
+            what, advice: "give --\(name), or \(Self.variableNames(of: name)[0]), or \(name) in the configuration file")
     }
 
     /// Parses `endpoint-url` as a comma-separated list, for clients that accept several nodes.
     package func endpoints() throws(CommandFailure) -> [APIEndpoint] {
         var endpoints: [APIEndpoint] = []
-        for item in given("endpoint-url")?.items ?? [] { endpoints.append(try item.parse(APIEndpoint.parse)) }
+        for item in rawSetting("endpoint-url")?.items ?? [] { endpoints.append(try item.parse(APIEndpoint.parse)) }
         return endpoints
     }
 
@@ -102,14 +103,14 @@ package struct ClientSettingsSource {
     }
 
     /// Builds the error for a missing setting. If the configuration file is empty, reports that as the likelier cause.
-    package func missing(_ what: String, advice: String) -> CommandFailure {
+    package func missingSettingError(_ what: String, advice: String) -> CommandFailure {
         guard let file, file.isEmpty else { return CommandFailure(description: "no \(what): \(advice)") }
         return CommandFailure(
             description:
                 "the configuration file '\(file.path)' is empty, so there is no \(what); write the settings into it")
     }
 
-    static func variables(of name: String) -> [String] {
+    static func variableNames(of name: String) -> [String] {
         guard awsSettingNames.contains(name) else { return [EnvironmentVariables.name(of: "agent-\(name)")] }
         let variable = "AWS_" + name.uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
         return name == "region" ? [variable, "AWS_DEFAULT_REGION"] : [variable]
@@ -117,7 +118,8 @@ package struct ClientSettingsSource {
 
     /// Returns the names that start with `CONCLAVE_AGENT_` but match no setting; they are probably typos.
     package static func unknownVariables(among names: [String]) -> [String] {
-        let known = (agentSettingNames + ["config"]).flatMap(variables)
-        return names.filter { $0.hasPrefix(EnvironmentVariables.name(of: "agent-")) && !known.contains($0) }.sorted()
+        let knownVariables = (agentSettingNames + ["config"]).flatMap(variableNames)
+        return names.filter { $0.hasPrefix(EnvironmentVariables.name(of: "agent-")) && !knownVariables.contains($0) }
+            .sorted()
     }
 }

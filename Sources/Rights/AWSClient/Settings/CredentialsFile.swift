@@ -15,7 +15,7 @@ enum CredentialsFile {
 
     private static func read(_ text: UnsafeRawBufferPointer, section: String) -> AccessCredentials? {
         var isInSection = false
-        var id: String?
+        var accessKeyID: String?
         var secret: SecretBytes?
         var token: String?
         for line in text.split(whereSeparator: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }) {
@@ -31,14 +31,14 @@ enum CredentialsFile {
             let value = trimmed(line[line.index(after: equalsIndex)...])
             guard !value.isEmpty else { continue }
             switch String(decoding: trimmed(line[..<equalsIndex]), as: UTF8.self).lowercased() {
-            case "aws_access_key_id": id = String(decoding: value, as: UTF8.self)
+            case "aws_access_key_id": accessKeyID = String(decoding: value, as: UTF8.self)
             case "aws_secret_access_key": secret = SecretBytes(copying: UnsafeRawBufferPointer(rebasing: value))
             case "aws_session_token": token = String(decoding: value, as: UTF8.self)
             default: break
             }
         }
-        guard let id, let secret, id.isVisibleASCII, token?.isVisibleASCII ?? true else { return nil }
-        return AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token)
+        guard let accessKeyID, let secret, accessKeyID.isVisibleASCII, token?.isVisibleASCII ?? true else { return nil }
+        return AccessCredentials(accessKeyID: accessKeyID, secret: secret, sessionToken: token)
     }
 
     /// Strips a comment. `#` or `;` starts one at the start of a line or after whitespace; access keys contain no

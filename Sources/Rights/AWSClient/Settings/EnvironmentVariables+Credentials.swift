@@ -13,14 +13,14 @@ extension EnvironmentVariables {
 }
 
 extension ClientIdentity {
-    /// The variables that locate this identity's files. With another identity they may be set to keep SDKs away from
-    /// `~/.aws`.
+    /// The environment variables that locate this identity's files. Variables for other kinds of identity are left out,
+    /// since they may be set only to keep SDKs away from `~/.aws`.
     package var fileVariables: Set<String> {
         switch self {
         case .profile: ["AWS_SHARED_CREDENTIALS_FILE"]
         case .login: ["AWS_CONFIG_FILE", "AWS_LOGIN_CACHE_DIRECTORY"]
         case .external(.process(let process)): [process.fileVariable]
-        case .variables, .webIdentity, .external(.container): []
+        case .environmentVariables, .webIdentity, .external(.container): []
         }
     }
 }

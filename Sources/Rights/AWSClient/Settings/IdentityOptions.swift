@@ -45,12 +45,14 @@ package struct IdentityOptions: ParsableArguments {
     }
 
     /// One of these flags that was set on the command line, with its dashes; nil if none was.
-    package var givenFlag: String? {
+    package var firstSetFlag: String? {
         (ClientSettingsSource.awsSettingNames.first { flagValues[$0] ?? nil != nil } ?? config.map { _ in "config" })
             .map { "--\($0)" }
     }
 
-    package func source(extraFlags flags: [String: String?] = [:]) throws(CommandFailure) -> ClientSettingsSource {
+    package func settingsSource(extraFlags flags: [String: String?] = [:]) throws(CommandFailure)
+        -> ClientSettingsSource
+    {
         let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "agent-config"))
         return ClientSettingsSource(
             flags: flagValues.merging(flags) { own, _ in own }.compactMapValues { $0 },

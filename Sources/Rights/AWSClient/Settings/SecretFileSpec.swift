@@ -13,7 +13,7 @@ package struct SecretFileSpec: Equatable, Sendable {
     package var owner: FileOwner?
 
     /// Parses `NAME=PATH`, where NAME is any secret reference.
-    package static func read(_ text: String) throws(InvalidValue) -> SecretFileSpec {
+    package static func parse(_ text: String) throws(InvalidValue) -> SecretFileSpec {
         let (name, path) = try split(text, form: "NAME=PATH, like prod/db=/run/app/db")
         return SecretFileSpec(reference: try ValueReference.parse(name), path: path)
     }
@@ -25,14 +25,16 @@ package struct SecretFileSpec: Equatable, Sendable {
         else {
             throw InvalidValue("is not \(form)")
         }
-        return (String(text[..<equalsIndex]), try SettingParser.file(String(text[text.index(after: equalsIndex)...])))
+        return (
+            String(text[..<equalsIndex]), try SettingParser.outputFile(String(text[text.index(after: equalsIndex)...]))
+        )
     }
 
     /// Parses a file mode in octal, as chmod(1) does.
     ///
     /// YAML 1.1 libraries rewrite an unquoted 0640 as 416, so digits without a leading zero are accepted only if they
     /// form a typical mode.
-    package static func mode(_ text: String) throws(InvalidValue) -> mode_t {
+    package static func parseMode(_ text: String) throws(InvalidValue) -> mode_t {
         let mode = mode_t(text, radix: 8).flatMap { $0 <= 0o777 && $0 & 0o400 != 0 ? $0 : nil }
         if !text.hasPrefix("0"), mode.map(isTypicalMode) != true, let decimal = mode_t(text),
             (0o400...0o777).contains(decimal)
@@ -71,7 +73,7 @@ package struct TemplateFileSpec: Equatable, Sendable {
     package var owner: FileOwner?
 
     /// Parses `TEMPLATE=PATH`.
-    package static func read(_ text: String) throws(InvalidValue) -> TemplateFileSpec {
+    package static func parse(_ text: String) throws(InvalidValue) -> TemplateFileSpec {
         let (template, path) = try SecretFileSpec.split(
             text, form: "TEMPLATE=PATH, like /etc/app/app.yaml.template=/run/app/app.yaml")
         return TemplateFileSpec(template: template, path: path)
@@ -85,7 +87,7 @@ package struct FileOwner: Hashable, Sendable {
     package var group: gid_t?
 
     /// Parses `USER` or `USER:GROUP`, each a name or a number.
-    package static func read(_ text: String) throws(InvalidValue) -> FileOwner {
+    package static func parse(_ text: String) throws(InvalidValue) -> FileOwner {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard (1...2).contains(parts.count), let user = uid_t(parts[0]) ?? getpwnam(parts[0])?.pointee.pw_uid else {
             throw InvalidValue("names no user of this machine")

@@ -3,20 +3,19 @@ internal import JSON
 /// The secrets and parameters that a client watches.
 package struct WatchTargets: Sendable {
     /// Secret names or ARNs, as GetSecretValue accepts them.
-    let names: [String]
+    let secretIDs: [String]
     let prefixes: [String]
-    let parameters: [String]
-    /// Parameter paths.
-    let paths: [String]
+    let parameterNames: [String]
+    let parameterPaths: [String]
 
-    package init(_ references: [ValueReference], prefixes: [String] = [], paths: [String] = []) {
+    package init(_ references: [ValueReference], prefixes: [String] = [], parameterPaths: [String] = []) {
         func ids(of kind: ValueReference.Kind) -> [String] {
             Set(references.filter { $0.source.kind == kind }.map(\.source.id)).sorted()
         }
-        names = ids(of: .secret)
-        parameters = ids(of: .parameter)
+        secretIDs = ids(of: .secret)
+        parameterNames = ids(of: .parameter)
         self.prefixes = Set(prefixes).sorted()
-        self.paths = Set(paths).sorted()
+        self.parameterPaths = Set(parameterPaths).sorted()
     }
 }
 
@@ -35,13 +34,13 @@ package struct SecretChange: Sendable {
 
     /// - Parameter entry: An element of `Changes` or `ParameterChanges` in a WatchSecrets response.
     init?(_ entry: JSONValue, of kind: ValueReference.Kind) {
-        func number(_ version: JSONValue?) -> String? { version?.integer(in: 1...Int.max).map { String($0) } }
+        func versionNumber(_ version: JSONValue?) -> String? { version?.integer(in: 1...Int.max).map { String($0) } }
         guard let name = entry["Name"]?.text, let arn = entry["ARN"]?.text else { return nil }
         self.kind = kind
         self.name = name
         self.arn = arn
         time = entry.time("ChangedDate")
-        versionID = kind == .secret ? entry["VersionId"]?.text : number(entry["Version"])
+        versionID = kind == .secret ? entry["VersionId"]?.text : versionNumber(entry["Version"])
         isDeleted = if case .bool(true)? = entry["Deleted"] { true } else { false }
         var labels: [String: String] = [:]
         if case .object(let versions)? = entry["VersionIdsToStages"] {
@@ -51,7 +50,7 @@ package struct SecretChange: Sendable {
             }
         }
         if case .object(let members)? = entry["Labels"] {
-            for label in members { labels[label.name] = number(label.value) }
+            for label in members { labels[label.name] = versionNumber(label.value) }
         }
         self.labels = labels
     }

@@ -15,25 +15,25 @@ package struct SecretWatcher: Sendable {
 
     private let pollInterval: Swift.Duration
     private let logger: Logger?
-    private var watch: WatchClient
-    private var retry = RetrySchedule(due: .now)
-    private var poll = RetrySchedule(due: .now)
+    private var client: WatchClient
+    private var retrySchedule = RetrySchedule(nextRunAt: .now)
+    private var pollSchedule = RetrySchedule(nextRunAt: .now)
     /// Why the last call failed.
-    private var failure: ClientFailure?
+    private var lastFailure: ClientFailure?
 
     /// - Parameter pollInterval: Applies while the cluster is too old to push changes, refuses the call, or does not
     ///   respond.
     /// - Parameter credentials: Supplies credentials that the caller renews itself. If nil, the watcher fetches its
     ///   own.
     package init(
-        _ targets: WatchTargets, settings: ClientSettings, nodes: Failover, pollInterval: Swift.Duration,
+        _ targets: WatchTargets, settings: ClientSettings, failover: Failover, pollInterval: Swift.Duration,
         logger: Logger?,
         credentials: (@Sendable () -> AccessCredentials?)? = nil
     ) {
         self.pollInterval = pollInterval
         self.logger = logger
-        watch = WatchClient(
-            targets, after: nil, settings: settings, nodes: nodes, logger: logger, credentials: credentials)
+        client = WatchClient(
+            targets, after: nil, settings: settings, failover: failover, logger: logger, credentials: credentials)
     }
 
     /// Waits for the next event. No event is repeated: a caller whose read fails retries that read itself.
@@ -41,38 +41,38 @@ package struct SecretWatcher: Sendable {
     /// - Returns: Nil when the task is cancelled.
     package mutating func next() async -> Event? {
         while !Task.isCancelled {
-            let page = retry.due <= .now ? await nextPage() : nil
+            let page = retrySchedule.nextRunAt <= .now ? await nextPage() : nil
             if Task.isCancelled { break }
             if let page, !page.changes.isEmpty, !page.mustReadAgain { return .changed(page.changes) }
-            if page?.mustReadAgain == true || poll.due <= .now {
-                let pause = failure == nil ? max(pollInterval, Self.pollIntervalWhileWatching) : pollInterval
-                poll.recordSuccess(at: .now, pause: pause, jitter: .random(in: 0...1))
+            if page?.mustReadAgain == true || pollSchedule.nextRunAt <= .now {
+                let pause = lastFailure == nil ? max(pollInterval, Self.pollIntervalWhileWatching) : pollInterval
+                pollSchedule.recordSuccess(at: .now, interval: pause, jitter: .random(in: 0...1))
                 return .readAgain
             }
             // If the task is cancelled, the loop ends.
-            if failure != nil { try? await Task.sleep(until: min(retry.due, poll.due)) }
+            if lastFailure != nil { try? await Task.sleep(until: min(retrySchedule.nextRunAt, pollSchedule.nextRunAt)) }
         }
-        await watch.close()
+        await client.close()
         return nil
     }
 
     private mutating func nextPage() async -> ChangePage? {
         do throws(ClientFailure) {
-            let page = try await watch.next()
-            if failure != nil { logger?.notice("watching for changes") }
-            failure = nil
-            retry = RetrySchedule(due: .now)
+            let page = try await client.next()
+            if lastFailure != nil { logger?.notice("watching for changes") }
+            lastFailure = nil
+            retrySchedule = RetrySchedule(nextRunAt: .now)
             return page
         } catch {
-            if !Task.isCancelled, failure == nil || failure?.code != error.code { report(error) }
-            failure = error
-            retry.recordFailure(at: .now, jitter: .random(in: 0...1))
-            poll = RetrySchedule(due: min(poll.due, .now + pollInterval))
+            if !Task.isCancelled, lastFailure == nil || lastFailure?.code != error.code { logFailure(error) }
+            lastFailure = error
+            retrySchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
+            pollSchedule = RetrySchedule(nextRunAt: min(pollSchedule.nextRunAt, .now + pollInterval))
             return nil
         }
     }
 
-    private func report(_ failure: ClientFailure) {
+    private func logFailure(_ failure: ClientFailure) {
         if failure.isUnknownOperation {
             logger?.notice("the cluster pushes changes from release 0.9.0 on; polling until then")
         } else {

@@ -8,10 +8,10 @@ internal import Telemetry
 package struct WatchClient: Sendable {
     /// Stays under a minute, after which load balancers close idle connections.
     private static let waitSeconds: Int64 = 55
-    /// Credentials must outlast the wait.
+    /// Credentials are renewed this long before they expire, so that they outlast a long poll.
     private static let renewalLeadSeconds = waitSeconds + 60
     /// A page of changes with all their labels can exceed the usual limit.
-    private static let answerByteCountMax = 16 << 20
+    private static let responseByteCountMax = 16 << 20
     /// Minimum interval between two long polls that return no changes.
     private static let emptyPollInterval = Swift.Duration.milliseconds(500)
 
@@ -19,7 +19,7 @@ package struct WatchClient: Sendable {
     private let settings: ClientSettings
     private let logger: Logger?
     private let credentialsProvider: (@Sendable () -> AccessCredentials?)?
-    private var nodes: Failover
+    private var failover: Failover
     private var cursor: String?
     private var cachedCredentials: AccessCredentials?
     private var connection: HTTPSConnection?
@@ -29,13 +29,13 @@ package struct WatchClient: Sendable {
 
     /// - Parameter credentials: Supplies credentials that the caller renews itself. If nil, the client fetches its own.
     package init(
-        _ targets: WatchTargets, after cursor: String?, settings: ClientSettings, nodes: Failover, logger: Logger?,
+        _ targets: WatchTargets, after cursor: String?, settings: ClientSettings, failover: Failover, logger: Logger?,
         credentials: (@Sendable () -> AccessCredentials?)? = nil
     ) {
         self.targets = targets
         self.cursor = cursor
         self.settings = settings
-        self.nodes = nodes
+        self.failover = failover
         self.logger = logger
         credentialsProvider = credentials
     }
@@ -45,9 +45,9 @@ package struct WatchClient: Sendable {
     /// - Throws: ``ClientFailure`` if no node answers, or the cluster refuses the call.
     package mutating func next() async throws(ClientFailure) -> ChangePage {
         let credentials = try await currentCredentials()
-        var nodes = self.nodes
-        defer { self.nodes = nodes }
-        let page = try await nodes.send(logger: logger) {
+        var failover = self.failover
+        defer { self.failover = failover }
+        let page = try await failover.send(logger: logger) {
             (endpoint: APIEndpoint) async throws(ClientFailure) -> ChangePage in
             do throws(ClientFailure) { return try await fetchPage(endpoint, as: credentials) } catch {
                 await connection?.close()
@@ -69,9 +69,9 @@ package struct WatchClient: Sendable {
         let start = ContinuousClock.now
         let answer = try await call(on: try await connect(to: endpoint), as: credentials, waitSeconds: wait)
         guard answer.status < 500, !answer.isThrottled else {
-            throw ClientFailure(busy: endpoint, refusal: answer.refusal)
+            throw ClientFailure(unavailable: endpoint, refusal: answer.refusal)
         }
-        guard let page = ChangePage(try answer.accepted()) else {
+        guard let page = ChangePage(try answer.successBody()) else {
             throw ClientFailure("the answer of \(endpoint.url) is no list of changes")
         }
         // A node that is stopping or has no leader responds early, so avoid a busy loop. On cancellation the caller's
@@ -84,24 +84,24 @@ package struct WatchClient: Sendable {
         async throws(ClientFailure)
         -> SecretsAnswer
     {
-        let deadline = ContinuousClock.now + .seconds(waitSeconds) + .nanoseconds(nodes.answerTimeout.nanoseconds)
+        let deadline = ContinuousClock.now + .seconds(waitSeconds) + .nanoseconds(failover.responseTimeout.nanoseconds)
         do {
             return try await withDeadline(deadline, orThrow: ResponseTimeoutError()) {
                 [targets, cursor, region = settings.region] in
                 try await connection.call("WatchSecrets", of: "Conclave", as: credentials, region: region) { json in
-                    if !targets.names.isEmpty {
-                        json.member("SecretIds", value: .array(targets.names.map(JSONValue.string)))
+                    if !targets.secretIDs.isEmpty {
+                        json.member("SecretIds", value: .array(targets.secretIDs.map(JSONValue.string)))
                     }
                     if !targets.prefixes.isEmpty {
                         json.member("Prefixes", value: .array(targets.prefixes.map(JSONValue.string)))
                     }
-                    if !targets.parameters.isEmpty {
-                        json.member("ParameterNames", value: .array(targets.parameters.map(JSONValue.string)))
+                    if !targets.parameterNames.isEmpty {
+                        json.member("ParameterNames", value: .array(targets.parameterNames.map(JSONValue.string)))
                     }
-                    if !targets.paths.isEmpty {
-                        json.member("ParameterPaths", value: .array(targets.paths.map(JSONValue.string)))
+                    if !targets.parameterPaths.isEmpty {
+                        json.member("ParameterPaths", value: .array(targets.parameterPaths.map(JSONValue.string)))
                     }
-                    json.member("Cursor", ifAny: cursor)
+                    json.member("Cursor", ifPresent: cursor)
                     json.member("WaitSeconds", waitSeconds)
                 }
             }
@@ -111,12 +111,12 @@ package struct WatchClient: Sendable {
     private mutating func connect(to endpoint: APIEndpoint) async throws(ClientFailure) -> HTTPSConnection {
         if let connection, connection.endpoint == endpoint, connection.isOpen { return connection }
         await connection?.close()
-        let new = try await HTTPSConnection.open(
-            endpoint, tls: ClientTLS(authorities: settings.authoritiesFile),
-            answerTimeout: .seconds(Self.waitSeconds) + nodes.answerTimeout,
-            answerByteCountMax: Self.answerByteCountMax)
-        connection = new
-        return new
+        let newConnection = try await HTTPSConnection.open(
+            endpoint, tls: ClientTLS(caPath: settings.caFile),
+            responseTimeout: .seconds(Self.waitSeconds) + failover.responseTimeout,
+            responseByteCountMax: Self.responseByteCountMax)
+        connection = newConnection
+        return newConnection
     }
 
     /// Credentials without an expiry are reread on every call, since another program may replace them in their file.
@@ -132,9 +132,9 @@ package struct WatchClient: Sendable {
         {
             return cached
         }
-        let new = try await nodes.fetchCredentials(settings, logger: logger)
-        cachedCredentials = new
-        return new
+        let newCredentials = try await failover.fetchCredentials(settings, logger: logger)
+        cachedCredentials = newCredentials
+        return newCredentials
     }
 
     package func close() async { await connection?.close() }

@@ -21,7 +21,7 @@ extension Principal {
             for text in [user.id, user.name, user.path] { bytes.write(text) }
         case .session(let session):
             bytes.write(KindTag.session.rawValue)
-            bytes.write(session.key != nil)
+            bytes.write(session.longTermKey != nil)
             session.encode(to: &bytes)
         case .anonymous: bytes.write(KindTag.anonymous.rawValue)
         }

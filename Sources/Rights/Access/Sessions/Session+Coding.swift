@@ -1,7 +1,7 @@
 internal import ByteCodec
 
-/// The encoding of a session inside its token. Only data that this server sealed is decoded, so lengths need no limits
-/// of their own.
+/// The encoding of a session inside its token. Only data that the cluster sealed is decoded, so the decoder puts no
+/// limits on lengths.
 extension Session {
     func encode(to bytes: inout [UInt8]) {
         switch source {
@@ -21,7 +21,7 @@ extension Session {
         bytes.write(issuedAt)
         bytes.write(expiresAt)
         bytes.write(optional: policy) { $0.write($1) }
-        bytes.write(list: managedPolicies) { $0.write($1) }
+        bytes.write(list: managedPolicyARNs) { $0.write($1) }
         bytes.write(list: tags) {
             $0.write($1.key)
             $0.write($1.value)
@@ -34,20 +34,20 @@ extension Session {
             $0.write($1.subject)
             $0.write($1.audience)
         }
-        // Only token format 2 includes the key.
-        if let key {
-            bytes.write(key.id)
-            bytes.write(key.account)
+        // Only token format 2 includes the long-term key.
+        if let longTermKey {
+            bytes.write(longTermKey.id)
+            bytes.write(longTermKey.account)
         }
-        // Written from feature level 8 on, in either format. The leading zero distinguishes a sign-in from a runner
-        // claim, which starts with the length of an account ID.
+        // The sign-in is written from feature level 8 on, in either token format. Its leading zero distinguishes it
+        // from a runner claim, which starts with the length of an account ID.
         if let signIn {
             bytes.write(UInt8(0))
             bytes.write(field: signIn.id)
             bytes.write(signIn.account)
-            bytes.write(signIn.person)
+            bytes.write(signIn.personName)
             bytes.write(signIn.hasSecondFactor)
-            bytes.write(signIn.endsAt)
+            bytes.write(signIn.expiresAt)
         }
         if let runnerClaim {
             bytes.write(runnerClaim.account)
@@ -68,7 +68,7 @@ extension Session {
             }
         self.init(source, name: try reader.text(), issuedAt: try reader.number(), expiresAt: try reader.number())
         policy = try reader.optional { reader throws(DecodingFailure) in try reader.text() }
-        managedPolicies = try reader.list { reader throws(DecodingFailure) in try reader.text() }
+        managedPolicyARNs = try reader.list { reader throws(DecodingFailure) in try reader.text() }
         tags = try reader.list { reader throws(DecodingFailure) in
             SessionTag(key: try reader.text(), value: try reader.text())
         }
@@ -78,14 +78,14 @@ extension Session {
         webIdentity = try reader.optional { reader throws(DecodingFailure) in
             WebIdentity(provider: try reader.text(), subject: try reader.text(), audience: try reader.text())
         }
-        if hasKey { key = LongTermKey(id: try reader.text(), account: try reader.text()) }
+        if hasKey { longTermKey = LongTermKey(id: try reader.text(), account: try reader.text()) }
         var lookahead = reader
         if (try? lookahead.number(UInt8.self)) == 0 {
             reader = lookahead
             signIn = SignIn(
-                id: try reader.field(), account: try reader.text(), person: try reader.text(),
+                id: try reader.field(), account: try reader.text(), personName: try reader.text(),
                 hasSecondFactor: try reader.flag(),
-                endsAt: try reader.number())
+                expiresAt: try reader.number())
         }
         if !reader.isAtEnd {
             runnerClaim = RunnerClaim(

@@ -47,7 +47,9 @@ package struct Session: Hashable, Sendable {
     package struct RunnerClaim: Hashable, Sendable {
         /// The 12-digit ID of the function's account.
         package var account: String
+        /// The invocation's number.
         package var number: UInt64
+        /// A random value that distinguishes this lease from other leases on the same invocation.
         package var nonce: UInt64
 
         package init(account: String, number: UInt64, nonce: UInt64) {
@@ -64,18 +66,18 @@ package struct Session: Hashable, Sendable {
         /// cached permissions.
         package var account: String
         /// The person's name in the audit trail.
-        package var person: String
+        package var personName: String
         /// `aws:MultiFactorAuthPresent`.
         package var hasSecondFactor: Bool
         /// Expiry in seconds since 1970. No credentials derived from the sign-in outlast it.
-        package var endsAt: Int64
+        package var expiresAt: Int64
 
-        package init(id: [UInt8], account: String, person: String, hasSecondFactor: Bool, endsAt: Int64) {
+        package init(id: [UInt8], account: String, personName: String, hasSecondFactor: Bool, expiresAt: Int64) {
             self.id = id
             self.account = account
-            self.person = person
+            self.personName = personName
             self.hasSecondFactor = hasSecondFactor
-            self.endsAt = endsAt
+            self.expiresAt = expiresAt
         }
     }
 
@@ -89,7 +91,7 @@ package struct Session: Hashable, Sendable {
     /// An inline session policy that restricts the session.
     package var policy: String?
     /// ARNs of managed policies that restrict the session, together with ``policy``.
-    package var managedPolicies: [String] = []
+    package var managedPolicyARNs: [String] = []
     package var tags: [SessionTag] = []
     /// Keys of the tags that are inherited by sessions opened from this one.
     package var transitiveTagKeys: [String] = []
@@ -99,8 +101,8 @@ package struct Session: Hashable, Sendable {
     package var webIdentity: WebIdentity?
     /// The long-term key that opened this session, or the first session in its chain. The session ends with that key.
     /// Nil if there was no such key or it is unknown.
-    package var key: LongTermKey?
-    /// Set for a function's session and for sessions opened from it, which all end with this claim.
+    package var longTermKey: LongTermKey?
+    /// Set for a rotation function's session and for sessions opened from it, which all end with this lease.
     package var runnerClaim: RunnerClaim?
     /// Set for a person's session and for sessions opened from it, which all end with this sign-in.
     package var signIn: SignIn?

@@ -3,7 +3,7 @@ import Crypto
 /// A master key of ``SessionTokens``, from which each token's encryption key and secret access key are derived.
 struct SessionKey: Sendable {
     let number: UInt32
-    private let master: HMACKey
+    private let masterKey: HMACKey
     private let issuedAtMax: Int64
     private let expiresAtMax: Int64
 
@@ -12,7 +12,7 @@ struct SessionKey: Sendable {
 
     init(_ key: SessionTokens.MasterKey) {
         number = key.number
-        master = HMACKey(key.bytes)
+        masterKey = HMACKey(key.bytes)
         issuedAtMax = key.issuedAtMax
         expiresAtMax = key.expiresAtMax
     }
@@ -23,11 +23,13 @@ struct SessionKey: Sendable {
     func withTokenKey<Result, Failure: Error>(_ salt: RawSpan, _ body: (RawSpan) throws(Failure) -> Result)
         throws(Failure) -> Result
     {
-        try KBKDF.withDerivedKey(from: master, label: Self.tokenLabel.span.bytes, context: salt, body)
+        try KBKDF.withDerivedKey(from: masterKey, label: Self.tokenLabel.span.bytes, context: salt, body)
     }
 
     /// The secret access key that belongs to the token with this salt.
-    func secret(_ salt: RawSpan) -> SecretBytes {
-        KBKDF.withDerivedKey(from: master, label: Self.secretLabel.span.bytes, context: salt) { AccessKey.secret($0) }
+    func secretAccessKey(_ salt: RawSpan) -> SecretBytes {
+        KBKDF.withDerivedKey(from: masterKey, label: Self.secretLabel.span.bytes, context: salt) {
+            AccessKey.secret($0)
+        }
     }
 }

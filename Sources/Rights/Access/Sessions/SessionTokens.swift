@@ -39,14 +39,14 @@ package final class SessionTokens: Sendable {
     /// Maximum number of cached tokens. When it is exceeded, the whole cache is cleared.
     static let cachedCountMax = 4_096
 
-    private static let format: UInt8 = 1
+    private static let formatWithoutKey: UInt8 = 1
     private static let formatWithKey: UInt8 = 2
     private static let saltOffset = 5
     private static let nonceOffset = saltOffset + 16
-    private static let claimsOffset = nonceOffset + AESGCM.nonceByteCount
+    private static let payloadOffset = nonceOffset + AESGCM.nonceByteCount
 
-    private let current: SessionKey
-    private let keys: [UInt32: SessionKey]
+    private let currentKey: SessionKey
+    private let keysByNumber: [UInt32: SessionKey]
     private let partition: String
     /// Additional authenticated data that binds each token to its purpose, cluster and region. It is not stored in the
     /// token.
@@ -56,17 +56,18 @@ package final class SessionTokens: Sendable {
     private let cache = SharedCache<String, (token: String, key: AccessKey)>(countMax: cachedCountMax)
 
     /// - Parameter masterKey: The key for new tokens.
-    /// - Parameter others: Further keys whose tokens are accepted. Omitting a key invalidates all its tokens.
+    /// - Parameter otherKeys: Further keys whose tokens are accepted. Omitting a key invalidates all its tokens.
     /// - Parameter partition: The partition to use in callers' ARNs.
     package init(
-        masterKey: MasterKey, others: [MasterKey] = [], cluster: String, region: String, partition: String = "aws"
+        masterKey: MasterKey, otherKeys: [MasterKey] = [], cluster: String, region: String, partition: String = "aws"
     ) {
-        current = SessionKey(masterKey)
-        keys = Dictionary((others.map(SessionKey.init) + [current]).map { ($0.number, $0) }, uniquingKeysWith: { $1 })
+        currentKey = SessionKey(masterKey)
+        keysByNumber = Dictionary(
+            (otherKeys.map(SessionKey.init) + [currentKey]).map { ($0.number, $0) }, uniquingKeysWith: { $1 })
         self.partition = partition
-        var binding: [UInt8] = []
-        for field in ["conclave/v1/session-token", cluster, region] { binding.write(field) }
-        self.associatedData = binding
+        var aad: [UInt8] = []
+        for field in ["conclave/v1/session-token", cluster, region] { aad.write(field) }
+        self.associatedData = aad
     }
 
     /// Issues credentials for a session in an account.
@@ -76,20 +77,20 @@ package final class SessionTokens: Sendable {
     package func issue(
         _ session: Session, in account: String, accessKeyID: String
     ) throws(OversizedSessionToken) -> TemporaryCredentials {
-        let random = SecureRandom.bytes(Self.claimsOffset - Self.saltOffset)
-        let salt = Array(random.prefix(Self.nonceOffset - Self.saltOffset))
-        var token = [session.key == nil ? Self.format : Self.formatWithKey]
-        token.write(current.number)
-        token += random
-        var claims: [UInt8] = []
-        claims.write(accessKeyID)
-        claims.write(account)
-        session.encode(to: &claims)
-        let binding = associatedData
-        current.withTokenKey(salt.span.bytes) {
+        let saltAndNonce = SecureRandom.bytes(Self.payloadOffset - Self.saltOffset)
+        let salt = Array(saltAndNonce.prefix(Self.nonceOffset - Self.saltOffset))
+        var token = [session.longTermKey == nil ? Self.formatWithoutKey : Self.formatWithKey]
+        token.write(currentKey.number)
+        token += saltAndNonce
+        var payload: [UInt8] = []
+        payload.write(accessKeyID)
+        payload.write(account)
+        session.encode(to: &payload)
+        let aad = associatedData
+        currentKey.withTokenKey(salt.span.bytes) {
             AESGCM.seal(
-                claims.span.bytes, key: $0, nonce: random.span.bytes.extracting(salt.count..<random.count),
-                aad: binding.span.bytes, appendingTo: &token
+                payload.span.bytes, key: $0, nonce: saltAndNonce.span.bytes.extracting(salt.count..<saltAndNonce.count),
+                aad: aad.span.bytes, appendingTo: &token
             )
         }
         let text = Base64URL.encode(token)
@@ -97,7 +98,7 @@ package final class SessionTokens: Sendable {
             throw OversizedSessionToken(characterCount: text.utf8.count)
         }
         return TemporaryCredentials(
-            accessKeyID: accessKeyID, secret: current.secret(salt.span.bytes), sessionToken: text,
+            accessKeyID: accessKeyID, secret: currentKey.secretAccessKey(salt.span.bytes), sessionToken: text,
             expiresAt: session.expiresAt)
     }
 
@@ -107,20 +108,21 @@ package final class SessionTokens: Sendable {
     ///   access key.
     package func open(_ token: String, of accessKeyID: String) -> AccessKey? {
         if let cached = cache.value(for: accessKeyID, where: { $0.token == token }) { return cached.key }
-        guard let key = read(token, of: accessKeyID) else { return nil }
+        guard let key = openUncached(token, of: accessKeyID) else { return nil }
         cache.insert((token, key), for: accessKeyID)
         return key
     }
 
-    private func read(_ token: String, of accessKeyID: String) -> AccessKey? {
+    private func openUncached(_ token: String, of accessKeyID: String) -> AccessKey? {
         guard token.utf8.count <= Self.characterCountMax, let token = Base64URL.decode(token.utf8.span.bytes),
-            token.count >= Self.claimsOffset + AESGCM.tagByteCount, Self.format...Self.formatWithKey ~= token[0],
-            let key = keys[token[1..<Self.saltOffset].reduce(0) { $0 << 8 | UInt32($1) }]
+            token.count >= Self.payloadOffset + AESGCM.tagByteCount,
+            Self.formatWithoutKey...Self.formatWithKey ~= token[0],
+            let key = keysByNumber[token[1..<Self.saltOffset].reduce(0) { $0 << 8 | UInt32($1) }]
         else { return nil }
         let salt = Array(token[Self.saltOffset..<Self.nonceOffset])
-        guard let claims = open(token.span.bytes, salt, key) else { return nil }
+        guard let payload = decryptPayload(token.span.bytes, salt, key) else { return nil }
         let hasKey = token[0] == Self.formatWithKey
-        let contents = try? ByteReader.decode(claims.span.bytes) { reader throws(DecodingFailure) in
+        let contents = try? ByteReader.decode(payload.span.bytes) { reader throws(DecodingFailure) in
             (
                 accessKeyID: try reader.text(), account: try reader.text(),
                 session: try Session(decoding: &reader, hasKey: hasKey)
@@ -129,21 +131,21 @@ package final class SessionTokens: Sendable {
         guard let contents, contents.accessKeyID == accessKeyID, key.isValid(for: contents.session) else { return nil }
         let principal = Principal(
             .session(contents.session), in: contents.account, accessKeyID: accessKeyID, partition: partition)
-        return AccessKey(secret: key.secret(salt.span.bytes), of: principal, generation: 0)
+        return AccessKey(secret: key.secretAccessKey(salt.span.bytes), of: principal, generation: 0)
     }
 
-    private func open(_ token: RawSpan, _ salt: [UInt8], _ key: SessionKey) -> [UInt8]? {
-        var claims: [UInt8] = []
-        let binding = associatedData
+    private func decryptPayload(_ token: RawSpan, _ salt: [UInt8], _ key: SessionKey) -> [UInt8]? {
+        var payload: [UInt8] = []
+        let aad = associatedData
         do throws(CryptoError) {
             try key.withTokenKey(salt.span.bytes) { key throws(CryptoError) in
                 try AESGCM.open(
-                    token.extracting(Self.claimsOffset..<token.byteCount), key: key,
-                    nonce: token.extracting(Self.nonceOffset..<Self.claimsOffset),
-                    aad: binding.span.bytes, into: &claims)
+                    token.extracting(Self.payloadOffset..<token.byteCount), key: key,
+                    nonce: token.extracting(Self.nonceOffset..<Self.payloadOffset),
+                    aad: aad.span.bytes, into: &payload)
             }
         } catch { return nil }
-        return claims
+        return payload
     }
 }
 

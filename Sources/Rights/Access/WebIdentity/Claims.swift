@@ -5,18 +5,18 @@ package import JSON
 package struct Claims: Hashable, Sendable {
     /// Numbers and Booleans are represented as text.
     package enum Value: Hashable, Sendable {
-        case one(String)
+        case single(String)
         case list([String])
     }
 
     /// Top-level claims by lower-case name.
-    package private(set) var values: [String: Value] = [:]
+    package private(set) var topLevelValues: [String: Value] = [:]
     /// Claims inside objects, by lower-case path, such as `realm_access.roles`. An object's own value is the list of
     /// its member names.
-    package private(set) var nested: [String: Value] = [:]
+    package private(set) var nestedValues: [String: Value] = [:]
     /// Names and paths of claims that have an unsupported form, or that the token only refers to (OpenID Connect Core,
     /// section 5.6.2).
-    package private(set) var unreadable: Set<String> = []
+    package private(set) var unreadablePaths: Set<String> = []
 
     /// - Parameter audience: The client that holds the token.
     /// - Throws: ``WebIdentityFailure/ambiguousClaims`` if two names differ only in case. Condition keys ignore case,
@@ -27,39 +27,39 @@ package struct Claims: Hashable, Sendable {
         for member in members {
             let name = member.name.lowercased()
             guard names.insert(name).inserted else { throw .ambiguousClaims }
-            values[name] = Value(member.value)
-            if values[name] == nil { addNested(member.value, at: name, depth: 1) }
+            topLevelValues[name] = Value(member.value)
+            if topLevelValues[name] == nil { addNested(member.value, at: name, depth: 1) }
         }
         if case .object(let externalClaims) = claims["_claim_names"] {
-            unreadable.formUnion(externalClaims.map { $0.name.lowercased() })
+            unreadablePaths.formUnion(externalClaims.map { $0.name.lowercased() })
         }
         // As in AWS: `aud` is `azp` where the token has that, and `oaud` is the token's own `aud`.
-        values["aud"] = .one(audience)
-        values["oaud"] = claims["aud"]?.texts.map { $0.count == 1 ? .one($0[0]) : .list($0) }
-        if let methods = claims["amr"]?.texts { values["amr"] = methods.isEmpty ? nil : .list(methods) }
+        topLevelValues["aud"] = .single(audience)
+        topLevelValues["oaud"] = claims["aud"]?.texts.map { $0.count == 1 ? .single($0[0]) : .list($0) }
+        if let methods = claims["amr"]?.texts { topLevelValues["amr"] = methods.isEmpty ? nil : .list(methods) }
         if let number = claims["google"]?["organization_number"] ?? claims["google:organization_number"] {
-            values["google/organization_number"] = Value(number)
+            topLevelValues["google/organization_number"] = Value(number)
         }
     }
 
     private mutating func addNested(_ json: JSONValue, at path: String, depth: Int) {
         guard case .object(let members) = json else {
             // Two spellings of one path must not bypass a Deny.
-            if let value = Value(json), nested[path] == nil {
-                nested[path] = value
+            if let value = Value(json), nestedValues[path] == nil {
+                nestedValues[path] = value
             } else if json.kind != .null {
-                unreadable.insert(path)
+                unreadablePaths.insert(path)
             }
             return
         }
-        if nested.updateValue(.list(members.map(\.name)), forKey: path) != nil { unreadable.insert(path) }
+        if nestedValues.updateValue(.list(members.map(\.name)), forKey: path) != nil { unreadablePaths.insert(path) }
         // The limits keep the paths from taking much more memory than the token.
         guard depth < 4, path.utf8.count <= 255 else { return }
         for member in members { addNested(member.value, at: "\(path).\(member.name.lowercased())", depth: depth + 1) }
     }
 
     /// - Parameter name: The claim's name in lower case.
-    package subscript(name: String) -> Value? { values[name] }
+    package subscript(name: String) -> Value? { topLevelValues[name] }
 }
 
 extension Claims.Value {
@@ -72,7 +72,7 @@ extension Claims.Value {
             self = .list(texts)
         } else {
             guard let text = json.scalarText else { return nil }
-            self = .one(text)
+            self = .single(text)
         }
     }
 }

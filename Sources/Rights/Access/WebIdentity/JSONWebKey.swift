@@ -17,7 +17,7 @@ struct JSONWebKey {
     let verifyingKey: VerifyingKey
     /// The members needed to verify signatures, as JSON in the standard's exact encoding; nodes of release 0.8.0 accept
     /// no other.
-    let text: String
+    let json: String
 
     /// - Parameter isOnlyKey: Whether the set has no other key, in which case `kid` is optional (OpenID Connect Core,
     ///   section 10.1).
@@ -26,35 +26,35 @@ struct JSONWebKey {
             throw UnusableKeyError(reason: "it has no 'kid', or one with a quote, backslash or control character")
         }
         try Self.checkIsForSignatures(value)
-        let verifying: VerifyingKey
+        let parsedKey: VerifyingKey
         let members: [(name: String, text: String)]
         switch value["kty"]?.text {
         case "RSA":
-            let modulus = try Self.number("n", of: value)
-            let exponent = try Self.number("e", of: value)
+            let modulus = try Self.decodeInteger("n", of: value)
+            let exponent = try Self.decodeInteger("e", of: value)
             guard let key = VerifyingKey(modulus: modulus, exponent: exponent) else {
                 throw UnusableKeyError(reason: "'n' and 'e' are not an RSA key of 2048 to 8192 bits")
             }
-            verifying = key
+            parsedKey = key
             members = [("kty", "RSA"), ("n", Base64URL.encode(modulus)), ("e", Base64URL.encode(exponent))]
         case "EC":
             guard let name = value["crv"]?.text, let curve = Self.curves[name] else {
                 throw UnusableKeyError(reason: "its 'crv' is not P-256, P-384 or P-521")
             }
-            let x = try Self.number("x", of: value)
-            let y = try Self.number("y", of: value)
+            let x = try Self.decodeInteger("x", of: value)
+            let y = try Self.decodeInteger("y", of: value)
             guard let key = VerifyingKey(curve: curve, x: x, y: y) else {
                 throw UnusableKeyError(reason: "'x' and 'y' are not a point on \(name)")
             }
-            verifying = key
+            parsedKey = key
             members = [("kty", "EC"), ("crv", name), ("x", Base64URL.encode(x)), ("y", Base64URL.encode(y))]
         case "OKP": throw UnusableKeyError(reason: "Ed25519 and other 'OKP' keys are not supported, only RSA and ECDSA")
         default: throw UnusableKeyError(reason: "its 'kty' is neither RSA nor EC")
         }
         self.id = id
-        self.verifyingKey = verifying
+        self.verifyingKey = parsedKey
         // None of these values needs JSON escaping.
-        text = "{\"kid\":\"\(id)\"" + members.map { ",\"\($0.name)\":\"\($0.text)\"" }.joined() + "}"
+        json = "{\"kid\":\"\(id)\"" + members.map { ",\"\($0.name)\":\"\($0.text)\"" }.joined() + "}"
     }
 
     /// Returns the `kid`, provided it can be displayed and written as JSON without escaping.
@@ -81,7 +81,7 @@ struct JSONWebKey {
 
     /// The standard requires unpadded Base64url. Plain Base64, padding and line breaks are also accepted, since they
     /// are unambiguous.
-    private static func number(_ name: String, of value: JSONValue) throws(UnusableKeyError) -> [UInt8] {
+    private static func decodeInteger(_ name: String, of value: JSONValue) throws(UnusableKeyError) -> [UInt8] {
         guard let text = value[name]?.text else { throw UnusableKeyError(reason: "it has no string '\(name)'") }
         var digits: [UInt8] = text.utf8.filter { $0 > ASCII.blank }.map { byte in
             byte == UInt8(ascii: "+") ? UInt8(ascii: "-") : byte == ASCII.slash ? UInt8(ascii: "_") : byte

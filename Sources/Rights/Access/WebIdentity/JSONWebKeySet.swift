@@ -13,11 +13,11 @@ package struct JSONWebKeySet: Sendable {
     private let keys: [String: VerifyingKey]
     /// The set as JSON, stripped of everything that verification does not need, such as certificates and private key
     /// parts left in by mistake.
-    package let text: String
+    package let json: String
     /// The key IDs, sorted.
     package var keyIDs: [String] { keys.keys.sorted() }
     /// One message for each skipped key, naming the key and the reason.
-    package let omissions: [String]
+    package let skippedKeyMessages: [String]
 
     /// Parses the set, keeping the keys that can sign tokens and ignoring the rest, as the standard requires. If two
     /// keys share an ID, the later one wins.
@@ -32,24 +32,26 @@ package struct JSONWebKeySet: Sendable {
         }
         guard case .array(let list)? = json["keys"] else { throw .malformed }
         guard list.count <= Self.keyCountMax else { throw .tooManyKeys }
-        var accepted: [String: (number: Int, key: JSONWebKey)] = [:]
+        var usableKeys: [String: (number: Int, key: JSONWebKey)] = [:]
         var omissions: [String] = []
         for (number, value) in zip(1..., list) {
             do throws(JSONWebKey.UnusableKeyError) {
                 let key = try JSONWebKey(value, isOnlyKey: list.count == 1)
-                guard let earlier = accepted.updateValue((number, key), forKey: key.id), earlier.key.text != key.text
+                guard let replacedEntry = usableKeys.updateValue((number, key), forKey: key.id),
+                    replacedEntry.key.json != key.json
                 else { continue }
-                omissions.append("key \(earlier.number) ('\(key.id)') is left out: key \(number) has the same 'kid'")
+                omissions.append(
+                    "key \(replacedEntry.number) ('\(key.id)') is left out: key \(number) has the same 'kid'")
             } catch {
                 omissions.append(
                     "key \(number)\(JSONWebKey.id(of: value).map { " ('\($0)')" } ?? "") is left out: \(error.reason)")
             }
         }
-        guard !accepted.isEmpty else { throw .noKey(omissions: omissions) }
-        keys = accepted.mapValues { $0.key.verifyingKey }
-        self.omissions = omissions
-        self.text =
-            "{\"keys\":[\(accepted.sorted { $0.key < $1.key }.map { $0.value.key.text }.joined(separator: ","))]}"
+        guard !usableKeys.isEmpty else { throw .noKey(omissions: omissions) }
+        keys = usableKeys.mapValues { $0.key.verifyingKey }
+        self.skippedKeyMessages = omissions
+        self.json =
+            "{\"keys\":[\(usableKeys.sorted { $0.key < $1.key }.map { $0.value.key.json }.joined(separator: ","))]}"
     }
 
     /// Returns the key with that ID. If the token names no key, returns the set's only key, if it has just one.

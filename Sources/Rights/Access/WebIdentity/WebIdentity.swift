@@ -14,7 +14,7 @@ package struct WebIdentity: Hashable, Sendable {
     package let transitiveTagKeys: [String]
     package let sourceIdentity: String?
     /// ARNs of the roles that the provider allows the subject to assume; nil if only the roles' trust policies decide.
-    package let roles: [String]?
+    package let allowedRoleARNs: [String]?
     /// The pod that a Kubernetes service-account token is bound to.
     package let pod: Pod?
 
@@ -35,11 +35,11 @@ package struct WebIdentity: Hashable, Sendable {
         self.issuer = issuer
         self.audience = audience
         self.claims = try Claims(claims, audience: audience)
-        (tags, transitiveTagKeys) = try Self.tags(claims)
+        (tags, transitiveTagKeys) = try Self.parseTags(claims)
         let sourceIdentity = claims["https://aws.amazon.com/source_identity"]
         guard sourceIdentity == nil || sourceIdentity?.text != nil else { throw .invalid }
         self.sourceIdentity = sourceIdentity?.text
-        roles = Self.roles(claims["https://aws.amazon.com/roles"])
+        allowedRoleARNs = Self.parseRoles(claims["https://aws.amazon.com/roles"])
         let pod = claims["kubernetes.io"]?["pod"]
         if let name = pod?["name"]?.text, let uid = pod?["uid"]?.text {
             self.pod = Pod(name: name, uid: uid)
@@ -50,7 +50,7 @@ package struct WebIdentity: Hashable, Sendable {
 
     /// Rejects a role that the token's roles claim does not list, regardless of the role's trust policy.
     package func checkIsAllowed(role arn: String) throws(WebIdentityFailure) {
-        guard roles?.contains(arn) ?? true else { throw .roleNotListed }
+        guard allowedRoleARNs?.contains(arn) ?? true else { throw .roleNotListed }
     }
 
     // MARK: AWS-specific claims
@@ -59,8 +59,9 @@ package struct WebIdentity: Hashable, Sendable {
 
     /// Parses session tags in the nested format, where each value is a one-element list, or in the flat format for
     /// providers that cannot nest claims (IAM User Guide, "Pass session tags in AWS STS").
-    private static func tags(_ claims: JSONValue) throws(WebIdentityFailure) -> ([SessionTag], transitiveKeys: [String])
-    {
+    private static func parseTags(_ claims: JSONValue) throws(WebIdentityFailure) -> (
+        [SessionTag], transitiveKeys: [String]
+    ) {
         guard case .object(let members) = claims else { throw .invalid }
         var tags: [SessionTag] = []
         var transitiveKeys: [String] = []
@@ -69,9 +70,9 @@ package struct WebIdentity: Hashable, Sendable {
             guard let value = member.value.text else { throw .malformedTags }
             tags.append(SessionTag(key: String(member.name.dropFirst(flatPrefix.count)), value: value))
         }
-        let nested = claims[tagsClaim]
-        if let nested, nested.kind != .object { throw .malformedTags }
-        switch nested?["principal_tags"] {
+        let nestedClaim = claims[tagsClaim]
+        if let nestedClaim, nestedClaim.kind != .object { throw .malformedTags }
+        switch nestedClaim?["principal_tags"] {
         case nil: break
         case .object(let members):
             for member in members {
@@ -82,7 +83,7 @@ package struct WebIdentity: Hashable, Sendable {
             }
         default: throw .malformedTags
         }
-        for keys in [claims[tagsClaim + "/transitive_tag_keys"], nested?["transitive_tag_keys"]] {
+        for keys in [claims[tagsClaim + "/transitive_tag_keys"], nestedClaim?["transitive_tag_keys"]] {
             guard let keys else { continue }
             guard let keys = keys.texts else { throw .malformedTags }
             transitiveKeys += keys
@@ -91,7 +92,7 @@ package struct WebIdentity: Hashable, Sendable {
     }
 
     /// Parses the roles claim: a list, or a semicolon-separated string. Any other form allows no role.
-    private static func roles(_ claim: JSONValue?) -> [String]? {
+    private static func parseRoles(_ claim: JSONValue?) -> [String]? {
         switch claim {
         case nil, .null: return nil
         case .string(let text): return text.split(separator: ";").map(trimmed)

@@ -31,7 +31,8 @@ package struct WebIdentityToken: Sendable {
         while text.last == ASCII.newline || text.last == UInt8(ascii: "\r") { text.removeLast() }
         guard text.count <= Self.characterCountMax else { throw .malformedToken }
         let parts = text.span.bytes.pieces(of: 0..<text.count, at: ASCII.dot, countMax: 4)
-        guard parts.count == 3, let header = Self.object(text, parts[0]), let claims = Self.object(text, parts[1]),
+        guard parts.count == 3, let header = Self.decodeObject(text, parts[0]),
+            let claims = Self.decodeObject(text, parts[1]),
             let signature = Base64URL.decode(text.span.bytes.extracting(parts[2])), let algorithm = header["alg"]?.text,
             // `crit` lists extensions that must be understood (RFC 7515, section 4.1.11), and none is supported.
             header["crit"] == nil
@@ -49,7 +50,7 @@ package struct WebIdentityToken: Sendable {
         self.signature = signature
     }
 
-    private static func object(_ text: [UInt8], _ part: Range<Int>) -> JSONValue? {
+    private static func decodeObject(_ text: [UInt8], _ part: Range<Int>) -> JSONValue? {
         var limits = JSONLimits()
         limits.depth = 8
         limits.values = 1_024
@@ -64,7 +65,7 @@ package struct WebIdentityToken: Sendable {
     package static func issuer(of token: String) -> String? {
         let text = Array(token.utf8)
         let parts = text.span.bytes.pieces(of: 0..<text.count, at: ASCII.dot, countMax: 4)
-        return parts.count == 3 ? object(text, parts[1])?["iss"]?.text : nil
+        return parts.count == 3 ? decodeObject(text, parts[1])?["iss"]?.text : nil
     }
 
     /// Verifies the signature and the audience, and returns the authenticated identity.
@@ -83,8 +84,8 @@ package struct WebIdentityToken: Sendable {
         return try WebIdentity(claims, issuer: issuer, audience: audience)
     }
 
-    /// Whether the token may be signed with a key published after `keys`. For a token without a `kid`, the only sign of
-    /// that is a failed verification.
+    /// Whether the token may be signed with a key published after `keys`. A token without a `kid` may be whenever its
+    /// signature does not verify with `keys`.
     package func mayHaveNewerKey(than keys: JSONWebKeySet) -> Bool {
         if let id = header["kid"]?.text { return keys.key(named: id) == nil }
         guard let algorithm = Algorithm(rawValue: header["alg"]?.text ?? "") else { return false }
@@ -115,9 +116,9 @@ package struct WebIdentityToken: Sendable {
     /// Returns `azp` if present, otherwise the single `aud`.
     private static func audience(_ claims: JSONValue) throws(WebIdentityFailure) -> String {
         guard let audiences = claims["aud"]?.texts else { throw .invalid }
-        if let party = claims["azp"] {
-            guard let party = party.text else { throw .invalid }
-            return party
+        if let authorizedParty = claims["azp"] {
+            guard let authorizedParty = authorizedParty.text else { throw .invalid }
+            return authorizedParty
         }
         guard let audience = audiences.first else { throw .emptyAudience }
         guard audiences.count == 1 else { throw .ambiguousAudience }

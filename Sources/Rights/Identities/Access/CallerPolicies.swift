@@ -8,12 +8,12 @@ extension AccountIdentities {
     /// - Parameter id: The user's unique ID.
     /// - Returns: Nil if the user does not exist or a document is corrupt; all access must then be denied.
     package func policies(ofUser id: String) -> CallerPolicies? {
-        compiled.policies(of: id) {
+        policyCache.policies(of: id) {
             guard let user = users[id: id] else { return nil }
             let memberGroups = user.groups.compactMap { groups[id: $0] }
             // A missing group might have denied something.
             return memberGroups.count == user.groups.count
-                ? combined([user] + memberGroups, boundary: user.boundary) : nil
+                ? combinePolicies([user] + memberGroups, boundary: user.boundary) : nil
         }
     }
 
@@ -22,7 +22,7 @@ extension AccountIdentities {
     /// - Parameter id: The role's unique ID.
     /// - Returns: Nil if the role does not exist or a document is corrupt.
     package func policies(ofRole id: String) -> CallerPolicies? {
-        compiled.policies(of: id) { roles[id: id].flatMap { combined([$0], boundary: $0.boundary) } }
+        policyCache.policies(of: id) { roles[id: id].flatMap { combinePolicies([$0], boundary: $0.boundary) } }
     }
 
     /// Returns a role and its parsed trust policy, or nil if the role does not exist or the policy is corrupt.
@@ -40,12 +40,12 @@ extension AccountIdentities {
     /// - Parameter id: The unique ID of a user or role.
     package func tags(ofPrincipal id: String) -> [IAMTag] { users[id: id]?.tags ?? roles[id: id]?.tags ?? [] }
 
-    private func combined(_ holders: [any PolicyHolding], boundary: String?) -> CallerPolicies? {
+    private func combinePolicies(_ holders: [any PolicyHolding], boundary: String?) -> CallerPolicies? {
         // An unparsable document might have contained a Deny.
-        guard let identity = try? holders.flatMap({ try parsedPolicies(of: $0) }) else { return nil }
-        guard let boundary else { return CallerPolicies(identity: PolicySet(identity)) }
+        guard let identityPolicies = try? holders.flatMap({ try parsedPolicies(of: $0) }) else { return nil }
+        guard let boundary else { return CallerPolicies(identity: PolicySet(identityPolicies)) }
         guard let boundaryPolicy = try? parsedPolicy(withID: boundary) else { return nil }
-        return CallerPolicies(identity: PolicySet(identity), permissionsBoundary: PolicySet([boundaryPolicy]))
+        return CallerPolicies(identity: PolicySet(identityPolicies), permissionsBoundary: PolicySet([boundaryPolicy]))
     }
 
     private func parsedPolicies(of holder: any PolicyHolding) throws(PolicyError) -> [Policy] {
@@ -55,7 +55,7 @@ extension AccountIdentities {
 
     /// Parses the default version of a managed policy.
     func parsedPolicy(withID id: String) throws(PolicyError) -> Policy {
-        guard let record = record(policyID: id),
+        guard let record = policyRecord(policyID: id),
             let version = record.versions.first(where: { $0.number == record.defaultVersion })
         else {
             throw PolicyError(.missing(.statement), in: .identity)
@@ -71,15 +71,15 @@ final class CompiledPolicyCache: Sendable {
 
     private let policies = Mutex<[String: CallerPolicies]>([:])
 
-    /// - Parameter make: Called without the lock, so that callers do not wait for one another; two may do the same
+    /// - Parameter compile: Called without the lock, so that callers do not wait for one another; two may do the same
     ///   work.
-    func policies(of id: String, _ make: () -> CallerPolicies?) -> CallerPolicies? {
+    func policies(of id: String, _ compile: () -> CallerPolicies?) -> CallerPolicies? {
         if let cached = policies.withLock({ $0[id] }) { return cached }
-        let made = make()
+        let compiledPolicies = compile()
         policies.withLock { policies in
             if policies.count >= Self.callerCountMax { policies.removeAll() }
-            policies[id] = made
+            policies[id] = compiledPolicies
         }
-        return made
+        return compiledPolicies
     }
 }

@@ -7,7 +7,7 @@ package enum ChangeEffect: Comparable, Sendable {
     /// The change removes or modifies something, or adds a Deny.
     case mayRevoke
     /// The change deactivates or deletes an active access key, or disables the account.
-    case endsCredential
+    case revokesCredential
 }
 
 extension AccountIdentities {
@@ -23,7 +23,7 @@ extension AccountIdentities {
     private func effect<Record: IdentityRecord>(on type: Record.Type, at sortKey: SortKey, since old: AccountIdentities)
         -> ChangeEffect
     {
-        if Record.kind == .account { return isDisabled && !old.isDisabled ? .endsCredential : .grants }
+        if Record.kind == .account { return isDisabled && !old.isDisabled ? .revokesCredential : .grants }
         guard let after = self[keyPath: Record.table][sortKey] else { return .mayRevoke }
         guard let before = old[keyPath: Record.table][sortKey] else {
             // A new policy with a Deny counts as a revocation, since it is typically attached next.
@@ -32,7 +32,7 @@ extension AccountIdentities {
         if let before = before as? UserRecord, let after = after as? UserRecord, before.accessKeys != after.accessKeys {
             let activeBefore = before.accessKeys.count { $0.isActive }
             let activeAfter = after.accessKeys.count { $0.isActive }
-            return activeAfter > activeBefore ? .grants : activeAfter < activeBefore ? .endsCredential : .mayRevoke
+            return activeAfter > activeBefore ? .grants : activeAfter < activeBefore ? .revokesCredential : .mayRevoke
         }
         if let before = before as? any PolicyHolding, let after = after as? any PolicyHolding,
             onlyAddsAllows(from: before, to: after)
@@ -43,11 +43,13 @@ extension AccountIdentities {
     }
 
     private func onlyAddsAllows(from before: any PolicyHolding, to after: any PolicyHolding) -> Bool {
-        let inline = after.inlinePolicies.filter { new in !before.inlinePolicies.contains { $0.name == new.name } }
-        let attached = after.attachedPolicies.filter { !before.attachedPolicies.contains($0) }
-        guard !inline.isEmpty || !attached.isEmpty else { return false }
-        return !inline.contains { (try? $0.document.policy(for: .identity))?.hasDeny ?? true }
-            && !attached.contains { containsDeny(policy: $0) }
+        let addedInlinePolicies = after.inlinePolicies.filter { new in
+            !before.inlinePolicies.contains { $0.name == new.name }
+        }
+        let addedAttachments = after.attachedPolicies.filter { !before.attachedPolicies.contains($0) }
+        guard !addedInlinePolicies.isEmpty || !addedAttachments.isEmpty else { return false }
+        return !addedInlinePolicies.contains { (try? $0.document.policy(for: .identity))?.hasDeny ?? true }
+            && !addedAttachments.contains { containsDeny(policy: $0) }
     }
 
     private func containsDeny(policy id: String) -> Bool { (try? parsedPolicy(withID: id))?.hasDeny ?? true }

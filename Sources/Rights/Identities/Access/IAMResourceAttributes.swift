@@ -23,7 +23,7 @@ extension AccountIdentities {
     ///
     /// - Returns: Nil if no such policy exists.
     package func canonicalARN(policy arn: String) -> String? {
-        (try? record(ofPolicy: arn)).flatMap { $0 }.map { self.arn(of: $0) }
+        (try? policyRecord(ofPolicy: arn)).flatMap { $0 }.map { self.arn(of: $0) }
     }
 
     private func record(_ arn: String) -> (any Taggable)? {

@@ -2,8 +2,8 @@
 package struct PolicySource: Hashable, Sendable {
     /// `user`, `group` or `role`.
     package let holderKind: String
-    package let holder: String
-    package let name: String
+    package let holderName: String
+    package let policyName: String
     /// The ARN of a managed policy; nil for an inline policy.
     package let arn: String?
 }
@@ -26,11 +26,12 @@ extension AccountIdentities {
 
     private func sources<Holder: PolicyHolding>(of holder: Holder) -> [PolicySource] {
         holder.inlinePolicies.map {
-            PolicySource(holderKind: Holder.kindName, holder: holder.name, name: $0.name, arn: nil)
+            PolicySource(holderKind: Holder.kindName, holderName: holder.name, policyName: $0.name, arn: nil)
         }
             + holder.attachedPolicies.map { id in
                 PolicySource(
-                    holderKind: Holder.kindName, holder: holder.name, name: record(policyID: id)?.name ?? id,
+                    holderKind: Holder.kindName, holderName: holder.name,
+                    policyName: policyRecord(policyID: id)?.name ?? id,
                     arn: arn(ofPolicy: id))
             }
     }

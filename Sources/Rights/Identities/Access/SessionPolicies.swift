@@ -5,7 +5,7 @@ extension AccountIdentities {
     ///
     /// - Returns: Nil if the policy is missing or corrupt; all access must then be denied.
     package func policy(ofARN arn: String) -> Policy? {
-        guard let record = try? record(ofPolicy: arn),
+        guard let record = try? policyRecord(ofPolicy: arn),
             let version = record.versions.first(where: { $0.number == record.defaultVersion })
         else {
             return nil

@@ -5,7 +5,7 @@ extension AccountIdentities {
     /// Sets the alias, replacing any existing one.
     package mutating func createAlias(_ alias: String) throws(IdentityFailure) {
         guard alias != self.alias,
-            try others?.all().contains(where: { $0.alias == alias && $0.account != account }) != true
+            try otherAccounts?.all().contains(where: { $0.alias == alias && $0.account != account }) != true
         else {
             throw .alreadyExists("The account alias \(alias) already exists.")
         }
@@ -13,7 +13,7 @@ extension AccountIdentities {
     }
 
     package mutating func deleteAlias(_ alias: String) throws(IdentityFailure) {
-        guard alias == self.alias else { throw .missing("The account alias \(alias) cannot be found.") }
+        guard alias == self.alias else { throw .notFound("The account alias \(alias) cannot be found.") }
         updateSettingsRecord { $0.alias = nil }
     }
 }

@@ -8,7 +8,9 @@ extension AccountIdentities {
         updateSettingsRecord { $0.isDisabled = isDisabled ? true : nil }
     }
 
-    var settingsRecord: AccountSettingsRecord { accounts[AccountSettingsRecord.sortKey] ?? AccountSettingsRecord() }
+    var settingsRecord: AccountSettingsRecord {
+        accountSettings[AccountSettingsRecord.sortKey] ?? AccountSettingsRecord()
+    }
 
     mutating func updateSettingsRecord(_ change: (inout AccountSettingsRecord) -> Void) {
         var record = settingsRecord

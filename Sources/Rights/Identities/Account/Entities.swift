@@ -22,13 +22,13 @@ package struct EntityDetail: Hashable, Sendable {
         case policy(ManagedPolicy, versions: [PolicyVersion])
     }
 
-    package struct Inline: Hashable, Sendable {
+    package struct InlinePolicyDetail: Hashable, Sendable {
         package let name: String
         package let document: String
     }
 
     package let entity: Entity
-    package let inlinePolicies: [Inline]
+    package let inlinePolicies: [InlinePolicyDetail]
     package let attachedPolicies: [AttachedPolicy]
 }
 
@@ -42,20 +42,22 @@ extension AccountIdentities {
         ofPolicy arn: String, _ request: PageRequest, kind: EntityKind? = nil, pathPrefix: String = "/",
         usage: PolicyUsage? = nil
     ) throws(IdentityFailure) -> Page<PolicyEntity> {
-        guard let policy = try record(ofPolicy: arn) else { throw PolicyRecord.missing(arn) }
+        guard let policy = try policyRecord(ofPolicy: arn) else { throw PolicyRecord.notFound(arn) }
         let references = [RecordReference.attachment(policy.id), .boundary(policy.id)].filter { reference in
             switch reference {
             case .boundary: usage != .permissions
             default: usage != .boundary
             }
         }
-        func users<Record: PolicyHolding>(_ type: Record.Type, _ kind: EntityKind) -> [PolicyEntity] {
+        func matchingEntities<Record: PolicyHolding>(_ type: Record.Type, _ kind: EntityKind) -> [PolicyEntity] {
             self[keyPath: Record.table].all.filter { record in
                 record.path.hasPrefix(pathPrefix) && record.references.contains(where: references.contains)
             }.map { PolicyEntity(kind: kind, identity: identity($0)) }
         }
-        let all = users(GroupRecord.self, .group) + users(RoleRecord.self, .role) + users(UserRecord.self, .user)
-        return Page(request, of: all.filter { kind == nil || $0.kind == kind }) {
+        let allEntities =
+            matchingEntities(GroupRecord.self, .group) + matchingEntities(RoleRecord.self, .role)
+            + matchingEntities(UserRecord.self, .user)
+        return Page(request, of: allEntities.filter { kind == nil || $0.kind == kind }) {
             SortKey(ignoringCase: "\($0.kind.rawValue) \($0.identity.name)")
         }
     }
@@ -63,28 +65,28 @@ extension AccountIdentities {
     /// - Parameter kinds: The entity types to include; empty means all. AWS managed policies are listed only if they
     ///   are in use.
     package func details(_ request: PageRequest, kinds: Set<EntityKind> = []) -> Page<EntityDetail> {
-        func isWanted(_ kind: EntityKind) -> Bool { kinds.isEmpty || kinds.contains(kind) }
+        func isIncluded(_ kind: EntityKind) -> Bool { kinds.isEmpty || kinds.contains(kind) }
         var records: [any NamedRecord] = []
         /// Adds up to one page of records, plus one to detect a next page.
-        func add<Record: NamedRecord>(_ table: Table<Record>) {
+        func appendPage<Record: NamedRecord>(_ table: Table<Record>) {
             let typePrefix = "\(Record.resourceType) "
-            if let start = request.start?.text, start > typePrefix, !start.hasPrefix(typePrefix) { return }
-            let start = request.start.flatMap {
+            if let start = request.startAfter?.text, start > typePrefix, !start.hasPrefix(typePrefix) { return }
+            let start = request.startAfter.flatMap {
                 $0.text.hasPrefix(typePrefix) ? SortKey(String($0.text.dropFirst(typePrefix.count))) : nil
             }
             records += Array(table.records(after: start).prefix(request.count + 1)) as [any NamedRecord]
         }
-        if isWanted(.group) { add(groups) }
+        if isIncluded(.group) { appendPage(groups) }
         // Local and AWS managed policies cannot share a table, since their names may collide.
-        var policies = isWanted(.localPolicy) ? Array(self.policies.all) : []
-        if isWanted(.awsPolicy) {
-            policies += AWSPolicies.all.all.filter {
+        var policies = isIncluded(.localPolicy) ? Array(self.policies.all) : []
+        if isIncluded(.awsPolicy) {
+            policies += AWSPolicies.table.all.filter {
                 isReferenced(.attachment($0.id)) || isReferenced(.boundary($0.id))
             }
         }
         records += policies.sorted { $0.listSortKey < $1.listSortKey } as [any NamedRecord]
-        if isWanted(.role) { add(roles) }
-        if isWanted(.user) { add(users) }
+        if isIncluded(.role) { appendPage(roles) }
+        if isIncluded(.user) { appendPage(users) }
         return Page(request, of: records) { record in
             SortKey(
                 "\(type(of: record).resourceType) \((record as? PolicyRecord)?.listSortKey.text ?? record.sortKey.text)"
@@ -110,6 +112,6 @@ extension AccountIdentities {
         return EntityDetail(
             entity: entity,
             inlinePolicies: holder?.inlinePolicies.map { .init(name: $0.name, document: $0.document.text) } ?? [],
-            attachedPolicies: holder.map { attachedRecords(of: $0) }?.map { attached($0) } ?? [])
+            attachedPolicies: holder.map { attachedRecords(of: $0) }?.map { attachedPolicy($0) } ?? [])
     }
 }

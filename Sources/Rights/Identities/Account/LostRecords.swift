@@ -1,8 +1,8 @@
-/// Salvage support: handles an account's lost rows.
+/// Support for salvage: names the IAM rows that were lost, and disables the identities that depended on them.
 extension AccountIdentities {
     /// The name of the inline policy that disables a user or a role.
-    package static let lockPolicyName = "DisabledBySalvage"
-    private static let lockPolicy =
+    package static let disablingPolicyName = "DisabledBySalvage"
+    private static let disablingPolicy =
         #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
 
     /// The key of the row that records whether the account is disabled.
@@ -29,34 +29,37 @@ extension AccountIdentities {
     ///
     /// - Returns: The ARNs of the disabled identities.
     package mutating func disableIncompleteIdentities() -> [String] {
-        var incompleteGroups: Set<String> = []
+        var incompleteGroupIDs: Set<String> = []
         for var group in Array(groups.all) where dropMissingPolicies(of: &group) {
-            incompleteGroups.insert(group.id)
+            incompleteGroupIDs.insert(group.id)
             put(group)
         }
-        var disabled: [String] = []
+        var disabledARNs: [String] = []
         for var user in Array(users.all) {
-            let hasIncompleteGroup = user.groups.contains { groups[id: $0] == nil || incompleteGroups.contains($0) }
+            let hasIncompleteGroup = user.groups.contains { groups[id: $0] == nil || incompleteGroupIDs.contains($0) }
             user.groups.removeAll { groups[id: $0] == nil }
-            if let arn = disable(user, if: hasIncompleteGroup) { disabled.append(arn) }
+            if let arn = disableIfIncomplete(user, hasIncompleteGroup: hasIncompleteGroup) { disabledARNs.append(arn) }
         }
-        for role in Array(roles.all) { if let arn = disable(role, if: false) { disabled.append(arn) } }
+        for role in Array(roles.all) {
+            if let arn = disableIfIncomplete(role, hasIncompleteGroup: false) { disabledARNs.append(arn) }
+        }
         for var profile in Array(instanceProfiles.all) where profile.role.map({ roles[id: $0] == nil }) == true {
             profile.role = nil
             put(profile)
         }
-        return disabled
+        return disabledARNs
     }
 
-    /// - Returns: The identity's ARN if it was disabled, because it had a dangling reference or `isIncomplete` was set.
-    private mutating func disable(_ found: some BoundaryHolding, if isIncomplete: Bool) -> String? {
-        var identity = found
-        let isBoundaryMissing = identity.boundary.map { record(policyID: $0) == nil } ?? false
+    /// - Returns: The identity's ARN if it was disabled, because it had a dangling reference or `hasIncompleteGroup`
+    ///   was set.
+    private mutating func disableIfIncomplete(_ original: some BoundaryHolding, hasIncompleteGroup: Bool) -> String? {
+        var identity = original
+        let isBoundaryMissing = identity.boundary.map { policyRecord(policyID: $0) == nil } ?? false
         if isBoundaryMissing { identity.boundary = nil }
-        guard dropMissingPolicies(of: &identity) || isBoundaryMissing || isIncomplete else { return nil }
-        identity.inlinePolicies.removeAll { $0.name == Self.lockPolicyName }
+        guard dropMissingPolicies(of: &identity) || isBoundaryMissing || hasIncompleteGroup else { return nil }
+        identity.inlinePolicies.removeAll { $0.name == Self.disablingPolicyName }
         identity.inlinePolicies.append(
-            InlinePolicy(name: Self.lockPolicyName, document: PolicyDocument(Self.lockPolicy)))
+            InlinePolicy(name: Self.disablingPolicyName, document: PolicyDocument(Self.disablingPolicy)))
         put(identity)
         return arn(of: identity)
     }
@@ -64,7 +67,7 @@ extension AccountIdentities {
     /// - Returns: Whether any attached policy was missing.
     private func dropMissingPolicies(of holder: inout some PolicyHolding) -> Bool {
         let count = holder.attachedPolicies.count
-        holder.attachedPolicies.removeAll { record(policyID: $0) == nil }
+        holder.attachedPolicies.removeAll { policyRecord(policyID: $0) == nil }
         return holder.attachedPolicies.count < count
     }
 }

@@ -22,18 +22,19 @@ extension AccountIdentities {
         _ url: String, clientIDs: [String] = [], thumbprints: [String] = [], tags: [IAMTag] = [], at now: Int64
     ) throws(IdentityFailure) -> OpenIDProvider {
         // AWS sends this error without a message.
-        guard !url.foldingCase.hasPrefix("http://") else { throw IdentityFailure(.invalidInput, nil) }
+        guard !url.asciiLowercased.hasPrefix("http://") else { throw IdentityFailure(.invalidInput, nil) }
         guard let issuer = Issuer(url: url) else {
             throw IdentityFailure(.validationError, "Invalid Open ID Connect Provider URL")
         }
         try checkThumbprints(thumbprints)
-        let tags = try Self.merged(tags, of: OpenIDProviderRecord.self)
+        let tags = try Self.mergedTags(tags, of: OpenIDProviderRecord.self)
         guard openIDProviders[SortKey(issuer.name)] == nil else {
             throw .alreadyExists("Provider with url \(url) already exists.")
         }
         try Quota.openIDProviders.check(openIDProviders.count + 1)
         let record = OpenIDProviderRecord(
-            url: issuer.name, createdAt: now, clientIDs: try Self.adding(clientIDs, to: []), thumbprints: thumbprints,
+            url: issuer.name, createdAt: now, clientIDs: try Self.addingClientIDs(clientIDs, to: []),
+            thumbprints: thumbprints,
             tags: tags,
             hasTrailingSlash: issuer.hasTrailingSlash ? true : nil)
         put(record)
@@ -75,7 +76,7 @@ extension AccountIdentities {
     /// Succeeds even if the client ID is already registered.
     package mutating func addClientID(_ clientID: String, toOpenIDProvider arn: String) throws(IdentityFailure) {
         var record = try findProvider(arn)
-        record.clientIDs = try Self.adding([clientID], to: record.clientIDs)
+        record.clientIDs = try Self.addingClientIDs([clientID], to: record.clientIDs)
         put(record)
     }
 
@@ -87,28 +88,28 @@ extension AccountIdentities {
     }
 
     package mutating func deleteOpenIDProvider(_ arn: String) throws(IdentityFailure) {
-        let record = try findProvider(arn) { .missing("OpenId connect Provider \($0) cannot be found.") }
+        let record = try findProvider(arn) { .notFound("OpenId connect Provider \($0) cannot be found.") }
         remove(record)
         if let keys = providerKeys[record.sortKey] { remove(keys) }
     }
 
     /// Finds a provider by its ARN, with or without a trailing slash.
     ///
-    /// - Parameter missing: Builds the not-found error, for which AWS has two different messages.
+    /// - Parameter notFoundError: Builds the error for an unknown ARN, for which AWS has two different messages.
     func findProvider(
         _ arn: String,
-        missing: (String) -> IdentityFailure = { .missing("OpenIDConnect Provider not found for arn \($0)") }
+        notFoundError: (String) -> IdentityFailure = { .notFound("OpenIDConnect Provider not found for arn \($0)") }
     ) throws(IdentityFailure) -> OpenIDProviderRecord {
         guard arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).count == 6 else {
             throw .unreadableARN
         }
-        guard arn.hasPrefix(providerARN("")) else { throw missing(arn) }
+        guard arn.hasPrefix(providerARN("")) else { throw notFoundError(arn) }
         let name = String(arn.dropFirst(providerARN("").count))
         guard
             let record = openIDProviders[id: name]
                 ?? (name.hasSuffix("/") ? openIDProviders[id: String(name.dropLast())] : nil)
         else {
-            throw missing(arn)
+            throw notFoundError(arn)
         }
         return record
     }
@@ -129,7 +130,7 @@ extension AccountIdentities {
 
     private func providerARN(_ url: String) -> String { "arn:\(partition):iam::\(account):oidc-provider/\(url)" }
 
-    private static func adding(_ new: [String], to old: [String]) throws(IdentityFailure) -> [String] {
+    private static func addingClientIDs(_ new: [String], to old: [String]) throws(IdentityFailure) -> [String] {
         var clientIDs = old
         for clientID in new where !clientIDs.contains(clientID) { clientIDs.append(clientID) }
         try Quota.clientIDsPerProvider.check(clientIDs.count)

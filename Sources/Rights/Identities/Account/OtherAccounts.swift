@@ -14,19 +14,19 @@ package protocol OtherAccounts: Sendable {
 
 /// Caches the result of the first call to ``all()``.
 final class CachedOtherAccounts: OtherAccounts {
-    private let others: any OtherAccounts
-    private let cached = Mutex<[AccountIdentities]?>(nil)
+    private let base: any OtherAccounts
+    private let cachedAccounts = Mutex<[AccountIdentities]?>(nil)
 
-    init(_ others: any OtherAccounts) { self.others = others }
+    init(_ base: any OtherAccounts) { self.base = base }
 
     func identities(of account: String) throws(IdentityFailure) -> AccountIdentities? {
-        try others.identities(of: account)
+        try base.identities(of: account)
     }
 
     func all() throws(IdentityFailure) -> [AccountIdentities] {
-        if let known = cached.withLock({ $0 }) { return known }
-        let all = try others.all()
-        cached.withLock { $0 = all }
+        if let accounts = cachedAccounts.withLock({ $0 }) { return accounts }
+        let all = try base.all()
+        cachedAccounts.withLock { $0 = all }
         return all
     }
 }

@@ -27,24 +27,24 @@ extension AccountIdentities {
     /// Adds tags, replacing existing tags that have the same key.
     package mutating func tag(_ resource: TaggableResource, _ tags: [IAMTag]) throws(IdentityFailure) {
         var record = try find(resource)
-        record.tags = try Self.merged(tags, into: record.tags, of: type(of: record))
+        record.tags = try Self.mergedTags(tags, into: record.tags, of: type(of: record))
         put(record)
     }
 
     /// Removes tags. Unknown keys are ignored.
     package mutating func untag(_ resource: TaggableResource, _ keys: [String]) throws(IdentityFailure) {
         var record = try find(resource)
-        let kind = type(of: record)
-        let keys = Set(keys.map { Self.normalizedKey($0, kind) })
-        record.tags.removeAll { keys.contains(Self.normalizedKey($0.key, kind)) }
+        let recordType = type(of: record)
+        let keys = Set(keys.map { Self.normalizedKey($0, recordType) })
+        record.tags.removeAll { keys.contains(Self.normalizedKey($0.key, recordType)) }
         put(record)
     }
 
     /// - Parameter type: The type of the record being tagged.
-    static func merged(_ new: [IAMTag], into old: [IAMTag] = [], of type: any Taggable.Type) throws(IdentityFailure)
+    static func mergedTags(_ new: [IAMTag], into old: [IAMTag] = [], of type: any Taggable.Type) throws(IdentityFailure)
         -> [IAMTag]
     {
-        guard !new.contains(where: { $0.key.foldingCase.hasPrefix("aws:") }) else {
+        guard !new.contains(where: { $0.key.asciiLowercased.hasPrefix("aws:") }) else {
             throw IdentityFailure(.invalidInput, "Tag keys beginning with aws: are reserved for system use.")
         }
         guard Set(new.map { normalizedKey($0.key, type) }).count == new.count else {
@@ -74,9 +74,9 @@ extension AccountIdentities {
         case .user(let name): try find(UserRecord.self, name)
         case .role(let name): try find(RoleRecord.self, name)
         case .instanceProfile(let name): try find(InstanceProfileRecord.self, name)
-        case .policy(let arn): try findPolicy(arn)
+        case .policy(let arn): try findLocalPolicy(arn)
         case .openIDProvider(let arn):
-            try findProvider(arn) { .missing("OpenId connect Provider \($0) cannot be found.") }
+            try findProvider(arn) { .notFound("OpenId connect Provider \($0) cannot be found.") }
         }
     }
 }

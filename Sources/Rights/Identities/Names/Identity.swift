@@ -15,8 +15,9 @@ extension AccountIdentities {
     }
 
     func arn<Record: NamedRecord>(of record: Record) -> String {
-        let owner = Record.kind == .policy && AWSPolicies.all[id: record.id] != nil ? AWSPolicies.account : account
-        return "arn:\(partition):iam::\(owner):\(Record.resourceType)\(record.path)\(record.name)"
+        let ownerAccount =
+            Record.kind == .policy && AWSPolicies.table[id: record.id] != nil ? AWSPolicies.account : account
+        return "arn:\(partition):iam::\(ownerAccount):\(Record.resourceType)\(record.path)\(record.name)"
     }
 
     /// Adds the path to a path-less ARN of one of this account's users, groups, roles or instance profiles. Returns
@@ -24,9 +25,9 @@ extension AccountIdentities {
     ///
     /// Policies may match on paths, but requests carry only the name.
     package func withPath(_ arn: String) -> String {
-        let start = "arn:\(partition):iam::\(account):"
-        guard arn.hasPrefix(start) else { return arn }
-        let parts = arn.dropFirst(start.count).split(separator: "/", omittingEmptySubsequences: false)
+        let accountPrefix = "arn:\(partition):iam::\(account):"
+        guard arn.hasPrefix(accountPrefix) else { return arn }
+        let parts = arn.dropFirst(accountPrefix.count).split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2 else { return arn }
         let sortKey = SortKey(ignoringCase: String(parts[1]))
         return switch parts[0] {
@@ -41,7 +42,7 @@ extension AccountIdentities {
     // MARK: Names
 
     func find<Record: NamedRecord>(_ type: Record.Type, _ name: String) throws(IdentityFailure) -> Record {
-        guard let record = self[keyPath: Record.table][SortKey(ignoringCase: name)] else { throw Record.missing(name) }
+        guard let record = self[keyPath: Record.table][SortKey(ignoringCase: name)] else { throw Record.notFound(name) }
         return record
     }
 
@@ -58,7 +59,9 @@ extension AccountIdentities {
     {
         var record = try find(type, name)
         if let newName {
-            if let other = self[keyPath: Record.table][SortKey(ignoringCase: newName)], other.id != record.id {
+            if let existingRecord = self[keyPath: Record.table][SortKey(ignoringCase: newName)],
+                existingRecord.id != record.id
+            {
                 throw Record.alreadyExists(newName)
             }
             record.name = newName
@@ -71,7 +74,7 @@ extension AccountIdentities {
     func page<Record: NamedRecord>(_ type: Record.Type, _ request: PageRequest, pathPrefix: String) -> Page<Record> {
         Page(
             request,
-            of: self[keyPath: Record.table].records(after: request.start).filter { $0.path.hasPrefix(pathPrefix) }
+            of: self[keyPath: Record.table].records(after: request.startAfter).filter { $0.path.hasPrefix(pathPrefix) }
         ) { $0.sortKey }
     }
 }

@@ -10,9 +10,9 @@ extension Page {
         var byteCount = 0
         return prefix { element -> Other? in
             guard byteCount < 1 << 20 else { return nil }
-            let other = transform(element)
-            byteCount += other.documentByteCount
-            return other
+            let mappedElement = transform(element)
+            byteCount += mappedElement.documentByteCount
+            return mappedElement
         }
     }
 }
@@ -27,14 +27,14 @@ extension InstanceProfile: DocumentHolding {
 
 extension EntityDetail: DocumentHolding {
     package var documentByteCount: Int {
-        let own: Int =
+        let entityByteCount: Int =
             switch entity {
             case .user(let user, _): user.tags.byteCount
             case .group: 0
             case .role(let role, let profiles): profiles.reduce(role.documentByteCount) { $0 + $1.documentByteCount }
             case .policy(_, let versions): versions.reduce(0) { $0 + $1.document.utf8.count }
             }
-        return inlinePolicies.reduce(own) { $0 + $1.document.utf8.count }
+        return inlinePolicies.reduce(entityByteCount) { $0 + $1.document.utf8.count }
     }
 }
 

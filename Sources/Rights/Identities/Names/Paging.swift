@@ -4,14 +4,14 @@ package struct PageRequest: Sendable {
     package static let countDefault = 100
 
     /// The last sort key of the previous page.
-    let start: SortKey?
+    let startAfter: SortKey?
     let count: Int
 
     /// - Parameter marker: The marker returned with the previous page.
     /// - Throws: A ValidationError if the marker is invalid.
     package init(marker: String? = nil, count: Int? = nil) throws(IdentityFailure) {
         self.count = count ?? Self.countDefault
-        start = try marker.map { marker throws(IdentityFailure) in
+        startAfter = try marker.map { marker throws(IdentityFailure) in
             guard let sortKey = Marker.sortKey(in: marker) else { throw .invalidMarker }
             return sortKey
         }
@@ -22,7 +22,7 @@ package struct PageRequest: Sendable {
 package struct Page<Element: Sendable>: Sendable {
     package let elements: [Element]
     /// The marker for the next page; nil on the last page.
-    package let marker: String?
+    package let nextMarker: String?
     /// The elements' sort keys.
     private let sortKeys: [SortKey]
 
@@ -30,27 +30,28 @@ package struct Page<Element: Sendable>: Sendable {
     /// - Parameter sortKey: Returns an element's sort key.
     init(_ request: PageRequest, of list: some Sequence<Element>, at sortKey: (Element) -> SortKey) {
         var elements: [Element] = []
-        var isLast = true
+        var isLastPage = true
         for element in list {
-            if let start = request.start, sortKey(element) <= start { continue }
+            if let start = request.startAfter, sortKey(element) <= start { continue }
             guard elements.count < request.count else {
-                isLast = false
+                isLastPage = false
                 break
             }
             elements.append(element)
         }
         let keys = elements.map(sortKey)
-        self.init(elements: elements, sortKeys: keys, marker: isLast ? nil : keys.last.map { Marker.make(at: $0) })
+        self.init(
+            elements: elements, sortKeys: keys, nextMarker: isLastPage ? nil : keys.last.map { Marker.make(at: $0) })
     }
 
-    private init(elements: [Element], sortKeys: [SortKey], marker: String?) {
+    private init(elements: [Element], sortKeys: [SortKey], nextMarker: String?) {
         self.elements = elements
         self.sortKeys = sortKeys
-        self.marker = marker
+        self.nextMarker = nextMarker
     }
 
     package func map<Other>(_ transform: (Element) -> Other) -> Page<Other> {
-        Page<Other>(elements: elements.map(transform), sortKeys: sortKeys, marker: marker)
+        Page<Other>(elements: elements.map(transform), sortKeys: sortKeys, nextMarker: nextMarker)
     }
 
     /// Maps the page, ending it before the first element for which `transform` returns nil. IAM clients follow the
@@ -61,10 +62,11 @@ package struct Page<Element: Sendable>: Sendable {
             guard let other = transform(element) else { break }
             mapped.append(other)
         }
-        let kept = Array(sortKeys.prefix(mapped.count))
+        let keptSortKeys = Array(sortKeys.prefix(mapped.count))
         return Page<Other>(
-            elements: mapped, sortKeys: kept,
-            marker: kept.count == sortKeys.count ? marker : kept.last.map { Marker.make(at: $0) })
+            elements: mapped, sortKeys: keptSortKeys,
+            nextMarker: keptSortKeys.count == sortKeys.count
+                ? nextMarker : keptSortKeys.last.map { Marker.make(at: $0) })
     }
 }
 

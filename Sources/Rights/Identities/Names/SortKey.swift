@@ -12,24 +12,24 @@ struct SortKey: Hashable, Comparable, Sendable {
             text = name
             return
         }
-        var remaining = Self.byteCountMax - Self.checksumDigits
+        var remainingByteCount = Self.byteCountMax - Self.checksumDigits
         let truncated = name.unicodeScalars.prefix { scalar in
-            remaining -= UTF8.width(scalar)
-            return remaining >= 0
+            remainingByteCount -= UTF8.width(scalar)
+            return remainingByteCount >= 0
         }
         let digits = String(name.utf8.checksum, radix: 16)
         text = String(truncated) + String(repeating: "0", count: Self.checksumDigits - digits.utf8.count) + digits
     }
 
     /// Creates the key for a case-insensitive name. Such names are ASCII.
-    init(ignoringCase name: String) { self.init(name.foldingCase) }
+    init(ignoringCase name: String) { self.init(name.asciiLowercased) }
 
     static func < (left: SortKey, right: SortKey) -> Bool { left.text < right.text }
 }
 
 extension String {
     /// The string with its ASCII letters in lower case.
-    var foldingCase: String {
+    var asciiLowercased: String {
         let capitals = UInt8(ascii: "A")...UInt8(ascii: "Z")
         guard utf8.contains(where: capitals.contains) else { return self }
         return String(decoding: utf8.map { capitals.contains($0) ? $0 | 0x20 : $0 }, as: UTF8.self)

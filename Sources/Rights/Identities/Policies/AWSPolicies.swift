@@ -6,14 +6,14 @@ enum AWSPolicies {
     /// The account field in these policies' ARNs.
     static let account = "aws"
 
-    static let all: Table<PolicyRecord> = {
-        var table = Table<PolicyRecord>()
-        let first = [
+    static let table: Table<PolicyRecord> = {
+        var records = Table<PolicyRecord>()
+        let basePolicies = [
             administratorAccess, powerUserAccess, secretsManagerReadWrite, iamFullAccess, iamReadOnlyAccess,
             lambdaBasicExecution,
         ]
-        for record in first + recent { table.put(record, byteCount: 0) }
-        return table
+        for record in basePolicies + additionalPolicies { records.put(record, byteCount: 0) }
+        return records
     }()
 
     private static let administratorAccess = policy(

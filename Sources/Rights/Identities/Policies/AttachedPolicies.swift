@@ -10,7 +10,7 @@ extension AccountIdentities {
     package mutating func attachPolicy(_ arn: String, to holder: PolicyHolder) throws(IdentityFailure) {
         guard isPolicyARN(arn) else { throw IdentityFailure(.validationError, "ARN \(arn) is not valid.") }
         var record = try find(holder)
-        guard let policy = try self.record(ofPolicy: arn) else { throw .notAttachable(arn) }
+        guard let policy = try self.policyRecord(ofPolicy: arn) else { throw .notAttachable(arn) }
         guard !record.attachedPolicies.contains(policy.id) else { return }
         try type(of: record).attachmentQuota.check(record.attachedPolicies.count + 1)
         record.attachedPolicies.append(policy.id)
@@ -18,10 +18,10 @@ extension AccountIdentities {
     }
 
     package mutating func detachPolicy(_ arn: String, from holder: PolicyHolder) throws(IdentityFailure) {
-        let policy = try self.record(ofPolicy: arn)
+        let policy = try self.policyRecord(ofPolicy: arn)
         var record = try find(holder)
         guard let position = record.attachedPolicies.firstIndex(where: { $0 == policy?.id }) else {
-            throw PolicyRecord.missing(arn)
+            throw PolicyRecord.notFound(arn)
         }
         record.attachedPolicies.remove(at: position)
         put(record)
@@ -31,14 +31,18 @@ extension AccountIdentities {
         of holder: PolicyHolder, _ request: PageRequest, pathPrefix: String = "/"
     ) throws(IdentityFailure) -> Page<AttachedPolicy> {
         let records = attachedRecords(of: try find(holder)).filter { $0.path.hasPrefix(pathPrefix) }
-        return Page(request, of: records) { $0.listSortKey }.map { attached($0) }
+        return Page(request, of: records) { $0.listSortKey }.map { attachedPolicy($0) }
     }
 
     func attachedRecords(of record: any PolicyHolding) -> [PolicyRecord] {
-        record.attachedPolicies.compactMap { self.record(policyID: $0) }.sorted { $0.listSortKey < $1.listSortKey }
+        record.attachedPolicies.compactMap { self.policyRecord(policyID: $0) }.sorted {
+            $0.listSortKey < $1.listSortKey
+        }
     }
 
-    func attached(_ record: PolicyRecord) -> AttachedPolicy { AttachedPolicy(name: record.name, arn: arn(of: record)) }
+    func attachedPolicy(_ record: PolicyRecord) -> AttachedPolicy {
+        AttachedPolicy(name: record.name, arn: arn(of: record))
+    }
 
     /// Whether an ARN has the form of a policy ARN.
     func isPolicyARN(_ arn: String) -> Bool {
@@ -52,7 +56,7 @@ extension AccountIdentities {
     /// - Parameter arn: The boundary policy, or nil to remove the boundary.
     package mutating func setBoundary(_ arn: String?, ofUser name: String) throws(IdentityFailure) {
         // AWS uses a different not-found message for this operation.
-        guard let record = users[SortKey(ignoringCase: name)] else { throw .missing("User \(name) was not found.") }
+        guard let record = users[SortKey(ignoringCase: name)] else { throw .notFound("User \(name) was not found.") }
         try setBoundary(arn, of: record)
     }
 
@@ -63,7 +67,7 @@ extension AccountIdentities {
 
     private mutating func setBoundary(_ arn: String?, of record: some BoundaryHolding) throws(IdentityFailure) {
         var record = record
-        if arn == nil, record.boundary == nil { throw .missing("Principal \(record.id) does not have scope") }
+        if arn == nil, record.boundary == nil { throw .notFound("Principal \(record.id) does not have scope") }
         record.boundary = try arn.map(boundaryID)
         put(record)
     }
@@ -71,8 +75,8 @@ extension AccountIdentities {
     /// Resolves a boundary policy's ARN to its unique ID.
     func boundaryID(_ arn: String) throws(IdentityFailure) -> String {
         guard isPolicyARN(arn) else { throw IdentityFailure(.invalidInput, "ARN \(arn) is not valid.") }
-        guard let policy = try record(ofPolicy: arn) else {
-            throw .missing("Scope ARN: \(arn) does not exist or is not attachable.")
+        guard let policy = try policyRecord(ofPolicy: arn) else {
+            throw .notFound("Scope ARN: \(arn) does not exist or is not attachable.")
         }
         return policy.id
     }

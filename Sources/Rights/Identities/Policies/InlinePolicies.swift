@@ -9,12 +9,13 @@ extension AccountIdentities {
         var policies = record.inlinePolicies.filter { $0.name != name }
         policies.append(policy)
 
-        let kind = type(of: record)
+        let recordType = type(of: record)
         let documents = policies.map(\.document)
-        guard documents.reduce(0, { $0 + $1.characterCount }) <= kind.inlinePolicySizeMax else {
+        guard documents.reduce(0, { $0 + $1.characterCount }) <= recordType.inlinePolicySizeMax else {
             throw IdentityFailure(
                 .limitExceeded,
-                "Maximum policy size of \(kind.inlinePolicySizeMax) bytes exceeded for \(kind.kindName) \(record.name)")
+                "Maximum policy size of \(recordType.inlinePolicySizeMax) bytes exceeded for \(recordType.kindName) \(record.name)"
+            )
         }
         guard documents.fitsInRecord else { throw .documentsTooLong }
         record.inlinePolicies = policies.sorted { SortKey($0.name) < SortKey($1.name) }
@@ -26,13 +27,13 @@ extension AccountIdentities {
         holder: String, name: String, document: String
     ) {
         let record = try find(holder)
-        let policy = record.inlinePolicies[try position(of: name, on: record)]
+        let policy = record.inlinePolicies[try inlinePolicyIndex(of: name, on: record)]
         return (record.name, policy.name, policy.document.text)
     }
 
     package mutating func deleteInlinePolicy(_ name: String, on holder: PolicyHolder) throws(IdentityFailure) {
         var record = try find(holder)
-        record.inlinePolicies.remove(at: try position(of: name, on: record))
+        record.inlinePolicies.remove(at: try inlinePolicyIndex(of: name, on: record))
         put(record)
     }
 
@@ -42,9 +43,9 @@ extension AccountIdentities {
         Page(request, of: try find(holder).inlinePolicies.map(\.name)) { SortKey($0) }
     }
 
-    private func position(of name: String, on record: any PolicyHolding) throws(IdentityFailure) -> Int {
+    private func inlinePolicyIndex(of name: String, on record: any PolicyHolding) throws(IdentityFailure) -> Int {
         guard let position = record.inlinePolicies.firstIndex(where: { $0.name == name }) else {
-            throw .missing("The \(type(of: record).kindName) policy with name \(name) cannot be found.")
+            throw .notFound("The \(type(of: record).kindName) policy with name \(name) cannot be found.")
         }
         return position
     }

@@ -31,7 +31,7 @@ extension AccountIdentities {
         _ name: String, path: String = "/", document: String, description: String? = nil, tags: [IAMTag] = [],
         id: String, at now: Int64
     ) throws(IdentityFailure) -> ManagedPolicy {
-        let tags = try Self.merged(tags, of: PolicyRecord.self)
+        let tags = try Self.mergedTags(tags, of: PolicyRecord.self)
         let document = try validatedVersionDocument(document)
         try checkCanCreate(PolicyRecord.self, name)
         let record = PolicyRecord(
@@ -44,7 +44,7 @@ extension AccountIdentities {
     }
 
     package func policy(_ arn: String) throws(IdentityFailure) -> ManagedPolicy {
-        guard let record = try record(ofPolicy: arn) else { throw PolicyRecord.missing(arn) }
+        guard let record = try policyRecord(ofPolicy: arn) else { throw PolicyRecord.notFound(arn) }
         return policy(record)
     }
 
@@ -57,35 +57,37 @@ extension AccountIdentities {
         func matchesFilter(_ record: PolicyRecord) -> Bool {
             let isAttached = isReferenced(.attachment(record.id))
             let isBoundary = isReferenced(.boundary(record.id))
-            let isWanted =
+            let matchesUsage =
                 switch usage {
                 case .permissions: isAttached
                 case .boundary: isBoundary
                 case nil: !onlyAttached || isAttached || isBoundary
                 }
-            return isWanted && record.path.hasPrefix(pathPrefix)
+            return matchesUsage && record.path.hasPrefix(pathPrefix)
         }
-        var matching = scope == .local ? [] : Array(AWSPolicies.all.all).filter(matchesFilter)
+        var matchingRecords = scope == .local ? [] : Array(AWSPolicies.table.all).filter(matchesFilter)
         if scope != .aws {
             // The previous page may have ended with the AWS managed policy of the same name.
-            let last = request.start.map { SortKey(String($0.text.prefix { $0 != " " })) }
-            if let last, let same = policies[last], matchesFilter(same) { matching.append(same) }
+            let lastNameKey = request.startAfter.map { SortKey(String($0.text.prefix { $0 != " " })) }
+            if let lastNameKey, let sameNamePolicy = policies[lastNameKey], matchesFilter(sameNamePolicy) {
+                matchingRecords.append(sameNamePolicy)
+            }
             // Collect one page, plus one record to detect a next page.
-            var remaining = request.count + 1
-            for record in policies.records(after: last) where matchesFilter(record) {
-                matching.append(record)
-                remaining -= 1
-                if remaining == 0 { break }
+            var remainingCount = request.count + 1
+            for record in policies.records(after: lastNameKey) where matchesFilter(record) {
+                matchingRecords.append(record)
+                remainingCount -= 1
+                if remainingCount == 0 { break }
             }
         }
-        return Page(request, of: matching.sorted { $0.listSortKey < $1.listSortKey }) { $0.listSortKey }.map {
+        return Page(request, of: matchingRecords.sorted { $0.listSortKey < $1.listSortKey }) { $0.listSortKey }.map {
             policy($0)
         }
     }
 
     /// Deletes a policy, which must be unused and have only one version.
     package mutating func deletePolicy(_ arn: String) throws(IdentityFailure) {
-        let record = try findPolicy(arn)
+        let record = try findLocalPolicy(arn)
         guard !isReferenced(.attachment(record.id)), !isReferenced(.boundary(record.id)) else {
             throw IdentityFailure(.deleteConflict, "Cannot delete a policy attached to entities.")
         }
@@ -101,17 +103,18 @@ extension AccountIdentities {
     func policy(_ record: PolicyRecord) -> ManagedPolicy {
         ManagedPolicy(
             identity: identity(record), defaultVersion: PolicyVersion.id(record.defaultVersion),
-            attachmentCount: count(.attachment(record.id)),
-            boundaryCount: count(.boundary(record.id)), updatedAt: record.versions.last?.createdAt ?? record.createdAt,
+            attachmentCount: referenceCount(.attachment(record.id)),
+            boundaryCount: referenceCount(.boundary(record.id)),
+            updatedAt: record.versions.last?.createdAt ?? record.createdAt,
             description: record.description, tags: record.tags)
     }
 
     // MARK: ARNs
 
     /// Finds one of the account's own policies by ARN. Only these can be changed.
-    func findPolicy(_ arn: String) throws(IdentityFailure) -> PolicyRecord {
-        guard let record = try record(ofPolicy: arn), policies[id: record.id] != nil else {
-            throw PolicyRecord.missing(arn)
+    func findLocalPolicy(_ arn: String) throws(IdentityFailure) -> PolicyRecord {
+        guard let record = try policyRecord(ofPolicy: arn), policies[id: record.id] != nil else {
+            throw PolicyRecord.notFound(arn)
         }
         return record
     }
@@ -119,17 +122,17 @@ extension AccountIdentities {
     /// Returns the policy with that ARN, if any.
     ///
     /// - Throws: ValidationError if the ARN is malformed.
-    func record(ofPolicy arn: String) throws(IdentityFailure) -> PolicyRecord? {
+    func policyRecord(ofPolicy arn: String) throws(IdentityFailure) -> PolicyRecord? {
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         guard fields.count == 6, fields[0] == "arn" else { throw .unreadableARN }
         let sortKey = SortKey(ignoringCase: String(arn.split(separator: "/").last ?? ""))
-        let candidates = [policies[sortKey], AWSPolicies.all[sortKey]].compactMap { $0 }
-        return candidates.first { self.arn(of: $0).foldingCase == arn.foldingCase }
+        let candidates = [policies[sortKey], AWSPolicies.table[sortKey]].compactMap { $0 }
+        return candidates.first { self.arn(of: $0).asciiLowercased == arn.asciiLowercased }
     }
 
-    func record(policyID id: String) -> PolicyRecord? { policies[id: id] ?? AWSPolicies.all[id: id] }
+    func policyRecord(policyID id: String) -> PolicyRecord? { policies[id: id] ?? AWSPolicies.table[id: id] }
 
-    func arn(ofPolicy id: String) -> String? { record(policyID: id).map { arn(of: $0) } }
+    func arn(ofPolicy id: String) -> String? { policyRecord(policyID: id).map { arn(of: $0) } }
 }
 
 extension PolicyRecord {

@@ -33,7 +33,7 @@ extension PolicyDocument {
     }
 
     /// The document's size for quotas, which excludes whitespace.
-    var characterCount: Int { PolicyText.countedCharacters(of: text) }
+    var characterCount: Int { PolicyText.quotaCharacterCount(of: text) }
 }
 
 extension Sequence<PolicyDocument> {

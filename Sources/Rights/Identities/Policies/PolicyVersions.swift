@@ -13,7 +13,9 @@ extension AccountIdentities {
     package mutating func createPolicyVersion(
         _ arn: String, document: String, asDefault isDefault: Bool, at now: Int64
     ) throws(IdentityFailure) -> PolicyVersion {
-        guard var record = try record(ofPolicy: arn), policies[id: record.id] != nil else { throw .notAttachable(arn) }
+        guard var record = try policyRecord(ofPolicy: arn), policies[id: record.id] != nil else {
+            throw .notAttachable(arn)
+        }
         let document = try validatedVersionDocument(document)
         guard record.versions.count < Quota.versionsPerPolicyMax else {
             throw IdentityFailure(
@@ -31,13 +33,13 @@ extension AccountIdentities {
     }
 
     package func policyVersion(_ id: String, of arn: String) throws(IdentityFailure) -> PolicyVersion {
-        let (record, position) = try find(id, of: arn)
+        let (record, position) = try findVersion(id, of: arn)
         return version(record.versions[position], of: record)
     }
 
     /// Lists the versions, newest first.
     package func policyVersions(_ arn: String, _ request: PageRequest) throws(IdentityFailure) -> Page<PolicyVersion> {
-        guard let record = try record(ofPolicy: arn) else { throw .notAttachable(arn) }
+        guard let record = try policyRecord(ofPolicy: arn) else { throw .notAttachable(arn) }
         return Page(request, of: record.versions.reversed()) { version in
             // The sort key descends with the version number, and always has the same number of digits.
             SortKey(String(UInt64.max - UInt64(version.number)))
@@ -45,13 +47,13 @@ extension AccountIdentities {
     }
 
     package mutating func setDefaultPolicyVersion(_ id: String, of arn: String) throws(IdentityFailure) {
-        var (record, position) = try findOwn(id, of: arn)
+        var (record, position) = try findLocalVersion(id, of: arn)
         record.defaultVersion = record.versions[position].number
         put(record)
     }
 
     package mutating func deletePolicyVersion(_ id: String, of arn: String) throws(IdentityFailure) {
-        var (record, position) = try findOwn(id, of: arn)
+        var (record, position) = try findLocalVersion(id, of: arn)
         guard record.versions[position].number != record.defaultVersion else {
             throw IdentityFailure(.deleteConflict, "Cannot delete the default version of a policy.")
         }
@@ -63,7 +65,7 @@ extension AccountIdentities {
     func validatedVersionDocument(_ text: String) throws(IdentityFailure) -> PolicyDocument {
         let document = try PolicyDocument(identityPolicy: text)
         try Quota.policySize.check(document.characterCount)
-        guard [document].fitsInRecord else { throw Quota.policySize.exceeded }
+        guard [document].fitsInRecord else { throw Quota.policySize.exceededError }
         return document
     }
 
@@ -74,25 +76,25 @@ extension AccountIdentities {
             document: version.document.text)
     }
 
-    private func find(_ id: String, of arn: String) throws(IdentityFailure) -> (PolicyRecord, Int) {
-        guard let record = try record(ofPolicy: arn),
+    private func findVersion(_ id: String, of arn: String) throws(IdentityFailure) -> (PolicyRecord, Int) {
+        guard let record = try policyRecord(ofPolicy: arn),
             let position = record.versions.firstIndex(where: { PolicyVersion.id($0.number) == id })
         else {
-            throw .missing("Policy \(arn) version \(id) does not exist or is not attachable.")
+            throw .notFound("Policy \(arn) version \(id) does not exist or is not attachable.")
         }
         return (record, position)
     }
 
     /// Finds a version of one of the account's own policies. AWS managed policies cannot be changed.
-    private func findOwn(_ id: String, of arn: String) throws(IdentityFailure) -> (PolicyRecord, Int) {
-        let found = try find(id, of: arn)
-        guard policies[id: found.0.id] != nil else { throw PolicyRecord.missing(arn) }
-        return found
+    private func findLocalVersion(_ id: String, of arn: String) throws(IdentityFailure) -> (PolicyRecord, Int) {
+        let match = try findVersion(id, of: arn)
+        guard policies[id: match.0.id] != nil else { throw PolicyRecord.notFound(arn) }
+        return match
     }
 }
 
 extension IdentityFailure {
     static func notAttachable(_ arn: String) -> IdentityFailure {
-        .missing("Policy \(arn) does not exist or is not attachable.")
+        .notFound("Policy \(arn) does not exist or is not attachable.")
     }
 }

@@ -4,7 +4,7 @@ package import Policies
 package struct RowPolicies {
     /// The resource part of the ARN, such as `role/path/name`.
     package let resource: String
-    /// Each policy with a phrase that names it in messages, such as `the trust policy`.
+    /// Each policy, with a phrase in `words` that names it in messages, such as `the trust policy`.
     package private(set) var policies: [(words: String, policy: Policy)] = []
 
     /// - Parameter key: The row's key within its account.

@@ -10,7 +10,7 @@ extension AccountIdentities {
     package mutating func createInstanceProfile(
         _ name: String, path: String = "/", tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> InstanceProfile {
-        let tags = try Self.merged(tags, of: InstanceProfileRecord.self)
+        let tags = try Self.mergedTags(tags, of: InstanceProfileRecord.self)
         try checkCanCreate(InstanceProfileRecord.self, name)
         let record = InstanceProfileRecord(name: name, path: path, id: id, createdAt: now, tags: tags)
         put(record)
@@ -29,7 +29,7 @@ extension AccountIdentities {
         InstanceProfile
     > {
         let role = try find(RoleRecord.self, name)
-        let records = instanceProfiles.records(after: request.start).filter { $0.role == role.id }
+        let records = instanceProfiles.records(after: request.startAfter).filter { $0.role == role.id }
         return Page(request, of: records) { $0.sortKey }.map { instanceProfile($0) }
     }
 
@@ -42,7 +42,7 @@ extension AccountIdentities {
     package mutating func addRole(_ roleName: String, toInstanceProfile name: String) throws(IdentityFailure) {
         var record = try find(InstanceProfileRecord.self, name)
         let role = try find(RoleRecord.self, roleName)
-        guard record.role == nil else { throw Quota.rolesPerInstanceProfile.exceeded }
+        guard record.role == nil else { throw Quota.rolesPerInstanceProfile.exceededError }
         record.role = role.id
         put(record)
     }
@@ -51,7 +51,7 @@ extension AccountIdentities {
         var record = try find(InstanceProfileRecord.self, name)
         let role = try find(RoleRecord.self, roleName)
         guard record.role == role.id else {
-            throw .missing("Role \(roleName) in Instance Profile \(name) cannot be found.")
+            throw .notFound("Role \(roleName) in Instance Profile \(name) cannot be found.")
         }
         record.role = nil
         put(record)

@@ -14,14 +14,14 @@ package struct Role: Hashable, Sendable {
 /// Roles (iam-api.md section 7).
 extension AccountIdentities {
     /// The default maximum session duration, in seconds.
-    package static let sessionDurationDefault = 3_600
+    package static let maxSessionDurationDefault = 3_600
 
     package mutating func createRole(
         _ name: String, path: String = "/", trustPolicy: String, description: String? = nil,
-        maxSessionDuration: Int = sessionDurationDefault,
+        maxSessionDuration: Int = maxSessionDurationDefault,
         boundary: String? = nil, tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> Role {
-        let tags = try Self.merged(tags, of: RoleRecord.self)
+        let tags = try Self.mergedTags(tags, of: RoleRecord.self)
         let trustPolicy = try validatedTrustPolicy(trustPolicy)
         try checkCanCreate(RoleRecord.self, name)
         let record = RoleRecord(
@@ -57,7 +57,9 @@ extension AccountIdentities {
 
     package mutating func deleteRole(_ name: String) throws(IdentityFailure) {
         let record = try find(RoleRecord.self, name)
-        guard !isReferenced(.profile(record.id)) else { throw .deletionBlocked("remove roles from instance profile") }
+        guard !isReferenced(.instanceProfile(record.id)) else {
+            throw .deletionBlocked("remove roles from instance profile")
+        }
         try requireNoPolicies(record)
         remove(record)
         removeLastUse(of: record.id)

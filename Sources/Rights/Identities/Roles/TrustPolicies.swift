@@ -7,34 +7,39 @@ extension AccountIdentities {
     func validatedTrustPolicy(_ text: String) throws(IdentityFailure) -> PolicyDocument {
         let quota: Quota
         do throws(PolicyError) {
-            quota = try Policy(text, for: .trust).forSignIn == nil ? .trustPolicySize : .signInTrustPolicySize
+            quota = try Policy(text, for: .trust).signInPolicy == nil ? .trustPolicySize : .signInTrustPolicySize
         } catch {
             throw IdentityFailure(error)
         }
         let document = PolicyDocument(
-            try PolicyText.replacingPrincipals(in: text) { name throws(IdentityFailure) in try id(ofTrusted: name) })
-        guard PolicyText.countedCharacters(of: text) <= quota.max, [document].fitsInRecord else { throw quota.exceeded }
+            try PolicyText.replacingPrincipals(in: text) { name throws(IdentityFailure) in
+                try trustedPrincipalID(forARN: name)
+            })
+        guard PolicyText.quotaCharacterCount(of: text) <= quota.max, [document].fitsInRecord else {
+            throw quota.exceededError
+        }
         return document
     }
 
-    private func id(ofTrusted arn: String) throws(IdentityFailure) -> String? {
+    private func trustedPrincipalID(forARN arn: String) throws(IdentityFailure) -> String? {
         let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
-        var owner = self
-        if let others, fields.count > 4, fields[4] != account {
+        var ownerAccount = self
+        if let otherAccounts, fields.count > 4, fields[4] != account {
             // Treat a missing account as one without principals.
-            owner =
-                try others.identities(of: String(fields[4]))
+            ownerAccount =
+                try otherAccounts.identities(of: String(fields[4]))
                 ?? AccountIdentities(account: String(fields[4]), partition: partition)
         }
-        do throws(PolicyError) { return try owner.principalID(arn) } catch { throw IdentityFailure(error) }
+        do throws(PolicyError) { return try ownerAccount.principalID(arn) } catch { throw IdentityFailure(error) }
     }
 
     func trustPolicyForDisplay(_ record: RoleRecord) -> String {
         PolicyText.replacingPrincipals(in: record.trustPolicy.text) { id in
             // Avoid scanning other accounts where possible: most principals are ARNs or account IDs, and most unique
             // IDs are local.
+            // Every unique ID starts with "A".
             guard id.hasPrefix("A") else { return nil }
-            return principalARN(id) ?? (try? others?.all())?.lazy.compactMap { $0.principalARN(id) }.first
+            return principalARN(id) ?? (try? otherAccounts?.all())?.lazy.compactMap { $0.principalARN(id) }.first
         }
     }
 
@@ -52,18 +57,18 @@ extension AccountIdentities {
         guard fields.count == 6, fields[4] == account else { return nil }
         let parts = fields[5].split(separator: "/")
         guard let kind = parts.first, let name = parts.last, parts.count > 1 else { return nil }
-        let missing = PolicyError(.unsupportedPrincipal(arn), in: .trust)
+        let notFoundError = PolicyError(.unsupportedPrincipal(arn), in: .trust)
         let sortKey = SortKey(ignoringCase: String(name))
         switch (fields[2], kind) {
         case ("iam", "user"):
-            guard let user = users[sortKey], self.arn(of: user) == arn else { throw missing }
+            guard let user = users[sortKey], self.arn(of: user) == arn else { throw notFoundError }
             return user.id
         case ("iam", "role"):
-            guard let role = roles[sortKey], self.arn(of: role) == arn else { throw missing }
+            guard let role = roles[sortKey], self.arn(of: role) == arn else { throw notFoundError }
             return role.id
         case ("sts", "assumed-role"):
             // A session has no unique ID to store, but its role must exist.
-            guard roles[SortKey(ignoringCase: String(parts[1]))] != nil else { throw missing }
+            guard roles[SortKey(ignoringCase: String(parts[1]))] != nil else { throw notFoundError }
             return nil
         default: return nil
         }
@@ -77,7 +82,7 @@ package struct ExposedRole: Sendable {
     package let exposure: TrustExposure
 
     /// Whether the row with this key, within its account, holds a role.
-    package static func isRole(_ key: [UInt8]) -> Bool { key.first == RowKind.role.rawValue }
+    package static func isRoleRow(_ key: [UInt8]) -> Bool { key.first == RowKind.role.rawValue }
 
     /// - Returns: Nil if the role is not exposed. A corrupt row or policy allows nobody, so it also gives nil.
     package init?(row content: [UInt8]) {

@@ -2,12 +2,12 @@ package import Policies
 
 /// A request to IAM's policy simulator (iam-api.md 6.5).
 package struct Simulation: Sendable {
-    /// The ARN of a user, group or role; nil to simulate only `documents`.
-    package var principal: String?
+    /// The ARN of a user, group or role; nil to simulate only `extraPolicies`.
+    package var principalARN: String?
     /// Extra policy documents, evaluated as if they were the principal's own.
-    package var documents: [String] = []
+    package var extraPolicies: [String] = []
     /// Documents that replace the principal's permissions boundary.
-    package var boundaries: [String] = []
+    package var boundaryPolicies: [String] = []
     package var actions: [String] = []
     /// Resource ARNs; empty means `*`.
     package var resources: [String] = []
@@ -15,8 +15,8 @@ package struct Simulation: Sendable {
     package var resourcePolicy: String?
     /// An ARN in the account that owns the resources; nil means this account.
     package var resourceOwner: String?
-    /// The caller that the resource policy sees, if different from `principal`.
-    package var caller: String?
+    /// The caller that the resource policy sees, if different from `principalARN`.
+    package var callerARN: String?
     /// The simulated request's context, by lower-case condition key.
     package var context: [String: ContextValue] = [:]
 
@@ -40,7 +40,7 @@ package struct SimulationResult: Hashable, Sendable {
 
     package struct Statement: Hashable, Sendable {
         /// The policy's name in the simulator's output.
-        package let policy: String
+        package let policyName: String
         package let range: StatementRange?
     }
 
@@ -49,7 +49,7 @@ package struct SimulationResult: Hashable, Sendable {
         package let resource: String
         package let decision: Decision
         /// The statements that determined the decision.
-        package let statements: [Statement]
+        package let decidingStatements: [Statement]
         /// The separate decisions of the identity and resource policies; nil unless the resource belongs to another
         /// account.
         package let crossAccountDecisions: CrossAccountDecisions?
@@ -80,13 +80,13 @@ extension AccountIdentities {
     > {
         let evaluator = try SimulationEvaluator(simulation, in: self)
         // Results follow the order of the actions, so use ascending fixed-width numbers as sort keys.
-        let numbered = simulation.actions.indices.map {
+        let numberedActions = simulation.actions.indices.map {
             (number: String(1_000_000 + $0), action: simulation.actions[$0])
         }
-        let actions = Page(request, of: numbered) { SortKey($0.number) }
+        let actionPage = Page(request, of: numberedActions) { SortKey($0.number) }
         var budget = SimulationBudget()
-        let page = actions.prefix { evaluator.result(of: $0.action, &budget) }
-        guard page.elements.isEmpty, !actions.elements.isEmpty else { return page }
+        let page = actionPage.prefix { evaluator.result(of: $0.action, &budget) }
+        guard page.elements.isEmpty, !actionPage.elements.isEmpty else { return page }
         throw IdentityFailure(.invalidInput, budget.exhaustionMessage)
     }
 }
@@ -96,23 +96,23 @@ struct SimulationBudget {
     private static let stepsMax = 200 * StepBudget.decisionMax
     private static let byteCountMax = 4 << 20
 
-    let steps = StepBudget(stepsMax)
+    let stepBudget = StepBudget(stepsMax)
     private var byteCount = 0
     /// Whether a real request would be denied as too costly to evaluate. The simulator's API has no result for that.
     var isDecisionTooCostly = false
 
-    var isExhausted: Bool { isDecisionTooCostly || steps.isExhausted || byteCount > Self.byteCountMax }
+    var isExhausted: Bool { isDecisionTooCostly || stepBudget.isExhausted || byteCount > Self.byteCountMax }
 
     /// Adds the result's approximate size in the response.
-    mutating func count(_ result: SimulationResult.ResourceResult) {
+    mutating func addSize(_ result: SimulationResult.ResourceResult) {
         byteCount += result.missingKeys.reduce(256 + result.resource.utf8.count) { $0 + 64 + $1.utf8.count }
-        byteCount += result.statements.reduce(0) { $0 + 256 + $1.policy.utf8.count }
+        byteCount += result.decidingStatements.reduce(0) { $0 + 256 + $1.policyName.utf8.count }
     }
 
     /// The error message for when not even one action fits on a page.
     var exhaustionMessage: String {
         if isDecisionTooCostly { return "The request would be denied, because \(Decision.tooCostlyReason)" }
-        let limit = steps.isExhausted ? "\(Self.stepsMax) steps" : "\(Self.byteCountMax) bytes"
+        let limit = stepBudget.isExhausted ? "\(Self.stepsMax) steps" : "\(Self.byteCountMax) bytes"
         return "The results for one action take more than \(limit). Ask about fewer resources or policies."
     }
 }

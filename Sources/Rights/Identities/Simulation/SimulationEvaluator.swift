@@ -3,7 +3,7 @@ internal import Policies
 /// The policies, resources and context that a simulation evaluates.
 struct SimulationEvaluator: Sendable {
     /// A policy and its name in the simulator's output.
-    struct Source: Sendable {
+    struct NamedPolicy: Sendable {
         let name: String
         let policy: Policy
         private let ranges: [StatementRange]
@@ -15,54 +15,56 @@ struct SimulationEvaluator: Sendable {
         }
 
         func statement(_ number: Int) -> SimulationResult.Statement {
-            SimulationResult.Statement(policy: name, range: ranges.indices.contains(number) ? ranges[number] : nil)
+            SimulationResult.Statement(policyName: name, range: ranges.indices.contains(number) ? ranges[number] : nil)
         }
     }
 
     private let caller: Caller
-    private let sources: [Source]
-    private let policies: CallerPolicies
+    private let identityPolicies: [NamedPolicy]
+    private let callerPolicies: CallerPolicies
     /// The permissions boundary as a standalone policy set; nil if there is no boundary.
     private let boundaryPolicies: CallerPolicies?
     private let resources: [(text: String, name: ResourceName)]
-    private let resourcePolicy: Source?
+    private let resourcePolicy: NamedPolicy?
     private let accountID: String
     private let context: [String: ContextValue]
 
     init(_ simulation: Simulation, in account: AccountIdentities) throws(IdentityFailure) {
         var principal =
-            try simulation.principal.map { arn throws(IdentityFailure) in try SimulatedPrincipal(arn, in: account) }
+            try simulation.principalARN.map { arn throws(IdentityFailure) in try SimulatedPrincipal(arn, in: account) }
             ?? SimulatedPrincipal()
-        for (position, document) in simulation.documents.enumerated() {
-            let policy = try Self.policy(document, "Policy input list item \(position + 1)")
-            principal.sources.append(Source("PolicyInputList.\(position + 1)", policy, text: document))
+        for (position, document) in simulation.extraPolicies.enumerated() {
+            let policy = try Self.parsePolicy(document, "Policy input list item \(position + 1)")
+            principal.policies.append(NamedPolicy("PolicyInputList.\(position + 1)", policy, text: document))
         }
         var boundaries = principal.boundary.map { [$0] }
-        if !simulation.boundaries.isEmpty {
+        if !simulation.boundaryPolicies.isEmpty {
             boundaries = []
-            for (position, document) in simulation.boundaries.enumerated() {
+            for (position, document) in simulation.boundaryPolicies.enumerated() {
                 boundaries?.append(
-                    try Self.policy(document, "Permissions boundary policy input list item \(position + 1)"))
+                    try Self.parsePolicy(document, "Permissions boundary policy input list item \(position + 1)"))
             }
         }
-        sources = principal.sources
+        identityPolicies = principal.policies
         accountID = account.account
         let boundarySet = boundaries.map { PolicySet($0) }
-        policies = CallerPolicies(identity: PolicySet(sources.map(\.policy)), permissionsBoundary: boundarySet)
+        callerPolicies = CallerPolicies(
+            identity: PolicySet(identityPolicies.map(\.policy)), permissionsBoundary: boundarySet)
         self.boundaryPolicies = boundarySet.map { CallerPolicies(identity: $0) }
         caller = .identity(
-            arn: simulation.caller ?? principal.arn ?? "arn:\(account.partition):iam::\(account.account):user/",
+            arn: simulation.callerARN ?? principal.arn ?? "arn:\(account.partition):iam::\(account.account):user/",
             id: principal.id)
         context = simulation.context.merging(principal.contextValues) { given, _ in given }
 
-        let owner = simulation.resourceOwner.map {
+        let ownerAccount = simulation.resourceOwner.map {
             String($0.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first ?? "")
         }
         resources = try (simulation.resources.isEmpty ? ["*"] : simulation.resources).map {
             text throws(IdentityFailure) in
             let name =
                 text == "*"
-                ? ResourceName.any(in: account.account) : ResourceName(arn: text, owner: owner ?? account.account)
+                ? ResourceName.any(in: account.account)
+                : ResourceName(arn: text, owner: ownerAccount ?? account.account)
             guard let name else {
                 throw IdentityFailure(.invalidInput, "ResourceNames are not in a valid ARN format: \(text).")
             }
@@ -70,16 +72,16 @@ struct SimulationEvaluator: Sendable {
         }
         do throws(PolicyError) {
             resourcePolicy = try simulation.resourcePolicy.map { document throws(PolicyError) in
-                Source("ResourcePolicy", try Policy(document, for: .resource), text: document)
+                NamedPolicy("ResourcePolicy", try Policy(document, for: .resource), text: document)
             }
         } catch {
-            throw IdentityFailure(.invalidInput, error.explaining("Invalid Resource Policy."))
+            throw IdentityFailure(.invalidInput, error.appendingExplanation("Invalid Resource Policy."))
         }
     }
 
-    private static func policy(_ document: String, _ name: String) throws(IdentityFailure) -> Policy {
+    private static func parsePolicy(_ document: String, _ name: String) throws(IdentityFailure) -> Policy {
         do throws(PolicyError) { return try Policy(document, for: .identity) } catch {
-            throw IdentityFailure(.invalidInput, error.explaining("\(name) has invalid content"))
+            throw IdentityFailure(.invalidInput, error.appendingExplanation("\(name) has invalid content"))
         }
     }
 
@@ -90,7 +92,7 @@ struct SimulationEvaluator: Sendable {
         var results: [SimulationResult.ResourceResult] = []
         for resource in resources {
             let result = result(of: action, on: resource.name, resource.text, &budget)
-            budget.count(result)
+            budget.addSize(result)
             guard !budget.isExhausted else { return nil }
             results.append(result)
         }
@@ -101,8 +103,8 @@ struct SimulationEvaluator: Sendable {
         of action: String, on resource: ResourceName, _ text: String, _ budget: inout SimulationBudget
     ) -> SimulationResult.ResourceResult {
         let request = AccessRequest(caller: caller, action: Action(action), resource: resource)
-        let explanation = policies.explain(
-            request, resourcePolicy: resourcePolicy?.policy, steps: budget.steps, context: value)
+        let explanation = callerPolicies.explain(
+            request, resourcePolicy: resourcePolicy?.policy, steps: budget.stepBudget, context: contextValue)
         if explanation.decision == .tooCostly { budget.isDecisionTooCostly = true }
         let decision: SimulationResult.Decision =
             switch explanation.decision {
@@ -110,30 +112,31 @@ struct SimulationEvaluator: Sendable {
             case .implicitlyDenied, .tooCostly: .implicitDeny
             case .explicitlyDenied: .explicitDeny
             }
-        let deciding = explanation.statements.filter { statement in
+        let decidingStatements = explanation.statements.filter { statement in
             guard case .applies = statement.applicability, decision != .implicitDeny else { return false }
             return statement.isAllow == (decision == .allowed) && statement.reference.kind != .permissionsBoundary
         }
         // `failedCondition` has the form "operator key"; keep only the key.
-        let unmet = explanation.statements.compactMap {
+        let failedConditionKeys = explanation.statements.compactMap {
             $0.failedCondition?.split(separator: " ", maxSplits: 1).last.map { String($0) }
         }
-        budget.steps.take(unmet.reduce(0) { $0 + 16 * $1.utf8.count })
+        budget.stepBudget.consume(failedConditionKeys.reduce(0) { $0 + 16 * $1.utf8.count })
         return SimulationResult.ResourceResult(
             resource: text, decision: decision,
-            statements: deciding.map(\.reference).compactMap { reference in
-                (reference.kind == .resource ? resourcePolicy : sources[reference.position.policy])?.statement(
-                    reference.position.statement)
+            decidingStatements: decidingStatements.map(\.reference).compactMap { reference in
+                (reference.kind == .resource ? resourcePolicy : identityPolicies[reference.position.policyIndex])?
+                    .statement(
+                        reference.position.statementIndex)
             },
             crossAccountDecisions: resource.account == accountID
                 ? nil
                 : SimulationResult.CrossAccountDecisions(
                     identity: explanation.decision(by: .identity), resource: explanation.decision(by: .resource)),
-            missingKeys: Set(unmet.filter { context[$0.lowercased()] == nil }).sorted(),
-            isWithinBoundary: boundaryPolicies?.decide(request, context: value).isAllowed)
+            missingKeys: Set(failedConditionKeys.filter { context[$0.lowercased()] == nil }).sorted(),
+            isWithinBoundary: boundaryPolicies?.decide(request, context: contextValue).isAllowed)
     }
 
-    private func value(of key: ConditionKey) -> ContextValue? {
+    private func contextValue(of key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(let key): context[key.rawValue]
         case .principalTag(let name): context["aws:principaltag/\(name)"]
@@ -147,16 +150,17 @@ struct SimulationEvaluator: Sendable {
 extension Explanation {
     /// The decision that the policies of one kind yield on their own.
     fileprivate func decision(by kind: PolicyKind) -> SimulationResult.Decision {
-        let applying = statements.filter {
+        let applicableStatements = statements.filter {
             if case .applies = $0.applicability { $0.reference.kind == kind } else { false }
         }
-        return applying.isEmpty ? .implicitDeny : applying.allSatisfy(\.isAllow) ? .allowed : .explicitDeny
+        return applicableStatements.isEmpty
+            ? .implicitDeny : applicableStatements.allSatisfy(\.isAllow) ? .allowed : .explicitDeny
     }
 }
 
 /// A user, group or role of the account, prepared for a simulation.
 struct SimulatedPrincipal {
-    var sources: [SimulationEvaluator.Source] = []
+    var policies: [SimulationEvaluator.NamedPolicy] = []
     private(set) var arn: String?
     private(set) var id: String?
     private(set) var boundary: Policy?
@@ -199,7 +203,7 @@ struct SimulatedPrincipal {
             contextValues["aws:principaltag/\(tag.key.lowercased())"] = .text(tag.value)
         }
         do throws(PolicyError) {
-            for holder in holders { sources += try Self.sources(of: holder, in: account) }
+            for holder in holders { policies += try Self.namedPolicies(of: holder, in: account) }
             boundary = try (holder as? any BoundaryHolding)?.boundary.map { id throws(PolicyError) in
                 try account.parsedPolicy(withID: id)
             }
@@ -209,22 +213,24 @@ struct SimulatedPrincipal {
     }
 
     /// Inline policies are named after their holder's kind and name.
-    private static func sources(of holder: any PolicyHolding, in account: AccountIdentities) throws(PolicyError)
-        -> [SimulationEvaluator.Source]
+    private static func namedPolicies(of holder: any PolicyHolding, in account: AccountIdentities) throws(PolicyError)
+        -> [SimulationEvaluator.NamedPolicy]
     {
-        var sources: [SimulationEvaluator.Source] = []
+        var result: [SimulationEvaluator.NamedPolicy] = []
         for policy in holder.inlinePolicies {
             let name = "\(type(of: holder).kindName)_\(holder.name)_\(policy.name)"
-            sources.append(
-                SimulationEvaluator.Source(name, try policy.document.policy(for: .identity), text: policy.document.text)
+            result.append(
+                SimulationEvaluator.NamedPolicy(
+                    name, try policy.document.policy(for: .identity), text: policy.document.text)
             )
         }
         for id in holder.attachedPolicies {
-            let record = account.record(policyID: id)
+            let record = account.policyRecord(policyID: id)
             let text = record?.versions.first { $0.number == record?.defaultVersion }?.document.text
-            sources.append(
-                SimulationEvaluator.Source(record?.name ?? id, try account.parsedPolicy(withID: id), text: text ?? ""))
+            result.append(
+                SimulationEvaluator.NamedPolicy(
+                    record?.name ?? id, try account.parsedPolicy(withID: id), text: text ?? ""))
         }
-        return sources
+        return result
     }
 }

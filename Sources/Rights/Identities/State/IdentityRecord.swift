@@ -7,7 +7,7 @@ protocol IdentityRecord: Codable, Equatable, Sendable {
     /// The record's key, unique among the records of its kind.
     var sortKey: SortKey { get }
     /// Secondary keys by which the record can be looked up. The first never changes.
-    var ids: [String] { get }
+    var lookupIDs: [String] { get }
     /// The other records that this one refers to.
     var references: [RecordReference] { get }
     /// Bytes reserved so that the record can still grow when its account is full.
@@ -63,7 +63,7 @@ enum RecordReference: Hashable, Sendable {
     /// A user is in a group.
     case membership(String)
     /// A role is in an instance profile.
-    case profile(String)
+    case instanceProfile(String)
 }
 
 // MARK: Traits shared by several record types
@@ -73,7 +73,7 @@ protocol NamedRecord: IdentityRecord {
     /// The resource type in ARNs, such as `user`.
     static var resourceType: String { get }
     static var quota: Quota { get }
-    static func missing(_ name: String) -> IdentityFailure
+    static func notFound(_ name: String) -> IdentityFailure
     static func alreadyExists(_ name: String) -> IdentityFailure
 
     var name: String { get set }
@@ -85,7 +85,7 @@ protocol NamedRecord: IdentityRecord {
 
 extension NamedRecord {
     var sortKey: SortKey { SortKey(ignoringCase: name) }
-    var ids: [String] { [id] }
+    var lookupIDs: [String] { [id] }
 }
 
 /// A user, a group or a role.
@@ -103,8 +103,8 @@ protocol PolicyHolding: NamedRecord {
 
 extension PolicyHolding {
     static var resourceType: String { kindName }
-    static func missing(_ name: String) -> IdentityFailure {
-        .missing("The \(kindName) with name \(name) cannot be found.")
+    static func notFound(_ name: String) -> IdentityFailure {
+        .notFound("The \(kindName) with name \(name) cannot be found.")
     }
 }
 

@@ -24,7 +24,7 @@ struct UserRecord: BoundaryHolding, Taggable {
     var boundary: String?
     @OmittedIfEmpty var tags: [IAMTag] = []
 
-    var ids: [String] { [id] + accessKeys.map(\.id) }
+    var lookupIDs: [String] { [id] + accessKeys.map(\.id) }
     var references: [RecordReference] { policyReferences + groups.map { .membership($0) } }
     /// Reserves one byte per active key, since `false` is longer than `true` and deactivating a leaked key must always
     /// succeed.
@@ -101,7 +101,7 @@ struct PolicyRecord: NamedRecord, Taggable {
     static let resourceType = "policy"
     static let quota = Quota.policies
     static let tagKeysIgnoreCase = false
-    static func missing(_ arn: String) -> IdentityFailure { .missing("Policy \(arn) was not found.") }
+    static func notFound(_ arn: String) -> IdentityFailure { .notFound("Policy \(arn) was not found.") }
     static func alreadyExists(_ name: String) -> IdentityFailure {
         .alreadyExists("A policy called \(name) already exists. Duplicate names are not allowed.")
     }
@@ -131,7 +131,7 @@ struct InstanceProfileRecord: NamedRecord, Taggable {
     static let resourceType = "instance-profile"
     static let quota = Quota.instanceProfiles
     static let tagKeysIgnoreCase = false
-    static func missing(_ name: String) -> IdentityFailure { .missing("Instance Profile \(name) cannot be found.") }
+    static func notFound(_ name: String) -> IdentityFailure { .notFound("Instance Profile \(name) cannot be found.") }
     static func alreadyExists(_ name: String) -> IdentityFailure {
         .alreadyExists("Instance Profile \(name) already exists.")
     }
@@ -144,7 +144,7 @@ struct InstanceProfileRecord: NamedRecord, Taggable {
     var role: String?
     @OmittedIfEmpty var tags: [IAMTag] = []
 
-    var references: [RecordReference] { role.map { [.profile($0)] } ?? [] }
+    var references: [RecordReference] { role.map { [.instanceProfile($0)] } ?? [] }
 }
 
 struct OpenIDProviderRecord: Taggable {
@@ -158,12 +158,12 @@ struct OpenIDProviderRecord: Taggable {
     @OmittedIfEmpty var clientIDs: [String] = []
     @OmittedIfEmpty var thumbprints: [String] = []
     @OmittedIfEmpty var tags: [IAMTag] = []
-    /// True or nil. Stored separately from the URL, so that both spellings share one row and a region on release 0.8.0
-    /// still finds the provider.
+    /// True if the provider's URL ends in a slash, otherwise nil. Stored separately from the URL, so that both
+    /// spellings share one row and a region on release 0.8.0 still finds the provider.
     var hasTrailingSlash: Bool?
 
     var sortKey: SortKey { SortKey(url) }
-    var ids: [String] { [url] }
+    var lookupIDs: [String] { [url] }
 }
 
 /// The keys of an OpenID Connect provider. They have their own row, since nodes of a release without key support would
@@ -180,13 +180,13 @@ struct ProviderKeysRecord: IdentityRecord {
     let keySet: String
 
     var sortKey: SortKey { SortKey(url) }
-    var ids: [String] { [] }
+    var lookupIDs: [String] { [] }
 }
 
 /// Account-wide IAM settings.
 struct AccountSettingsRecord: IdentityRecord {
     static let kind = RowKind.account
-    static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.accounts }
+    static var table: WritableKeyPath<AccountIdentities, Table<Self>> { \.accountSettings }
     /// The key of the account's only record of this kind.
     static let sortKey = SortKey("account")
 
@@ -195,7 +195,7 @@ struct AccountSettingsRecord: IdentityRecord {
     var isDisabled: Bool?
 
     var sortKey: SortKey { Self.sortKey }
-    var ids: [String] { [] }
+    var lookupIDs: [String] { [] }
 }
 
 /// When an access key or a role was last used. Stored separately, since it changes often and does not affect
@@ -209,5 +209,5 @@ struct LastUseRecord: IdentityRecord {
     let use: LastUse
 
     var sortKey: SortKey { SortKey(id) }
-    var ids: [String] { [id] }
+    var lookupIDs: [String] { [id] }
 }

@@ -3,12 +3,12 @@ struct ShardedDictionary<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     private var shards = [[Key: Value]](repeating: [:], count: 128)
 
     subscript(key: Key) -> Value? {
-        get { shards[shard(of: key)][key] }
+        get { shards[shardIndex(of: key)][key] }
         set {
-            let shard = shard(of: key)
+            let shard = shardIndex(of: key)
             shards[shard][key] = newValue
         }
     }
 
-    private func shard(of key: Key) -> Int { Int(UInt(bitPattern: key.hashValue) % UInt(shards.count)) }
+    private func shardIndex(of key: Key) -> Int { Int(UInt(bitPattern: key.hashValue) % UInt(shards.count)) }
 }

@@ -30,12 +30,12 @@ struct Table<Record: IdentityRecord>: Sendable {
 
     /// The records after a sort key, without scanning the earlier ones. Nil returns all records.
     func records(after sortKey: SortKey?) -> some LazySequenceProtocol & Sequence<Record> {
-        var rest: [ArraySlice<Row>] = []
+        var remainingChunks: [ArraySlice<Row>] = []
         if !chunks.isEmpty {
-            let start = position { other in sortKey.map { other <= $0 } ?? false }
-            rest = [chunks[start.chunk][start.row...]] + chunks[(start.chunk + 1)...].map { $0[...] }
+            let start = partitionPosition { other in sortKey.map { other <= $0 } ?? false }
+            remainingChunks = [chunks[start.chunk][start.row...]] + chunks[(start.chunk + 1)...].map { $0[...] }
         }
-        let rows: FlattenSequence<[ArraySlice<Row>]> = rest.joined()
+        let rows: FlattenSequence<[ArraySlice<Row>]> = remainingChunks.joined()
         return rows.lazy.map { $0.record }
     }
 
@@ -45,34 +45,34 @@ struct Table<Record: IdentityRecord>: Sendable {
 
     /// - Parameter byteCount: The record's stored size.
     mutating func put(_ record: Record, byteCount: Int) {
-        let new = Row(record, byteCount: byteCount)
+        let newRow = Row(record, byteCount: byteCount)
         self.byteCount += byteCount
-        if let (chunk, row) = find(new.sortKey) {
-            let old = chunks[chunk][row]
-            self.byteCount -= old.byteCount
-            dropIDs(of: old, keeping: Set(record.ids))
-            chunks[chunk][row] = new
+        if let (chunk, row) = find(newRow.sortKey) {
+            let oldRow = chunks[chunk][row]
+            self.byteCount -= oldRow.byteCount
+            dropIDs(of: oldRow, keeping: Set(record.lookupIDs))
+            chunks[chunk][row] = newRow
         } else {
-            insert(new)
+            insert(newRow)
         }
         // Write only changed IDs, so that most updates do not copy the index.
-        for id in record.ids where sortKeysByID[id] != new.sortKey { sortKeysByID[id] = new.sortKey }
+        for id in record.lookupIDs where sortKeysByID[id] != newRow.sortKey { sortKeysByID[id] = newRow.sortKey }
     }
 
     mutating func remove(at sortKey: SortKey) {
         guard let (chunk, row) = find(sortKey) else { return }
-        let old = chunks[chunk].remove(at: row)
+        let oldRow = chunks[chunk].remove(at: row)
         if chunks[chunk].isEmpty { chunks.remove(at: chunk) }
         count -= 1
-        byteCount -= old.byteCount
-        dropIDs(of: old, keeping: [])
+        byteCount -= oldRow.byteCount
+        dropIDs(of: oldRow, keeping: [])
     }
 
-    private mutating func insert(_ new: Row) {
+    private mutating func insert(_ newRow: Row) {
         count += 1
-        guard !chunks.isEmpty else { return chunks.append([new]) }
-        let (chunk, row) = position { $0 < new.sortKey }
-        chunks[chunk].insert(new, at: row)
+        guard !chunks.isEmpty else { return chunks.append([newRow]) }
+        let (chunk, row) = partitionPosition { $0 < newRow.sortKey }
+        chunks[chunk].insert(newRow, at: row)
         guard chunks[chunk].count > Self.chunkRowCountMax else { return }
         let rows = chunks[chunk]
         let half = Self.chunkRowCountMax / 2
@@ -81,21 +81,23 @@ struct Table<Record: IdentityRecord>: Sendable {
 
     /// Removes an outgoing row's IDs from the index, except those that already point to another sort key, as they do
     /// after a rename.
-    private mutating func dropIDs(of row: Row, keeping kept: Set<String>) {
-        for id in row.record.ids where !kept.contains(id) && sortKeysByID[id] == row.sortKey { sortKeysByID[id] = nil }
+    private mutating func dropIDs(of row: Row, keeping keptIDs: Set<String>) {
+        for id in row.record.lookupIDs where !keptIDs.contains(id) && sortKeysByID[id] == row.sortKey {
+            sortKeysByID[id] = nil
+        }
     }
 
     // MARK: Searching
 
     private func find(_ sortKey: SortKey) -> (chunk: Int, row: Int)? {
         guard !chunks.isEmpty else { return nil }
-        let (chunk, row) = position { $0 < sortKey }
+        let (chunk, row) = partitionPosition { $0 < sortKey }
         return row < chunks[chunk].count && chunks[chunk][row].sortKey == sortKey ? (chunk, row) : nil
     }
 
     /// Returns the position of the first row for which `isBefore` is false, or the end of the last chunk. Requires at
     /// least one chunk.
-    private func position(_ isBefore: (SortKey) -> Bool) -> (chunk: Int, row: Int) {
+    private func partitionPosition(_ isBefore: (SortKey) -> Bool) -> (chunk: Int, row: Int) {
         let chunk = Self.partitionPoint(chunks.count - 1) { isBefore(chunks[$0][chunks[$0].count - 1].sortKey) }
         return (chunk, Self.partitionPoint(chunks[chunk].count) { isBefore(chunks[chunk][$0].sortKey) })
     }

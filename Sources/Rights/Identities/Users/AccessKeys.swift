@@ -23,7 +23,7 @@ extension AccountIdentities {
     ) throws(IdentityFailure) -> AccessKeyMetadata {
         var user = try find(reference)
         try Quota.accessKeysPerUser.check(user.accessKeys.count + 1)
-        // About one in billions of random IDs collides with an existing one.
+        // A random ID collides with an existing one about once in billions. Clients retry after ServiceFailure.
         guard users[id: id] == nil else { throw IdentityFailure(.serviceFailure, nil) }
         let key = AccessKeyRecord(id: id, createdAt: now, isActive: true, wrappedSecret: Data(wrappedSecret))
         user.accessKeys.append(key)
@@ -41,15 +41,16 @@ extension AccountIdentities {
     }
 
     /// - Parameter id: One of that user's keys. Other users' keys are reported as not found.
-    package mutating func setAccessKey(_ id: String, of reference: UserReference, active: Bool) throws(IdentityFailure)
+    package mutating func updateAccessKey(_ id: String, of reference: UserReference, active: Bool)
+        throws(IdentityFailure)
     {
-        var (user, position) = try find(id, of: reference)
+        var (user, position) = try findAccessKey(id, of: reference)
         user.accessKeys[position].isActive = active
         put(user)
     }
 
     package mutating func deleteAccessKey(_ id: String, of reference: UserReference) throws(IdentityFailure) {
-        var (user, position) = try find(id, of: reference)
+        var (user, position) = try findAccessKey(id, of: reference)
         user.accessKeys.remove(at: position)
         put(user)
         removeLastUse(of: id)
@@ -64,10 +65,10 @@ extension AccountIdentities {
         AccessKeyMetadata(id: key.id, userName: user.name, isActive: key.isActive, createdAt: key.createdAt)
     }
 
-    private func find(_ id: String, of reference: UserReference) throws(IdentityFailure) -> (UserRecord, Int) {
+    private func findAccessKey(_ id: String, of reference: UserReference) throws(IdentityFailure) -> (UserRecord, Int) {
         let user = try find(reference)
         guard let position = user.accessKeys.firstIndex(where: { $0.id == id }) else {
-            throw .missing("The Access Key with id \(id) cannot be found.")
+            throw .notFound("The Access Key with id \(id) cannot be found.")
         }
         return (user, position)
     }

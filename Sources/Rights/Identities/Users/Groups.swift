@@ -14,7 +14,7 @@ extension AccountIdentities {
         group: Identity, users: Page<User>
     ) {
         let record = try find(GroupRecord.self, name)
-        let members = users.records(after: request.start).filter { $0.groups.contains(record.id) }
+        let members = users.records(after: request.startAfter).filter { $0.groups.contains(record.id) }
         return (identity(record), Page(request, of: members) { $0.sortKey }.map { user($0) })
     }
 

@@ -1,6 +1,6 @@
 /// When and where an access key or a role was last used.
 package struct LastUse: Codable, Hashable, Sendable {
-    /// In seconds since 1970.
+    /// The time of the use, in seconds since 1970.
     package let at: Int64
     package let region: String
     /// The service prefix used in policies, such as `secretsmanager`.
@@ -23,7 +23,9 @@ extension AccountIdentities {
     /// - Returns: Whether there is a change to persist.
     package mutating func recordUse(of id: String, _ use: LastUse) -> Bool {
         guard lastUse(ofAccessKey: id) != nil || roles[id: id] != nil else { return false }
-        if let last = lastUses[id: id]?.use, use.at - last.at < Self.lastUseIntervalSeconds { return false }
+        if let previousUse = lastUses[id: id]?.use, use.at - previousUse.at < Self.lastUseIntervalSeconds {
+            return false
+        }
         put(LastUseRecord(id: id, use: use))
         return true
     }

@@ -19,7 +19,7 @@ extension AccountIdentities {
     package mutating func createUser(
         _ name: String, path: String = "/", boundary: String? = nil, tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> User {
-        let tags = try Self.merged(tags, of: UserRecord.self)
+        let tags = try Self.mergedTags(tags, of: UserRecord.self)
         try checkCanCreate(UserRecord.self, name)
         let record = UserRecord(
             name: name, path: path, id: id, createdAt: now, boundary: try boundary.map(boundaryID), tags: tags)
@@ -39,8 +39,8 @@ extension AccountIdentities {
         try rename(UserRecord.self, name, to: newName, path: newPath)
     }
 
-    /// Fails if the user still has policies, access keys or groups. AWS's order among these errors is known only for
-    /// policies.
+    /// Fails if the user still has policies, access keys or groups. AWS is known to report policies first; its order
+    /// for the other two is unknown.
     package mutating func deleteUser(_ name: String) throws(IdentityFailure) {
         let record = try find(UserRecord.self, name)
         try requireNoPolicies(record)
@@ -58,7 +58,7 @@ extension AccountIdentities {
         switch reference {
         case .name(let name): return try find(UserRecord.self, name)
         case .id(let id):
-            guard let record = users[id: id] else { throw UserRecord.missing(id) }
+            guard let record = users[id: id] else { throw UserRecord.notFound(id) }
             return record
         }
     }

@@ -1,33 +1,37 @@
 extension Condition {
     /// Maximum number of values that ``describe(negated:)`` lists.
-    private static let shownValuesMax = 8
+    private static let listedValuesMax = 8
 
     /// Describes the condition, or its negation, in plain English: `aws:SourceIp is in 10.0.0.0/8`.
     func describe(negated: Bool) -> String {
-        let name = text.drop { $0 != " " }.dropFirst()
-        if case .absence(let isWanted) = values, Set(isWanted).count == 1 {
-            return "\(name) is \(isWanted[0] != negated ? "absent" : "present")"
+        let keyName = text.drop { $0 != " " }.dropFirst()
+        if case .mustBeAbsent(let mustBeAbsent) = values, Set(mustBeAbsent).count == 1 {
+            return "\(keyName) is \(mustBeAbsent[0] != negated ? "absent" : "present")"
         }
-        let subject =
-            switch comparison.quantifier {
-            case .one: "\(name)"
-            case .all, .any: "\((comparison.quantifier == .all) != negated ? "every" : "some") value of \(name)"
+        let keyPhrase =
+            switch conditionOperator.quantifier {
+            case .single: "\(keyName)"
+            case .all, .any:
+                "\((conditionOperator.quantifier == .all) != negated ? "every" : "some") value of \(keyName)"
             }
-        let more =
-            originalValues.count > Self.shownValuesMax ? ", and \(originalValues.count - Self.shownValuesMax) more" : ""
-        let list =
+        let overflowSuffix =
+            originalValues.count > Self.listedValuesMax
+            ? ", and \(originalValues.count - Self.listedValuesMax) more" : ""
+        let valueList =
             originalValues.count == 1
-            ? originalValues[0] : "[\(originalValues.prefix(Self.shownValuesMax).joined(separator: ", "))\(more)]"
-        let isNot = comparison.isNegated != negated
+            ? originalValues[0]
+            : "[\(originalValues.prefix(Self.listedValuesMax).joined(separator: ", "))\(overflowSuffix)]"
+        let isNegative = conditionOperator.isNegated != negated
         // A negated operator already holds when the key is absent.
-        let absent =
-            !comparison.isIfExists || comparison.isNegated ? "" : negated ? " (and is present)" : " (or is absent)"
-        return "\(subject) is \(isNot ? "not " : "")\(relation)\(list)\(absent)"
+        let absenceSuffix =
+            !conditionOperator.hasIfExistsSuffix || conditionOperator.isNegated
+            ? "" : negated ? " (and is present)" : " (or is absent)"
+        return "\(keyPhrase) is \(isNegative ? "not " : "")\(relation)\(valueList)\(absenceSuffix)"
     }
 
     private var relation: String {
-        switch comparison.comparison {
-        case .address: "in "
+        switch conditionOperator.comparison {
+        case .ipAddress: "in "
         case .pattern, .arn: "like "
         case .number(.less): "less than "
         case .number(.lessOrEqual): "at most "

@@ -3,10 +3,10 @@
 final class Condition: Sendable {
     /// The operator and key as written in the policy, for explanations.
     let text: String
-    let comparison: ConditionOperator
+    let conditionOperator: ConditionOperator
     let key: ConditionKey
     let values: ConditionValues
-    /// `values` in lower case; set if the key can hold a ``ContextValue/address(_:isVerified:)``.
+    /// `values` in lower case; set if the key can hold a ``ContextValue/emailAddress(_:isVerified:)``.
     private let lowercasedValues: ConditionValues?
     private let isInDeny: Bool
     /// The values as written in the policy, for explanations.
@@ -18,12 +18,12 @@ final class Condition: Sendable {
     private let isProviderKey: Bool
 
     init(
-        text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues,
+        text: String, conditionOperator: ConditionOperator, key: ConditionKey, values: ConditionValues,
         lowercasedValues: ConditionValues?, originalValues: [String],
         isInDeny: Bool, use: PolicyUse
     ) {
         self.text = text
-        self.comparison = comparison
+        self.conditionOperator = conditionOperator
         self.key = key
         self.originalValues = originalValues
         self.values = values
@@ -37,45 +37,48 @@ final class Condition: Sendable {
     }
 
     func isMet(_ context: RequestContext, _ steps: StepBudget) -> Bool {
-        let found = context(key)
-        if case .unknown? = found { return isInDeny }
-        if case .address(let text, let isVerified)? = found {
-            return isMet(byAddress: text, isVerified: isVerified, context, steps)
+        let requestValue = context(key)
+        if case .unknown? = requestValue { return isInDeny }
+        if case .emailAddress(let text, let isVerified)? = requestValue {
+            return isMet(byEmailAddress: text, isVerified: isVerified, context, steps)
         }
-        if case .absence(let isWanted) = values { return isWanted.contains(found == nil) }
-        guard let found else { return isMetWithoutKey }
-        if isProviderKey, case .text(let arn) = found {
+        if case .mustBeAbsent(let mustBeAbsent) = values { return mustBeAbsent.contains(requestValue == nil) }
+        guard let requestValue else { return isMetWithoutKey }
+        if isProviderKey, case .text(let arn) = requestValue {
             return isMet(byOneOf: Issuer.spellings(ofProvider: arn), context, steps)
         }
-        guard case .texts(let texts) = found else { return isMet(by: found, context, steps) }
-        return switch comparison.quantifier {
+        guard case .texts(let texts) = requestValue else { return isMet(by: requestValue, context, steps) }
+        return switch conditionOperator.quantifier {
         // Section 3.4: a multivalued key normally requires `ForAllValues` or `ForAnyValue`.
-        case .one: searchesLists && isMet(byOneOf: texts, context, steps)
+        case .single: searchesLists && isMet(byOneOf: texts, context, steps)
         case .all: texts.allSatisfy { isMet(by: .text($0), context, steps) }
         case .any: texts.contains { isMet(by: .text($0), context, steps) }
         }
     }
 
-    private func isMet(byAddress text: String, isVerified: Bool, _ context: RequestContext, _ steps: StepBudget) -> Bool
+    private func isMet(byEmailAddress text: String, isVerified: Bool, _ context: RequestContext, _ steps: StepBudget)
+        -> Bool
     {
-        if case .absence(let isWanted) = values { return isWanted.contains(!isVerified) }
+        if case .mustBeAbsent(let mustBeAbsent) = values { return mustBeAbsent.contains(!isVerified) }
         let isMet =
-            (lowercasedValues ?? values).match(.text(text), context, steps).map { $0 != comparison.isNegated } ?? false
-        return isVerified ? isMet : isMetWithoutKey || isInDeny && !comparison.isNegated && isMet
+            (lowercasedValues ?? values).match(.text(text), context, steps).map { $0 != conditionOperator.isNegated }
+            ?? false
+        return isVerified ? isMet : isMetWithoutKey || isInDeny && !conditionOperator.isNegated && isMet
     }
 
     /// Whether the condition holds when the key is absent (section 3.3).
     private var isMetWithoutKey: Bool {
-        comparison.isIfExists || comparison.quantifier == .all || comparison.quantifier == .one && comparison.isNegated
+        conditionOperator.hasIfExistsSuffix || conditionOperator.quantifier == .all
+            || conditionOperator.quantifier == .single && conditionOperator.isNegated
     }
 
     private func isMet(by value: ContextValue, _ context: RequestContext, _ steps: StepBudget) -> Bool {
-        values.match(value, context, steps).map { $0 != comparison.isNegated } ?? false
+        values.match(value, context, steps).map { $0 != conditionOperator.isNegated } ?? false
     }
 
     /// At least one text must match; under a negated operator, none may.
     private func isMet(byOneOf texts: [String], _ context: RequestContext, _ steps: StepBudget) -> Bool {
-        comparison.isNegated
+        conditionOperator.isNegated
             ? texts.allSatisfy { isMet(by: .text($0), context, steps) }
             : texts.contains { isMet(by: .text($0), context, steps) }
     }
@@ -84,7 +87,7 @@ final class Condition: Sendable {
 extension Condition: Hashable {
     /// Whether both hold for the same requests, however they are written.
     static func == (left: Condition, right: Condition) -> Bool {
-        left.comparison == right.comparison && left.key == right.key && left.values == right.values
+        left.conditionOperator == right.conditionOperator && left.key == right.key && left.values == right.values
     }
 
     func hash(into hasher: inout Hasher) {

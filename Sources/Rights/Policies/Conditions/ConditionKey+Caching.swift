@@ -1,7 +1,7 @@
 extension ConditionKey {
     /// Whether the key has the same value in all identical requests from one caller. Keys not listed here must be
     /// evaluated on every request.
-    package var isSameForAllCalls: Bool {
+    package var isCacheable: Bool {
         switch self {
         case .principalTag, .resourceTag: true
         case .requestTag, .other: false

@@ -4,7 +4,7 @@ struct ConditionOperator: Hashable, Sendable {
     enum Comparison: Hashable, Sendable {
         case string, stringIgnoringCase, pattern
         case number(Order), date(Order)
-        case bool, binary, address, arn
+        case bool, binary, ipAddress, arn
         /// Whether the request has the key.
         case null
     }
@@ -27,7 +27,7 @@ struct ConditionOperator: Hashable, Sendable {
     /// How many of the request's values must match.
     enum Quantifier: Sendable {
         /// The key has one value.
-        case one
+        case single
         /// `ForAllValues`
         case all
         /// `ForAnyValue`
@@ -39,16 +39,16 @@ struct ConditionOperator: Hashable, Sendable {
     let isNegated: Bool
     let quantifier: Quantifier
     /// Whether the condition holds for a request without the key (the `IfExists` suffix).
-    let isIfExists: Bool
+    let hasIfExistsSuffix: Bool
 
     /// Parses an operator, ignoring case. Fails if it is unknown.
     init?(_ text: String) {
         var name = text.lowercased()[...]
-        quantifier = name.drop(prefix: "forallvalues:") ? .all : name.drop(prefix: "foranyvalue:") ? .any : .one
-        isIfExists = name.hasSuffix("ifexists")
-        if isIfExists { name = name.dropLast("ifexists".count) }
+        quantifier = name.drop(prefix: "forallvalues:") ? .all : name.drop(prefix: "foranyvalue:") ? .any : .single
+        hasIfExistsSuffix = name.hasSuffix("ifexists")
+        if hasIfExistsSuffix { name = name.dropLast("ifexists".count) }
         guard let (comparison, isNegated) = Self.operatorsByName[String(name)] else { return nil }
-        if comparison == .null, quantifier != .one || isIfExists { return nil }
+        if comparison == .null, quantifier != .single || hasIfExistsSuffix { return nil }
         self.comparison = comparison
         self.isNegated = isNegated
     }
@@ -65,7 +65,7 @@ struct ConditionOperator: Hashable, Sendable {
         "datelessthan": (.date(.less), false), "datelessthanequals": (.date(.lessOrEqual), false),
         "dategreaterthan": (.date(.greater), false), "dategreaterthanequals": (.date(.greaterOrEqual), false),
         "bool": (.bool, false), "binaryequals": (.binary, false),
-        "ipaddress": (.address, false), "notipaddress": (.address, true),
+        "ipaddress": (.ipAddress, false), "notipaddress": (.ipAddress, true),
         // `ArnEquals` and `ArnLike` are equivalent.
         "arnequals": (.arn, false), "arnlike": (.arn, false), "arnnotequals": (.arn, true), "arnnotlike": (.arn, true),
         "null": (.null, false),

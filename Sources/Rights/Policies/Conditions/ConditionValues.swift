@@ -11,9 +11,9 @@ enum ConditionValues: Hashable, Sendable {
     case binaries([[UInt8]])
     case networks([Network])
     /// The values of `Null`: whether the key must be absent.
-    case absence([Bool])
+    case mustBeAbsent([Bool])
     /// The operator requires numbers, dates or Booleans, but no value could be parsed as one.
-    case unreadable
+    case unparsable
 
     /// Whether any of these values matches `value`. A value with an unresolved variable matches nothing (section 3.6).
     ///
@@ -24,7 +24,7 @@ enum ConditionValues: Hashable, Sendable {
         }
         guard let text = value.singleValue else { return nil }
         let bytes = text.utf8.span
-        guard steps.take(stepCount(forByteCount: bytes.count)) else { return nil }
+        guard steps.consume(stepCount(forByteCount: bytes.count)) else { return nil }
         switch self {
         case .texts(let patterns): return patterns.contains { $0.matches(bytes, context, steps) }
         case .textsIgnoringCase(let patterns):
@@ -36,22 +36,22 @@ enum ConditionValues: Hashable, Sendable {
                 Self.matchesAfterSubstitution($0, context) { Self.matches(arn: $0, bytes, steps) }
             }
         case .numbers(let numbers, let order):
-            return Self.number(text).map { number in numbers.contains { order.holds(number, $0) } }
+            return Self.parseNumber(text).map { number in numbers.contains { order.holds(number, $0) } }
         case .dates(let dates, let order):
             return PolicyDate.milliseconds(text).map { date in dates.contains { order.holds(date, $0) } }
-        case .bools(let bools): return Self.bool(text).map(bools.contains)
+        case .bools(let bools): return Self.parseBool(text).map(bools.contains)
         case .binaries(let binaries): return binaries.contains { $0.span.isSame(as: bytes) }
         // A value that is not an IP address is in no network.
         case .networks(let networks):
             return Network(text).map { address in networks.contains { $0.contains(address) } } ?? false
-        case .absence, .unreadable: return nil
+        case .mustBeAbsent, .unparsable: return nil
         }
     }
 
     /// The cost of comparing a text with these values, excluding the steps that wildcard matching counts itself.
     private func stepCount(forByteCount byteCount: Int) -> Int {
         switch self {
-        case .texts, .absence, .unreadable: 4
+        case .texts, .mustBeAbsent, .unparsable: 4
         case .textsIgnoringCase(let patterns), .arns(let patterns): 4 + patterns.count * (4 + byteCount / 8)
         case .numbers, .dates, .bools, .binaries, .networks: 128 + 4 * byteCount
         }
@@ -60,8 +60,8 @@ enum ConditionValues: Hashable, Sendable {
     private static func matchesAfterSubstitution(
         _ pattern: Pattern, _ context: RequestContext, _ isMatch: (Span<UInt8>) -> Bool
     ) -> Bool {
-        guard let filled = pattern.substitutingVariables(context) else { return false }
-        return isMatch(filled.span)
+        guard let substitutedPattern = pattern.substitutingVariables(context) else { return false }
+        return isMatch(substitutedPattern.span)
     }
 
     /// Matches the last ARN field separately. Wildcards can span colons only there, since both sides have exactly five
@@ -75,12 +75,12 @@ enum ConditionValues: Hashable, Sendable {
             && Wildcard.matches(pattern.extracting(patternOffset...), text.extracting(textOffset...), steps)
     }
 
-    static func bool(_ text: String) -> Bool? {
+    static func parseBool(_ text: String) -> Bool? {
         text.isSameIgnoringCase(as: "true") ? true : text.isSameIgnoringCase(as: "false") ? false : nil
     }
 
     /// Parses integers and decimals, exact to 15 digits.
-    static func number(_ text: String) -> Double? {
+    static func parseNumber(_ text: String) -> Double? {
         // Swift's parser also accepts forms such as `inf` and `0x10`.
         guard text.utf8.allSatisfy({ PolicyASCII.isDigit($0) || "+-.eE".utf8.contains($0) }) else { return nil }
         return Double(text)

@@ -10,11 +10,12 @@ package enum ContextValue: Hashable, Sendable {
     case texts([String])
     case time(millisecondsSince1970: Int64)
     /// The values of tags whose keys differ only in case. A decision evaluates each in turn; see ``TagChoices``.
-    case spellings([String])
+    case tagCaseVariants([String])
     /// A person's e-mail address or its domain, in lower case. Matching ignores case. An unverified address counts as
     /// absent, except in a Deny that names it.
-    case address(String, isVerified: Bool)
-    /// The request had a value that was not retained. Any condition on it holds in a Deny and fails in an Allow.
+    case emailAddress(String, isVerified: Bool)
+    /// The key has a value that is not available, such as a claim that was unreadable or too large to keep. Any
+    /// condition on it holds in a Deny and fails in an Allow.
     case unknown
 
     /// The value as one string; nil for a multivalued key. A time becomes seconds since 1970, which Date conditions
@@ -22,8 +23,8 @@ package enum ContextValue: Hashable, Sendable {
     var singleValue: String? {
         switch self {
         case .text(let text): text
-        case .address(let text, let isVerified): isVerified ? text : nil
-        case .texts, .spellings, .unknown: nil
+        case .emailAddress(let text, let isVerified): isVerified ? text : nil
+        case .texts, .tagCaseVariants, .unknown: nil
         case .time(let milliseconds): String(milliseconds / 1_000)
         }
     }

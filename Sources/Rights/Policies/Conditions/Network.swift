@@ -49,37 +49,37 @@ struct Network: Hashable, Sendable {
     private static func parseIPv4(_ text: Span<UInt8>) -> UInt32? {
         var address: UInt32 = 0
         var byte: UInt32 = 0
-        var digits: Int = 0
-        var dots: Int = 0
+        var digitCount: Int = 0
+        var dotCount: Int = 0
         for position in 0..<text.count {
-            if text[position] == UInt8(ascii: "."), digits > 0, dots < 3 {
+            if text[position] == UInt8(ascii: "."), digitCount > 0, dotCount < 3 {
                 address = address << 8 | byte
                 byte = 0
-                digits = 0
-                dots += 1
+                digitCount = 0
+                dotCount += 1
                 continue
             }
             // Reject leading zeros, which some parsers read as octal.
-            guard PolicyASCII.isDigit(text[position]), digits == 0 || byte > 0 else { return nil }
+            guard PolicyASCII.isDigit(text[position]), digitCount == 0 || byte > 0 else { return nil }
             byte = byte * 10 + UInt32(text[position] - UInt8(ascii: "0"))
-            digits += 1
+            digitCount += 1
             guard byte <= 0xFF else { return nil }
         }
-        return digits > 0 && dots == 3 ? address << 8 | byte : nil
+        return digitCount > 0 && dotCount == 3 ? address << 8 | byte : nil
     }
 
     private static func parseIPv6(_ text: Span<UInt8>) -> UInt128? {
-        /// `back` accumulates groups. At `::`, the groups so far move to `front`.
-        var front: (bits: UInt128, count: Int)? = nil
-        var back: (bits: UInt128, count: Int) = (0, 0)
+        /// `currentGroups` accumulates groups. At `::`, the groups so far move to `groupsBeforeGap`.
+        var groupsBeforeGap: (bits: UInt128, count: Int)? = nil
+        var currentGroups: (bits: UInt128, count: Int) = (0, 0)
         var position = 0
         while position < text.count {
             if text[position] == UInt8(ascii: ":") {
                 let isGap = position + 1 < text.count && text[position + 1] == UInt8(ascii: ":")
-                guard isGap ? front == nil : position > 0 && position + 1 < text.count else { return nil }
+                guard isGap ? groupsBeforeGap == nil : position > 0 && position + 1 < text.count else { return nil }
                 if isGap {
-                    front = back
-                    back = (0, 0)
+                    groupsBeforeGap = currentGroups
+                    currentGroups = (0, 0)
                 }
                 position += isGap ? 2 : 1
             }
@@ -87,19 +87,22 @@ struct Network: Hashable, Sendable {
             while end < text.count, text[end] != UInt8(ascii: ":") { end += 1 }
             if end == position { break }
             if end == text.count, let tail = parseIPv4(text.extracting(position..<end)) {
-                back = (back.bits << 32 | UInt128(tail), back.count + 2)
+                currentGroups = (currentGroups.bits << 32 | UInt128(tail), currentGroups.count + 2)
             } else {
-                guard let group = hexadecimal(text.extracting(position..<end)) else { return nil }
-                back = (back.bits << 16 | UInt128(group), back.count + 1)
+                guard let group = parseHexGroup(text.extracting(position..<end)) else { return nil }
+                currentGroups = (currentGroups.bits << 16 | UInt128(group), currentGroups.count + 1)
             }
             position = end
         }
-        guard position == text.count, (front?.count ?? 0) + back.count <= (front == nil ? 8 : 7) else { return nil }
-        guard let front else { return back.count == 8 ? back.bits : nil }
-        return (front.count == 0 ? 0 : front.bits << (16 * (8 - front.count))) | back.bits
+        guard position == text.count,
+            (groupsBeforeGap?.count ?? 0) + currentGroups.count <= (groupsBeforeGap == nil ? 8 : 7)
+        else { return nil }
+        guard let groupsBeforeGap else { return currentGroups.count == 8 ? currentGroups.bits : nil }
+        return (groupsBeforeGap.count == 0 ? 0 : groupsBeforeGap.bits << (16 * (8 - groupsBeforeGap.count)))
+            | currentGroups.bits
     }
 
-    private static func hexadecimal(_ text: Span<UInt8>) -> UInt16? {
+    private static func parseHexGroup(_ text: Span<UInt8>) -> UInt16? {
         guard 1...4 ~= text.count else { return nil }
         var value: UInt16 = 0
         for position in 0..<text.count {

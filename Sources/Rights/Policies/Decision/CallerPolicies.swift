@@ -22,19 +22,21 @@ package struct CallerPolicies: Sendable {
     /// - Parameter resourcePolicy: The resource's policy, or the trust policy when a role is being assumed.
     /// - Parameter context: Queried only for the keys that policies name in conditions and variables.
     package func decide(_ request: AccessRequest, resourcePolicy: Policy? = nil, context: RequestContext) -> Decision {
-        decideForEachSpelling(request, resourcePolicy: resourcePolicy, context: context).decision
+        decideForEachTagVariant(request, resourcePolicy: resourcePolicy, context: context).decision
     }
 
-    /// - Parameter context: Must not return ``ContextValue/spellings(_:)``.
+    /// - Parameter context: Must not return ``ContextValue/tagCaseVariants(_:)``.
     func decideOnce(_ request: AccessRequest, resourcePolicy: Policy?, _ steps: StepBudget, context: RequestContext)
         -> Decision
     {
-        if request.action.isOpenToAll { return .allowed(by: .everybody) }
+        if request.action.requiresNoPermission { return .allowed(by: .noPermissionRequired) }
         let matches = self.policyMatches(on: request, resourcePolicy, steps) { steps.value(of: $0, in: context) }
         // A Deny may be among the statements that were not evaluated.
         guard !steps.isExhausted else { return .tooCostly }
-        if let denial = denial(matches, resourcePolicy) { return .explicitlyDenied(by: denial) }
-        if let kind = matches.missingAllow(for: request, isGated: resourcePolicy?.use.gatesIdentityPolicies == true) {
+        if let denial = denyingStatement(matches, resourcePolicy) { return .explicitlyDenied(by: denial) }
+        if let kind = matches.missingAllow(
+            for: request, requiresDelegation: resourcePolicy?.use.requiresDelegation == true)
+        {
             return .implicitlyDenied(lacking: kind)
         }
         return .allowed(by: grant(matches, resourcePolicy))
@@ -52,27 +54,29 @@ package struct CallerPolicies: Sendable {
     }
 
     /// Returns a matching Deny statement, preferring the caller's policies to the resource's.
-    private func denial(_ matches: PolicyMatches, _ resourcePolicy: Policy?) -> StatementReference? {
-        if let place = matches.identity.denial { return StatementReference(.identity, place, in: identity.policies) }
-        if let place = matches.boundary?.denial, let permissionsBoundary {
-            return StatementReference(.permissionsBoundary, place, in: permissionsBoundary.policies)
+    private func denyingStatement(_ matches: PolicyMatches, _ resourcePolicy: Policy?) -> StatementReference? {
+        if let position = matches.identity.denial {
+            return StatementReference(.identity, position, in: identity.policies)
         }
-        if let place = matches.session?.denial, let session {
-            return StatementReference(.session, place, in: session.policies)
+        if let position = matches.boundary?.denial, let permissionsBoundary {
+            return StatementReference(.permissionsBoundary, position, in: permissionsBoundary.policies)
         }
-        if let place = matches.resource.denial, let resourcePolicy {
-            return StatementReference(.resource, place, in: [resourcePolicy])
+        if let position = matches.session?.denial, let session {
+            return StatementReference(.session, position, in: session.policies)
+        }
+        if let position = matches.resource.denial, let resourcePolicy {
+            return StatementReference(.resource, position, in: [resourcePolicy])
         }
         return nil
     }
 
     /// Returns the grant to report for a request that has every Allow that it needs.
     private func grant(_ matches: PolicyMatches, _ resourcePolicy: Policy?) -> Decision.Grant {
-        if let place = matches.identity.grant?.place, !matches.isCallerLimited {
-            return .statement(StatementReference(.identity, place, in: identity.policies))
+        if let position = matches.identity.grant?.place, !matches.isCallerLimited {
+            return .statement(StatementReference(.identity, position, in: identity.policies))
         }
-        if let place = matches.resource.grant?.place, let resourcePolicy {
-            return .statement(StatementReference(.resource, place, in: [resourcePolicy]))
+        if let position = matches.resource.grant?.place, let resourcePolicy {
+            return .statement(StatementReference(.resource, position, in: [resourcePolicy]))
         }
         return .root
     }

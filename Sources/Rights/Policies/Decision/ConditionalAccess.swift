@@ -15,7 +15,7 @@ package struct ConditionalAccess: Sendable {
     /// Whether the request may be allowed for some values of the unknown keys.
     package fileprivate(set) var isPossible = false
     /// Whether the request is explicitly denied for all values of the unknown keys.
-    package fileprivate(set) var isForbidden = false
+    package fileprivate(set) var isAlwaysDenied = false
     /// The Allow statements that apply, or may apply.
     package fileprivate(set) var grants: [StatementReference] = []
     /// At least one Allow from each list must apply. An empty list means that there were too many statements to
@@ -28,7 +28,7 @@ package struct ConditionalAccess: Sendable {
 }
 
 extension CallerPolicies {
-    /// - Parameter isUnknown: Whether a key's value is unknown or varies between requests.
+    /// - Parameter isUnknownPlugin: Whether a key's value is unknown or varies between requests.
     /// - Parameter context: Queried for all other keys.
     package func conditionalAccess(
         of request: AccessRequest, resourcePolicy: Policy?, isUnknown: (ConditionKey) -> Bool, context: RequestContext
@@ -39,20 +39,22 @@ extension CallerPolicies {
             usedUnknownKey = true
             return nil
         }
-        guard usedUnknownKey || decision.isAllowed else { return ConditionalAccess(isForbidden: decision.isForbidden) }
+        guard usedUnknownKey || decision.isAllowed else {
+            return ConditionalAccess(isAlwaysDenied: decision.isForbidden)
+        }
         guard let candidates = candidates(for: request, resourcePolicy, isUnknown, context) else {
             return ConditionalAccess(isPossible: true, requiredAllows: usedUnknownKey ? [[]] : [])
         }
-        return conditionalAccess(among: candidates) { chosen in
+        return conditionalAccess(among: candidates) { subset in
             func policy(_ kind: PolicyKind, _ use: PolicyUse) -> Policy {
-                Policy(chosen.filter { $0.reference.kind == kind }.map(\.stripped), for: use)
+                Policy(subset.filter { $0.reference.kind == kind }.map(\.strippedStatement), for: use)
             }
-            let reduced = CallerPolicies(
+            let reducedPolicies = CallerPolicies(
                 identity: PolicySet([policy(.identity, .identity)]),
                 permissionsBoundary: permissionsBoundary.map { _ in PolicySet([policy(.permissionsBoundary, .identity)])
                 },
                 session: session.map { _ in PolicySet([policy(.session, .session)]) })
-            return reduced.decide(request, resourcePolicy: resourcePolicy.map { policy(.resource, $0.use) }) {
+            return reducedPolicies.decide(request, resourcePolicy: resourcePolicy.map { policy(.resource, $0.use) }) {
                 isUnknown($0) ? nil : context($0)
             }
         }
@@ -61,29 +63,38 @@ extension CallerPolicies {
     private func conditionalAccess(among candidates: [Candidate], _ decide: ([Candidate]) -> Decision)
         -> ConditionalAccess
     {
-        let fixed = candidates.filter(\.conditions.isEmpty)
+        let unconditional = candidates.filter(\.conditions.isEmpty)
         let conditional = candidates.filter { !$0.conditions.isEmpty }
-        let allows = conditional.filter { $0.stripped.isAllow && $0.applies }
-        let best = decide(fixed + allows)
-        var access = ConditionalAccess(isPossible: best.isAllowed, isForbidden: best.isForbidden)
-        access.denials = conditional.filter { !$0.stripped.isAllow && decide([$0]).isForbidden }.map(
+        let conditionalAllows = conditional.filter { $0.strippedStatement.isAllow && $0.applies }
+        let bestCaseDecision = decide(unconditional + conditionalAllows)
+        var access = ConditionalAccess(
+            isPossible: bestCaseDecision.isAllowed, isAlwaysDenied: bestCaseDecision.isForbidden)
+        access.denials = conditional.filter { !$0.strippedStatement.isAllow && decide([$0]).isForbidden }.map(
             \.conditionalStatement)
-        guard best.isAllowed else { return access }
-        access.grants = candidates.filter { $0.stripped.isAllow && $0.applies }.map(\.reference)
-        guard !decide(fixed).isAllowed else { return access }
-        guard allows.count <= Candidate.searchedMax else {
+        guard bestCaseDecision.isAllowed else { return access }
+        access.grants = candidates.filter { $0.strippedStatement.isAllow && $0.applies }.map(\.reference)
+        guard !decide(unconditional).isAllowed else { return access }
+        guard conditionalAllows.count <= Candidate.searchedAllowsMax else {
             access.requiredAllows = [[]]
             return access
         }
-        func suffices(_ numbers: Set<Int>) -> Bool { decide(fixed + numbers.sorted().map { allows[$0] }).isAllowed }
-        var minimal = Set(allows.indices)
-        for number in allows.indices.reversed() where suffices(minimal.subtracting([number])) { minimal.remove(number) }
+        func isSufficient(_ allowIndices: Set<Int>) -> Bool {
+            decide(unconditional + allowIndices.sorted().map { conditionalAllows[$0] }).isAllowed
+        }
+        var minimalSet = Set(conditionalAllows.indices)
+        for number in conditionalAllows.indices.reversed() where isSufficient(minimalSet.subtracting([number])) {
+            minimalSet.remove(number)
+        }
         // For each statement of a minimal sufficient set, grow a maximal insufficient set without it. One of the
         // remaining statements must then apply.
-        access.requiredAllows = minimal.sorted().map { missing in
-            var failing = minimal.subtracting([missing])
-            for number in allows.indices where !suffices(failing.union([number])) { failing.insert(number) }
-            return allows.indices.filter { !failing.contains($0) }.map { allows[$0].conditionalStatement }
+        access.requiredAllows = minimalSet.sorted().map { omittedIndex in
+            var insufficientSet = minimalSet.subtracting([omittedIndex])
+            for number in conditionalAllows.indices where !isSufficient(insufficientSet.union([number])) {
+                insufficientSet.insert(number)
+            }
+            return conditionalAllows.indices.filter { !insufficientSet.contains($0) }.map {
+                conditionalAllows[$0].conditionalStatement
+            }
         }
         return access
     }
@@ -96,8 +107,8 @@ extension CallerPolicies {
         let steps = StepBudget(40 * StepBudget.decisionMax)
         var candidates: [Candidate] = []
         for (kind, policies) in policiesByKind(resourcePolicy) {
-            for (policyNumber, policy) in policies.enumerated() {
-                for (number, statement) in policy.statements.enumerated() {
+            for (policyIndex, policy) in policies.enumerated() {
+                for (statementIndex, statement) in policy.statements.enumerated() {
                     guard
                         statement.actions.selects({
                             $0.matches(request.action.lowercasedName.span, { _ in nil }, steps)
@@ -108,12 +119,14 @@ extension CallerPolicies {
                     let applicability = stripped.applicability(
                         to: request, hasBoundary: permissionsBoundary != nil,
                         { TagChoices().value($0, steps.value(of: $0, in: context)) }, steps)
-                    guard applicability != .otherResource, applicability != .otherPrincipal else { continue }
+                    guard applicability != .resourceMismatch, applicability != .principalMismatch else { continue }
                     let reference = StatementReference(
-                        kind, StatementPosition(policy: policyNumber, statement: number), in: policies)
+                        kind, StatementPosition(policyIndex: policyIndex, statementIndex: statementIndex), in: policies)
                     let applies = if case .applies = applicability { true } else { false }
                     candidates.append(
-                        Candidate(reference: reference, stripped: stripped, conditions: conditions, applies: applies))
+                        Candidate(
+                            reference: reference, strippedStatement: stripped, conditions: conditions, applies: applies)
+                    )
                 }
             }
         }
@@ -124,14 +137,15 @@ extension CallerPolicies {
 /// A statement that matches a request's action, resource and caller.
 private struct Candidate {
     /// Maximum number of conditional Allow statements to search for the required ones. The search is quadratic.
-    static let searchedMax = 32
+    static let searchedAllowsMax = 32
 
     let reference: StatementReference
     /// The statement without the parts that depend on unknown keys.
-    let stripped: Statement
+    let strippedStatement: Statement
     /// Descriptions of the removed parts, as in ``ConditionalAccess/ConditionalStatement``.
     let conditions: [String]
-    /// Whether `stripped` applies. A Deny that does not may still apply to another spelling of a tag.
+    /// Whether `strippedStatement` applies. A Deny that does not may still apply to a tag whose key differs only in
+    /// case.
     let applies: Bool
 
     var conditionalStatement: ConditionalAccess.ConditionalStatement {
@@ -152,11 +166,11 @@ extension Statement {
             return nil
         }
         var resources = resources
-        var kept = [Condition]()
-        var leftOut = [String]()
+        var keptConditions = [Condition]()
+        var removedDescriptions = [String]()
         _ = selects(resource, value, steps)
         if unknownLookupCount > 0 {
-            leftOut.append(
+            removedDescriptions.append(
                 "the variables in the statement's resources \(isAllow ? "select" : "do not select") this resource")
             resources = InvertibleList(entries: [.everything], isInverted: false)
         }
@@ -164,16 +178,16 @@ extension Statement {
             unknownLookupCount = 0
             _ = condition.isMet(value, steps)
             if unknownLookupCount > 0 {
-                leftOut.append(condition.describe(negated: !isAllow))
+                removedDescriptions.append(condition.describe(negated: !isAllow))
             } else {
-                kept.append(condition)
+                keptConditions.append(condition)
             }
         }
-        guard !leftOut.isEmpty else { return (self, []) }
+        guard !removedDescriptions.isEmpty else { return (self, []) }
         return (
             Statement(
                 sid: sid, isAllow: isAllow, principals: principals, actions: actions, resources: resources,
-                conditions: kept), leftOut
+                conditions: keptConditions), removedDescriptions
         )
     }
 }

@@ -24,7 +24,7 @@ package enum Decision: Hashable, Sendable {
         /// The caller is the root of the account, and no policy had to allow it.
         case root
         /// The action requires no permission.
-        case everybody
+        case noPermissionRequired
     }
 
     /// Whether a Deny applies, or may apply among the statements that were not evaluated.
@@ -54,13 +54,13 @@ package struct StatementReference: Hashable, Sendable {
     init(_ kind: PolicyKind, _ position: StatementPosition, in policies: [Policy]) {
         self.kind = kind
         self.position = position
-        sid = policies[position.policy].statements[position.statement].sid
-        policyARN = policies[position.policy].arn
+        sid = policies[position.policyIndex].statements[position.statementIndex].sid
+        policyARN = policies[position.policyIndex].arn
     }
 }
 
 /// The 0-based index of a policy in its set, and of a statement in that policy.
 package struct StatementPosition: Hashable, Sendable {
-    package let policy: Int
-    package let statement: Int
+    package let policyIndex: Int
+    package let statementIndex: Int
 }

@@ -13,10 +13,10 @@ package struct Explanation: Sendable {
         /// The statement's condition keys, as written in the policy.
         package var conditionKeys: [String] { conditions.map { String($0.text.drop { $0 != " " }.dropFirst()) } }
 
-        /// The entries of `Action` or `NotAction`, in lower case, that match none of `known`.
-        package func actions(notMatching known: [Action]) -> [String] {
+        /// The entries of `Action` or `NotAction`, in lower case, that match none of `knownActions`.
+        package func actions(notMatching knownActions: [Action]) -> [String] {
             actions.filter { pattern in
-                !known.contains { pattern.matches($0.lowercasedName.span, { _ in nil }, StepBudget()) }
+                !knownActions.contains { pattern.matches($0.lowercasedName.span, { _ in nil }, StepBudget()) }
             }.map(\.text)
         }
     }
@@ -35,25 +35,26 @@ extension CallerPolicies {
         _ request: AccessRequest, resourcePolicy: Policy? = nil,
         steps: StepBudget = StepBudget(40 * StepBudget.decisionMax), context: RequestContext
     ) -> Explanation {
-        let (decision, choices) = decideForEachSpelling(request, resourcePolicy: resourcePolicy, context: context)
+        let (decision, choices) = decideForEachTagVariant(request, resourcePolicy: resourcePolicy, context: context)
         var statements: [Explanation.Statement] = []
         for (kind, policies) in policiesByKind(resourcePolicy) {
-            for (policyNumber, policy) in policies.enumerated() {
-                for (number, statement) in policy.statements.enumerated() {
+            for (policyIndex, policy) in policies.enumerated() {
+                for (statementIndex, statement) in policy.statements.enumerated() {
                     // The boundary matters only for principals, which only resource policies have.
                     let applicability = statement.applicability(
                         to: request, hasBoundary: permissionsBoundary != nil,
                         { choices.value($0, steps.value(of: $0, in: context)) }, steps)
-                    steps.take(32)
-                    let condition =
+                    steps.consume(32)
+                    let failedCondition =
                         if case .failedCondition(let position) = applicability {
                             statement.conditions[position].text
                         } else { nil as String? }
                     statements.append(
                         Explanation.Statement(
                             reference: StatementReference(
-                                kind, StatementPosition(policy: policyNumber, statement: number), in: policies),
-                            isAllow: statement.isAllow, applicability: applicability, failedCondition: condition,
+                                kind, StatementPosition(policyIndex: policyIndex, statementIndex: statementIndex),
+                                in: policies),
+                            isAllow: statement.isAllow, applicability: applicability, failedCondition: failedCondition,
                             actions: statement.actions.entries, conditions: statement.conditions))
                 }
             }

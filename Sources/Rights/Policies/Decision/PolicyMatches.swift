@@ -14,28 +14,30 @@ struct PolicyMatches {
     ///
     /// The checks run in AWS's order, since AWS reports the first missing Allow.
     ///
-    /// - Parameter isGated: Whether the resource's policy must delegate the decision to its account (iam.md section 4,
-    ///   step 4).
-    func missingAllow(for request: AccessRequest, isGated: Bool) -> PolicyKind? {
+    /// - Parameter requiresDelegation: Whether the resource's policy must delegate the decision to its account (iam.md
+    ///   section 4, step 4).
+    func missingAllow(for request: AccessRequest, requiresDelegation: Bool) -> PolicyKind? {
         let caller = request.caller
         let match = resource.grant?.match
         /// Whether the resource's policy grants access to the caller itself, not just to its account.
-        let isAdmitted = match.map { $0 > .account } ?? false
+        let grantsCallerDirectly = match.map { $0 > .account } ?? false
         switch caller.kind {
-        case .service, .webIdentity, .anonymous: return isAdmitted ? nil : .resource
+        case .service, .webIdentity, .anonymous: return grantsCallerDirectly ? nil : .resource
         case .root, .identity, .roleSession, .federatedUser: break
         }
 
         let isSameAccount = caller.account.isSame(as: request.resource.account)
-        if !(isSameAccount && isAdmitted) {
+        if !(isSameAccount && grantsCallerDirectly) {
             guard caller.kind == .root || identity.grant != nil else { return .identity }
-            if match == nil, isGated || !isSameAccount { return .resource }
+            if match == nil, requiresDelegation || !isSameAccount { return .resource }
         }
-        // Steps 3 and 6: within an account, boundaries and session policies do not restrict what a resource policy
-        // grants directly to the caller.
-        let exemption = isSameAccount ? match : nil
-        if withholdsAllow(boundary), exemption != .everyone, exemption != .caller { return .permissionsBoundary }
-        if withholdsAllow(session), exemption != .caller { return .session }
+        // Within an account, boundaries and session policies do not restrict what a resource policy grants directly to
+        // the caller (iam.md section 4, steps 3 and 6).
+        let exemptingMatch = isSameAccount ? match : nil
+        if withholdsAllow(boundary), exemptingMatch != .everyone, exemptingMatch != .caller {
+            return .permissionsBoundary
+        }
+        if withholdsAllow(session), exemptingMatch != .caller { return .session }
         return nil
     }
 

@@ -14,14 +14,15 @@ package final class PolicySet: Sendable {
     func matchingStatements(on request: AccessRequest, _ context: RequestContext, _ steps: StepBudget)
         -> StatementMatches
     {
-        var findings = StatementMatches()
-        index.forEach(candidateFor: request) { place in
-            findings.evaluate(
-                policies[place.policy].statements[place.statement], at: place, request, hasBoundary: false, context,
+        var matches = StatementMatches()
+        index.forEach(candidateFor: request) { position in
+            matches.evaluate(
+                policies[position.policyIndex].statements[position.statementIndex], at: position, request,
+                hasBoundary: false, context,
                 steps)
-            return findings.denial == nil && !steps.isExhausted
+            return matches.denial == nil && !steps.isExhausted
         }
-        return findings
+        return matches
     }
 }
 
@@ -30,14 +31,14 @@ extension Policy {
     func matchingStatements(
         on request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget
     ) -> StatementMatches {
-        var findings = StatementMatches()
+        var matches = StatementMatches()
         for number in statements.indices {
-            findings.evaluate(
-                statements[number], at: StatementPosition(policy: 0, statement: number), request,
+            matches.evaluate(
+                statements[number], at: StatementPosition(policyIndex: 0, statementIndex: number), request,
                 hasBoundary: hasBoundary, context, steps)
-            if findings.denial != nil { break }
+            if matches.denial != nil { break }
         }
-        return findings
+        return matches
     }
 }
 
@@ -49,7 +50,7 @@ struct StatementMatches {
     private(set) var grant: (place: StatementPosition, match: PrincipalMatch)?
 
     mutating func evaluate(
-        _ statement: Statement, at place: StatementPosition, _ request: AccessRequest, hasBoundary: Bool,
+        _ statement: Statement, at position: StatementPosition, _ request: AccessRequest, hasBoundary: Bool,
         _ context: RequestContext, _ steps: StepBudget
     ) {
         // No grant is more specific than one to the caller itself.
@@ -57,9 +58,9 @@ struct StatementMatches {
         guard case .applies(let match) = statement.applicability(to: request, hasBoundary: hasBoundary, context, steps)
         else { return }
         if !statement.isAllow {
-            denial = place
+            denial = position
         } else if grant.map({ $0.match < match }) ?? true {
-            grant = (place, match)
+            grant = (position, match)
         }
     }
 }

@@ -17,10 +17,10 @@ struct PrefixTable: Sendable {
     /// - Parameter texts: Unique, and sorted by bytes.
     /// - Returns: The indices assigned to the texts.
     mutating func append(_ texts: [[UInt8]]) -> Range<Int> {
-        let first = entries.count
+        let sectionStart = entries.count
         var parents: [Int] = []
         for text in texts {
-            while let last = parents.last, !text.starts(with: bytes[range(last)]) { parents.removeLast() }
+            while let last = parents.last, !text.starts(with: bytes[byteRange(last)]) { parents.removeLast() }
             entries.append(
                 Entry(
                     start: Int32(bytes.count), end: Int32(bytes.count + text.count),
@@ -28,7 +28,7 @@ struct PrefixTable: Sendable {
             bytes += text
             parents.append(entries.count - 1)
         }
-        return first..<entries.count
+        return sectionStart..<entries.count
     }
 
     /// Returns the index of the longest entry in `section` that is a prefix of `text`.
@@ -39,19 +39,19 @@ struct PrefixTable: Sendable {
         var high = section.upperBound
         while low < high {
             let middle = (low + high) / 2
-            if text.isOrdered(before: bytes.extracting(range(middle))) { high = middle } else { low = middle + 1 }
+            if text.isOrdered(before: bytes.extracting(byteRange(middle))) { high = middle } else { low = middle + 1 }
         }
         // Every prefix of `text` is either the preceding entry or one of its ancestors.
         var candidate = low > section.lowerBound ? low - 1 : nil
-        while let number = candidate, !text.begins(with: bytes.extracting(range(number))) {
-            candidate = nextShorter(than: number)
+        while let index = candidate, !text.begins(with: bytes.extracting(byteRange(index))) {
+            candidate = nextShorterPrefix(than: index)
         }
         return candidate
     }
 
-    /// Returns the longest entry that is a proper prefix of entry `number`, and hence of any string that starts with
-    /// that entry.
-    func nextShorter(than number: Int) -> Int? { entries[number].parent.map { Int($0) } }
+    /// Returns the longest entry that is a proper prefix of the entry at `index`, and hence of any string that starts
+    /// with that entry.
+    func nextShorterPrefix(than index: Int) -> Int? { entries[index].parent.map { Int($0) } }
 
-    private func range(_ number: Int) -> Range<Int> { Int(entries[number].start)..<Int(entries[number].end) }
+    private func byteRange(_ index: Int) -> Range<Int> { Int(entries[index].start)..<Int(entries[index].end) }
 }

@@ -7,39 +7,44 @@ struct StatementIndex: Sendable {
     /// Limit on the total number of pairs. Statements that would exceed it are also indexed as matching every resource.
     private static let pairsMax = 16_384
 
-    private var actions = PrefixTable()
-    private var resources = PrefixTable()
-    /// For each entry of `actions`, its section in `resources`.
+    private var actionTable = PrefixTable()
+    private var resourceTable = PrefixTable()
+    /// For each entry of `actionTable`, its section in `resourceTable`.
     private var sections: [Range<Int>] = []
-    /// For each entry of `resources`, its range in `positions`.
+    /// For each entry of `resourceTable`, its range in `positions`.
     private var positionRanges: [Range<Int>] = []
     private var positions: [StatementPosition] = []
 
     init(_ policies: [Policy]) {
-        var groups: [[UInt8]: [[UInt8]: [StatementPosition]]] = [:]
+        var positionsByPrefixes: [[UInt8]: [[UInt8]: [StatementPosition]]] = [:]
         // Many policies repeat the same few Deny statements, so index each distinct statement once.
-        var seen: Set<Statement> = []
-        var pairsLeft = Self.pairsMax
+        var indexedStatements: Set<Statement> = []
+        var remainingPairCount = Self.pairsMax
         for (policyNumber, policy) in policies.enumerated() {
-            for (number, statement) in policy.statements.enumerated() where seen.insert(statement).inserted {
-                let position = StatementPosition(policy: policyNumber, statement: number)
+            for (number, statement) in policy.statements.enumerated() where indexedStatements.insert(statement).inserted
+            {
+                let position = StatementPosition(policyIndex: policyNumber, statementIndex: number)
                 let actions = statement.actionPrefixes
                 var resources = statement.resourcePrefixes
-                if actions.count * resources.count > min(Self.pairsPerStatementMax, pairsLeft) { resources = [[]] }
-                pairsLeft -= min(pairsLeft, actions.count * resources.count)
+                if actions.count * resources.count > min(Self.pairsPerStatementMax, remainingPairCount) {
+                    resources = [[]]
+                }
+                remainingPairCount -= min(remainingPairCount, actions.count * resources.count)
                 for action in actions {
-                    for resource in resources { groups[action, default: [:]][resource, default: []].append(position) }
+                    for resource in resources {
+                        positionsByPrefixes[action, default: [:]][resource, default: []].append(position)
+                    }
                 }
             }
         }
-        let inOrder = groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }
-        _ = actions.append(inOrder.map(\.key))
-        for (_, group) in inOrder {
-            let inOrder = group.sorted { $0.key.lexicographicallyPrecedes($1.key) }
-            sections.append(resources.append(inOrder.map(\.key)))
-            for (_, found) in inOrder {
-                positionRanges.append(positions.count..<positions.count + found.count)
-                positions += found
+        let sortedEntries = positionsByPrefixes.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        _ = actionTable.append(sortedEntries.map(\.key))
+        for (_, group) in sortedEntries {
+            let sortedEntries = group.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+            sections.append(resourceTable.append(sortedEntries.map(\.key)))
+            for (_, statementPositions) in sortedEntries {
+                positionRanges.append(positions.count..<positions.count + statementPositions.count)
+                positions += statementPositions
             }
         }
     }
@@ -50,23 +55,23 @@ struct StatementIndex: Sendable {
     /// - Parameter body: Returns whether to continue.
     func forEach(candidateFor request: AccessRequest, _ body: (StatementPosition) -> Bool) {
         let resource = request.resource.text.utf8.span.extracting(request.resource.headByteCount...)
-        var action = actions.longestPrefix(of: request.action.lowercasedName.span, in: sections.indices)
+        var action = actionTable.longestPrefix(of: request.action.lowercasedName.span, in: sections.indices)
         while let actionNumber = action {
-            var group = resources.longestPrefix(of: resource, in: sections[actionNumber])
+            var group = resourceTable.longestPrefix(of: resource, in: sections[actionNumber])
             while let number = group {
                 for position in positionRanges[number] {
                     guard body(positions[position]) else { return }
                 }
-                group = resources.nextShorter(than: number)
+                group = resourceTable.nextShorterPrefix(than: number)
             }
-            action = actions.nextShorter(than: actionNumber)
+            action = actionTable.nextShorterPrefix(than: actionNumber)
         }
     }
 }
 
 extension Statement {
     fileprivate var actionPrefixes: Set<[UInt8]> {
-        actions.isInverted ? [[]] : Set(actions.entries.map { Array($0.bytes[..<$0.literalCount]) })
+        actions.isInverted ? [[]] : Set(actions.entries.map { Array($0.bytes[..<$0.literalPrefixLength]) })
     }
 
     fileprivate var resourcePrefixes: Set<[UInt8]> {

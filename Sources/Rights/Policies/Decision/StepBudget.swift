@@ -10,17 +10,17 @@ package final class StepBudget {
     private static let tagLookupCost = 500
 
     // Skips runtime exclusivity checks, which is safe because the value is only ever read or replaced whole.
-    @exclusivity(unchecked) private var remaining: Int
+    @exclusivity(unchecked) private var remainingSteps: Int
 
-    package init(_ count: Int = decisionMax) { remaining = count }
+    package init(_ count: Int = decisionMax) { remainingSteps = count }
 
-    package var isExhausted: Bool { remaining < 0 }
+    package var isExhausted: Bool { remainingSteps < 0 }
 
     /// - Returns: Whether enough steps were left.
     @discardableResult
-    package func take(_ count: Int) -> Bool {
-        remaining -= count
-        return remaining >= 0
+    package func consume(_ count: Int) -> Bool {
+        remainingSteps -= count
+        return remainingSteps >= 0
     }
 
     /// Looks up a key and charges the cost to the budget.
@@ -30,11 +30,11 @@ package final class StepBudget {
             case .requestTag, .resourceTag: Self.tagLookupCost
             case .known, .principalTag, .other: 16
             }
-        guard take(cost) else { return nil }
+        guard consume(cost) else { return nil }
         let value = context(key)
         switch value {
-        case .text(let text)?, .address(let text, _)?: take(text.utf8.count / 8)
-        case .texts(let texts)?, .spellings(let texts)?: take(texts.count * 8)
+        case .text(let text)?, .emailAddress(let text, _)?: consume(text.utf8.count / 8)
+        case .texts(let texts)?, .tagCaseVariants(let texts)?: consume(texts.count * 8)
         case .time?, .unknown?, nil: break
         }
         return value

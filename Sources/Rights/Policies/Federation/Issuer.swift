@@ -38,7 +38,7 @@ package struct Issuer: Sendable {
     }
 
     /// The name, with a trailing slash if the URL had one.
-    package var spelling: String { hasTrailingSlash ? name + "/" : name }
+    package var nameAsWritten: String { hasTrailingSlash ? name + "/" : name }
 
     // MARK: Providers
 

@@ -3,7 +3,7 @@ extension Policy {
     ///
     /// Every Deny applies, but an Allow applies only if it requires `conclave:SignIn`. Enabling sign-in therefore opens
     /// no role that was meant for the provider's machine identities. Statements keep their positions.
-    package var forSignIn: Policy? {
+    package var signInPolicy: Policy? {
         guard statements.contains(where: { $0.isAllow && $0.isForSignIn }) else { return nil }
         let statements = statements.map { statement in
             guard statement.isAllow, !statement.isForSignIn else { return statement }

@@ -17,26 +17,26 @@ struct PublicIssuer: Sendable {
     }
 
     /// The claims that identify an owner. Error messages recommend the first two.
-    let claims: KeyValuePairs<String, OwnerLocation>
+    let ownerClaims: KeyValuePairs<String, OwnerLocation>
 
-    private static let all: [String: PublicIssuer] = [
-        "token.actions.githubusercontent.com": PublicIssuer(claims: [
+    private static let issuersByName: [String: PublicIssuer] = [
+        "token.actions.githubusercontent.com": PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "job_workflow_ref": .firstSegment, "workflow_ref": .firstSegment,
             "repository": .firstSegment,
             "repository_id": .whole, "repository_owner": .whole, "repository_owner_id": .whole, "enterprise": .whole,
             "enterprise_id": .whole,
         ]),
-        "gitlab.com": PublicIssuer(claims: [
+        "gitlab.com": PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "namespace_id": .whole, "namespace_path": .firstSegment, "project_id": .whole,
             "project_path": .firstSegment,
         ]),
-        Issuer.google: PublicIssuer(claims: [
+        Issuer.google: PublicIssuer(ownerClaims: [
             "sub": .whole, "hd": .whole, "email": .domain, "google/organization_number": .whole, "aud": .number,
         ]),
-        "agent.buildkite.com": PublicIssuer(claims: [
+        "agent.buildkite.com": PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "organization_id": .whole, "organization_slug": .whole,
         ]),
-        "app.terraform.io": PublicIssuer(claims: [
+        "app.terraform.io": PublicIssuer(ownerClaims: [
             "sub": .afterLabel, "terraform_organization_id": .whole, "terraform_organization_name": .whole,
         ]),
     ]
@@ -46,7 +46,7 @@ struct PublicIssuer: Sendable {
         "email": .domain, "domain": .whole, "groups": .firstSegment,
     ]
 
-    static func named(_ issuer: Issuer) -> PublicIssuer? { all[issuer.name.lowercased()] }
+    static func named(_ issuer: Issuer) -> PublicIssuer? { issuersByName[issuer.name.lowercased()] }
 }
 
 extension Statement {
@@ -66,24 +66,25 @@ extension Condition {
     /// Whether the condition admits only tokens of specific owners. Always false for a non-public issuer.
     func restrictsOwner(at issuer: Issuer, by claims: KeyValuePairs<String, PublicIssuer.OwnerLocation>? = nil) -> Bool
     {
-        guard requiresKey, !comparison.isNegated, let claim = issuer.claim(referencedBy: key),
-            let known = PublicIssuer.named(issuer),
-            let owner = (claims ?? known.claims).first(where: { $0.key == claim })?.value
+        guard requiresKey, !conditionOperator.isNegated, let claim = issuer.claim(referencedBy: key),
+            let publicIssuer = PublicIssuer.named(issuer),
+            let ownerLocation = (claims ?? publicIssuer.ownerClaims).first(where: { $0.key == claim })?.value
         else { return false }
         switch values {
-        case .texts(let patterns), .textsIgnoringCase(let patterns): return patterns.allSatisfy { $0.pinsOwner(owner) }
+        case .texts(let patterns), .textsIgnoringCase(let patterns):
+            return patterns.allSatisfy { $0.restrictsOwner(ownerLocation) }
         case .numbers(_, .equal): return true
-        case .numbers, .arns, .dates, .bools, .binaries, .networks, .absence, .unreadable: return false
+        case .numbers, .arns, .dates, .bools, .binaries, .networks, .mustBeAbsent, .unparsable: return false
         }
     }
 }
 
 extension Pattern {
     /// Whether all matching texts have the same owner. False for `repo:acme*`, since anyone can register `acme-fans`.
-    fileprivate func pinsOwner(_ owner: PublicIssuer.OwnerLocation) -> Bool {
+    fileprivate func restrictsOwner(_ ownerLocation: PublicIssuer.OwnerLocation) -> Bool {
         let isLiteral = !hasWildcards && !hasVariables
-        let literal = bytes[..<literalCount]
-        switch owner {
+        let literal = bytes[..<literalPrefixLength]
+        switch ownerLocation {
         case .whole: return isLiteral
         case .number: return isLiteral && bytes.allSatisfy(PolicyASCII.isDigit)
         case .firstSegment: return isLiteral || literal.dropFirst().contains(UInt8(ascii: "/"))
@@ -94,10 +95,10 @@ extension Pattern {
         case .domain:
             guard !hasVariables, let atIndex = bytes.lastIndex(of: UInt8(ascii: "@")) else { return isLiteral }
             let domain = String(decoding: bytes[atIndex...], as: UTF8.self).lowercased()
-            let isShared = [
+            let isSharedDomain = [
                 "@gmail.com", "@googlemail.com", "@developer.gserviceaccount.com", "@appspot.gserviceaccount.com",
             ].contains(domain)
-            return isLiteral || !isShared && bytes[atIndex...].allSatisfy { $0 < Wildcard.anyCharacter }
+            return isLiteral || !isSharedDomain && bytes[atIndex...].allSatisfy { $0 < Wildcard.anyCharacter }
         }
     }
 }

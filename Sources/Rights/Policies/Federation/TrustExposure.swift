@@ -22,30 +22,30 @@ extension Policy {
     /// A trust policy's most severe exposure; nil if it names everyone that it allows. New policies cannot be public,
     /// but stored ones may be.
     package var trustExposure: TrustExposure? {
-        let found = statements.filter(\.isAllow).flatMap(exposures)
-        return found.first(where: \.isPublic) ?? found.first
+        let allExposures = statements.filter(\.isAllow).flatMap(exposures)
+        return allExposures.first(where: \.isPublic) ?? allExposures.first
     }
 
     private func exposures(by statement: Statement) -> [TrustExposure] {
-        var found: [TrustExposure] = []
+        var result: [TrustExposure] = []
         let principals = statement.principals?.entries ?? []
         let conditions = statement.conditions
-        if principals.contains(.everyone), !conditions.contains(where: \.keepsPublicTokensOut) {
-            if isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) { found.append(.allIssuers) }
-            if isOpen(statement, to: PolicyReader.assumeRole), !conditions.contains(where: \.pinsCaller) {
-                found.append(.allAccounts)
+        if principals.contains(.everyone), !conditions.contains(where: \.excludesPublicTokens) {
+            if isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) { result.append(.allIssuers) }
+            if isOpen(statement, to: PolicyReader.assumeRole), !conditions.contains(where: \.restrictsCaller) {
+                result.append(.allAccounts)
             }
         }
-        guard isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) else { return found }
+        guard isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) else { return result }
         for case .federated(let provider) in principals {
             guard let issuer = Issuer(provider: provider) else { continue }
             if PublicIssuer.named(issuer) != nil {
-                if !statement.restrictsOwner(at: issuer) { found.append(.publicIssuer(issuer.name)) }
+                if !statement.restrictsOwner(at: issuer) { result.append(.publicIssuer(issuer.name)) }
             } else if !conditions.contains(where: { $0.selectsTokens(of: issuer) }) {
-                found.append(.allSubjects(issuer.name))
+                result.append(.allSubjects(issuer.name))
             }
         }
-        return found
+        return result
     }
 
     /// Whether the statement allows the action, and no Deny restricts the action to specific callers.
@@ -53,7 +53,7 @@ extension Policy {
         statement.covers(action)
             && !statements.contains { deny in
                 !deny.isAllow && deny.covers(action)
-                    && deny.conditions.allSatisfy { $0.comparison.isNegated && $0.testsCallerIdentity }
+                    && deny.conditions.allSatisfy { $0.conditionOperator.isNegated && $0.testsCallerIdentity }
                     && (deny.principals?.entries.contains(.everyone) == true
                         || deny.principals?.entries == statement.principals?.entries)
             }
@@ -66,15 +66,15 @@ extension Condition {
 
     /// Whether only some of the issuer's subjects meet the condition.
     fileprivate func selectsTokens(of issuer: Issuer) -> Bool {
-        guard requiresKey, !comparison.isNegated else { return false }
+        guard requiresKey, !conditionOperator.isNegated else { return false }
         if case .requestTag = key { return true }
         if case .known(.roleAuthorizedByProvider) = key { return true }
         guard let claim = issuer.claim(referencedBy: key), !Self.commonClaims.contains(claim) else { return false }
         switch values {
         case .texts(let patterns), .textsIgnoringCase(let patterns):
             return !patterns.contains { $0.hasWildcards && $0.text == "*" }
-        case .absence: return false
-        case .numbers, .arns, .dates, .bools, .binaries, .networks, .unreadable: return true
+        case .mustBeAbsent: return false
+        case .numbers, .arns, .dates, .bools, .binaries, .networks, .unparsable: return true
         }
     }
 

@@ -12,7 +12,7 @@ struct Pattern: Hashable, Sendable {
     let bytes: [UInt8]
     private let variables: [Variable]
     /// The length of the literal prefix before any wildcard or variable. Every matching text starts with this prefix.
-    let literalCount: Int
+    let literalPrefixLength: Int
     /// The number of variables before the first wildcard.
     private let leadingVariableCount: Int
 
@@ -30,19 +30,19 @@ struct Pattern: Hashable, Sendable {
     init(_ text: some Collection<UInt8>, _ features: Features) {
         var bytes: [UInt8] = []
         var variables: [Variable] = []
-        var rest = text[...]
-        while let byte = rest.popFirst() {
+        var remainder = text[...]
+        while let byte = remainder.popFirst() {
             switch byte {
             case UInt8(ascii: "*") where features.contains(.wildcards): bytes.append(Wildcard.anySequence)
             case UInt8(ascii: "?") where features.contains(.wildcards): bytes.append(Wildcard.anyCharacter)
-            case UInt8(ascii: "$") where features.contains(.variables) && rest.first == UInt8(ascii: "{"):
-                guard let end = rest.firstIndex(of: UInt8(ascii: "}")) else { fallthrough }
-                let content = String(decoding: rest[..<end].dropFirst(), as: UTF8.self)
-                rest = rest[end...].dropFirst()
-                if content == "*" || content == "?" || content == "$" {
-                    bytes += content.utf8
+            case UInt8(ascii: "$") where features.contains(.variables) && remainder.first == UInt8(ascii: "{"):
+                guard let end = remainder.firstIndex(of: UInt8(ascii: "}")) else { fallthrough }
+                let variableText = String(decoding: remainder[..<end].dropFirst(), as: UTF8.self)
+                remainder = remainder[end...].dropFirst()
+                if variableText == "*" || variableText == "?" || variableText == "$" {
+                    bytes += variableText.utf8
                 } else {
-                    variables.append(Variable(content, at: bytes.count))
+                    variables.append(Variable(variableText, at: bytes.count))
                 }
             default: bytes.append(byte)
             }
@@ -50,13 +50,13 @@ struct Pattern: Hashable, Sendable {
         let firstWildcard = bytes.firstIndex { $0 >= Wildcard.anyCharacter } ?? bytes.count
         self.bytes = bytes
         self.variables = variables
-        literalCount = min(firstWildcard, variables.first?.position ?? bytes.count)
+        literalPrefixLength = min(firstWildcard, variables.first?.position ?? bytes.count)
         leadingVariableCount = variables.count { $0.position <= firstWildcard }
     }
 
     /// Whether the pattern matches all of `text`. A pattern with an unresolved variable matches nothing.
     func matches(_ text: Span<UInt8>, _ context: RequestContext, _ steps: StepBudget) -> Bool {
-        guard steps.take(1) else { return false }
+        guard steps.consume(1) else { return false }
         // Compare the part before the first wildcard in place, so that typical variables need no allocation.
         var start = 0
         var position = 0
@@ -70,31 +70,32 @@ struct Pattern: Hashable, Sendable {
             position += value.utf8.count
             start = variable.position
         }
-        let rest = text.extracting(position...)
+        let remainder = text.extracting(position...)
         guard leadingVariableCount == variables.count else {
             return substitutingVariables(context, from: leadingVariableCount).map {
-                Wildcard.matches($0.span, rest, steps)
+                Wildcard.matches($0.span, remainder, steps)
             } ?? false
         }
         return Wildcard.matches(
-            bytes.span.extracting(start...), rest, literalCount: hasVariables ? 0 : literalCount, steps)
+            bytes.span.extracting(start...), remainder, literalPrefixLength: hasVariables ? 0 : literalPrefixLength,
+            steps)
     }
 
     /// Returns the pattern with its variables replaced by their values.
     ///
-    /// - Parameter first: Skips this many variables, and the text before the last of them.
+    /// - Parameter skippedCount: Skips this many variables, and the text before the last of them.
     /// - Returns: Nil if a variable has no value.
-    func substitutingVariables(_ context: RequestContext, from first: Int = 0) -> [UInt8]? {
+    func substitutingVariables(_ context: RequestContext, from skippedCount: Int = 0) -> [UInt8]? {
         guard hasVariables else { return bytes }
-        var filled: [UInt8] = []
-        var start = first == 0 ? 0 : variables[first - 1].position
-        for variable in variables[first...] {
+        var result: [UInt8] = []
+        var start = skippedCount == 0 ? 0 : variables[skippedCount - 1].position
+        for variable in variables[skippedCount...] {
             guard let value = variable.value(context) else { return nil }
-            filled += bytes[start..<variable.position]
-            filled += value.utf8
+            result += bytes[start..<variable.position]
+            result += value.utf8
             start = variable.position
         }
-        return filled + bytes[start...]
+        return result + bytes[start...]
     }
 }
 
@@ -104,20 +105,20 @@ private struct Variable: Hashable, Sendable {
     let position: Int
     /// Nil for a malformed variable, which never has a value.
     let key: ConditionKey?
-    let fallback: String?
+    let defaultValue: String?
 
     /// - Parameter content: The text between the braces: `key`, or `key, 'default'`.
     init(_ content: String, at position: Int) {
         let parts = content.split(separator: ",", maxSplits: 1, omittingEmptySubsequences: false).map(\.trimmingSpaces)
-        let isQuoted =
+        let isWellFormed =
             parts.count == 1 || parts[1].utf8.count >= 2 && parts[1].hasPrefix("'") && parts[1].hasSuffix("'")
         self.position = position
-        key = isQuoted && !parts[0].isEmpty ? ConditionKey(String(parts[0])) : nil
-        fallback = isQuoted && parts.count == 2 ? String(parts[1].dropFirst().dropLast()) : nil
+        key = isWellFormed && !parts[0].isEmpty ? ConditionKey(String(parts[0])) : nil
+        defaultValue = isWellFormed && parts.count == 2 ? String(parts[1].dropFirst().dropLast()) : nil
     }
 
     /// The variable's value, which is always literal: a `*` in it is not a wildcard.
-    func value(_ context: RequestContext) -> String? { key.flatMap(context)?.singleValue ?? fallback }
+    func value(_ context: RequestContext) -> String? { key.flatMap(context)?.singleValue ?? defaultValue }
 }
 
 extension Substring {

@@ -4,7 +4,7 @@ package enum PrincipalMatch: Comparable, Sendable {
     /// Matches the caller's account, whose own policies must pass the grant on.
     case account
     /// Matches the role or user that the caller's session belongs to.
-    case session
+    case sessionIssuer
     /// Matches everyone.
     case everyone
     /// Matches this exact caller.
@@ -25,7 +25,7 @@ enum PrincipalPattern: Hashable, Sendable {
     /// An identity provider, by its ARN or by its issuer's name.
     case federated(String)
     /// A principal that cannot call this server, such as an S3 `CanonicalUser`.
-    case nobody
+    case unsupported
 
     func match(_ caller: Caller) -> PrincipalMatch? {
         switch self {
@@ -33,11 +33,11 @@ enum PrincipalPattern: Hashable, Sendable {
         case .account(let account): account.isSame(as: caller.account) ? .account : nil
         case .identity(let identity): identity.match(caller)
         case .id(let id):
-            caller.identityID.map(id.isSame) == true ? (caller.kind == .identity ? .caller : .session) : nil
+            caller.identityID.map(id.isSame) == true ? (caller.kind == .identity ? .caller : .sessionIssuer) : nil
         case .service(let name): caller.kind == .service && name.isSame(as: caller.arn) ? .caller : nil
         case .federated(let name):
             caller.kind == .webIdentity && Issuer.isProvider(caller.arn, namedBy: name) ? .caller : nil
-        case .nobody: nil
+        case .unsupported: nil
         }
     }
 }
@@ -76,10 +76,10 @@ struct IdentityARN: Hashable, Sendable {
         else { return nil }
         let path = fields[5].split(separator: "/", omittingEmptySubsequences: false)
         isRoot = fields[2] == "iam" && fields[5] == "root"
-        let isNamed = path.count > 1 && path.last?.isEmpty == false
+        let hasName = path.count > 1 && path.last?.isEmpty == false
         switch (fields[2], path[0]) {
         case ("iam", "user"), ("iam", "role"), ("sts", "assumed-role"), ("sts", "federated-user"):
-            guard isNamed else { return nil }
+            guard hasName else { return nil }
         default: guard isRoot else { return nil }
         }
         self.text = text
@@ -95,8 +95,8 @@ struct IdentityARN: Hashable, Sendable {
             guard let roleName, account.isSame(as: caller.account), partition.isSame(as: caller.partition) else {
                 return nil
             }
-            return roleName.isSameIgnoringCase(as: caller.sessionIssuer) ? .session : nil
-        case .federatedUser: return text.isSame(as: caller.sessionIssuer) ? .session : nil
+            return roleName.isSameIgnoringCase(as: caller.sessionIssuer) ? .sessionIssuer : nil
+        case .federatedUser: return text.isSame(as: caller.sessionIssuer) ? .sessionIssuer : nil
         case .root, .identity, .service, .webIdentity, .anonymous: return nil
         }
     }

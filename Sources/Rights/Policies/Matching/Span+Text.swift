@@ -5,11 +5,11 @@ extension Span<UInt8> {
     /// Whether this span starts with `other`.
     func begins(with other: Span<UInt8>) -> Bool {
         guard count >= other.count else { return false }
-        return withUnsafeBufferPointer { mine in
-            other.withUnsafeBufferPointer { theirs in
+        return withUnsafeBufferPointer { left in
+            other.withUnsafeBufferPointer { right in
                 // Only an empty span can have a nil base address.
-                guard let mine = mine.baseAddress, let theirs = theirs.baseAddress else { return true }
-                return memcmp(mine, theirs, other.count) == 0
+                guard let left = left.baseAddress, let right = right.baseAddress else { return true }
+                return memcmp(left, right, other.count) == 0
             }
         }
     }
@@ -19,11 +19,11 @@ extension Span<UInt8> {
 
     /// Whether this sorts before `other`, byte by byte.
     func isOrdered(before other: Span<UInt8>) -> Bool {
-        let common = Swift.min(count, other.count)
-        let order = withUnsafeBufferPointer { mine in
-            other.withUnsafeBufferPointer { theirs -> CInt in
-                guard let mine = mine.baseAddress, let theirs = theirs.baseAddress else { return 0 }
-                return memcmp(mine, theirs, common)
+        let commonLength = Swift.min(count, other.count)
+        let order = withUnsafeBufferPointer { left in
+            other.withUnsafeBufferPointer { right -> CInt in
+                guard let left = left.baseAddress, let right = right.baseAddress else { return 0 }
+                return memcmp(left, right, commonLength)
             }
         }
         return order == 0 ? count < other.count : order < 0
@@ -70,7 +70,7 @@ extension Span<UInt8> {
             let right = other[position]
             // Non-ASCII letters may change byte length when their case changes.
             guard left | right < 0x80 else {
-                guard steps?.take(16 * (count + other.count)) ?? true else { return false }
+                guard steps?.consume(16 * (count + other.count)) ?? true else { return false }
                 return caseFolded.isSame(as: other.caseFolded)
             }
             guard PolicyASCII.lowerCased(left) == PolicyASCII.lowerCased(right) else { return false }

@@ -11,30 +11,33 @@ enum Wildcard {
     /// Each part between two `*` takes its leftmost match and never backtracks. The number of steps is at most the
     /// product of the lengths, most steps compare eight bytes, and there is no recursion.
     ///
-    /// - Parameter literalCount: The number of leading bytes known to contain no wildcard.
-    static func matches(_ pattern: Span<UInt8>, _ text: Span<UInt8>, literalCount: Int = 0, _ steps: StepBudget) -> Bool
+    /// - Parameter literalPrefixLength: The number of leading bytes known to contain no wildcard.
+    static func matches(_ pattern: Span<UInt8>, _ text: Span<UInt8>, literalPrefixLength: Int = 0, _ steps: StepBudget)
+        -> Bool
     {
-        guard steps.take(1 + literalCount / 64), text.begins(with: pattern.extracting(first: literalCount)) else {
+        guard steps.consume(1 + literalPrefixLength / 64),
+            text.begins(with: pattern.extracting(first: literalPrefixLength))
+        else {
             return false
         }
-        guard steps.take(1 + (pattern.count - literalCount) / 4) else { return false }
-        var part = literalCount..<pattern.end(ofPartAt: literalCount)
-        guard var position = end(of: part, in: pattern, at: literalCount, of: text) else { return false }
+        guard steps.consume(1 + (pattern.count - literalPrefixLength) / 4) else { return false }
+        var part = literalPrefixLength..<pattern.end(ofPartAt: literalPrefixLength)
+        guard var position = matchEnd(of: part, in: pattern, at: literalPrefixLength, of: text) else { return false }
         while part.upperBound < pattern.count {
             part = part.upperBound + 1..<pattern.end(ofPartAt: part.upperBound + 1)
             if part.upperBound == pattern.count {
                 // The last part must match at the end of the text.
                 guard let start = text.start(ofLast: pattern.extracting(part).characterCount, notBefore: position)
                 else { return false }
-                return end(of: part, in: pattern, at: start, of: text) != nil
+                return matchEnd(of: part, in: pattern, at: start, of: text) != nil
             }
             while true {
                 let candidate =
                     part.isEmpty || pattern[part.lowerBound] == anyCharacter
-                    ? position : text.next(pattern[part.lowerBound], from: position)
-                guard steps.take(3 + (candidate - position) / 8 + part.count / 4) else { return false }
+                    ? position : text.nextOffset(pattern[part.lowerBound], from: position)
+                guard steps.consume(3 + (candidate - position) / 8 + part.count / 4) else { return false }
                 position = candidate
-                if let end = end(of: part, in: pattern, at: position, of: text) {
+                if let end = matchEnd(of: part, in: pattern, at: position, of: text) {
                     position = end
                     break
                 }
@@ -47,20 +50,22 @@ enum Wildcard {
 
     /// Matches a part of the pattern that has no `*` at `position`. Returns the end offset in the text, or nil if it
     /// does not match.
-    private static func end(of part: Range<Int>, in pattern: Span<UInt8>, at position: Int, of text: Span<UInt8>)
+    private static func matchEnd(of part: Range<Int>, in pattern: Span<UInt8>, at position: Int, of text: Span<UInt8>)
         -> Int?
     {
-        let common = byteCountInCommon(
+        let matchedByteCount = byteCountInCommon(
             pattern.extracting(part.lowerBound...), text.extracting(position...), countMax: part.count)
-        guard let common else { return nil }
-        var next = part.lowerBound + common
-        var position = position + common
-        while next < part.upperBound {
-            guard position < text.count, pattern[next] == text[position] || pattern[next] == anyCharacter else {
+        guard let matchedByteCount else { return nil }
+        var patternPosition = part.lowerBound + matchedByteCount
+        var position = position + matchedByteCount
+        while patternPosition < part.upperBound {
+            guard position < text.count,
+                pattern[patternPosition] == text[position] || pattern[patternPosition] == anyCharacter
+            else {
                 return nil
             }
-            position = pattern[next] == anyCharacter ? text.characterEnd(position) : position + 1
-            next += 1
+            position = pattern[patternPosition] == anyCharacter ? text.characterEnd(position) : position + 1
+            patternPosition += 1
         }
         return position
     }
@@ -71,7 +76,7 @@ enum Wildcard {
     ///   mismatch.
     private static func byteCountInCommon(_ pattern: Span<UInt8>, _ text: Span<UInt8>, countMax: Int) -> Int? {
         let highBits: UInt64 = 0x8080_8080_8080_8080
-        let ones: UInt64 = 0xFEFE_FEFE_FEFE_FEFE
+        let anyCharacterWord: UInt64 = 0xFEFE_FEFE_FEFE_FEFE
         return pattern.withUnsafeBytes { pattern in
             text.withUnsafeBytes { text in
                 var position = 0
@@ -80,15 +85,17 @@ enum Wildcard {
                     let textWord = text.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
                     if patternWord != textWord {
                         /// Masks the bytes within `countMax`. The first byte is in the lowest bits.
-                        let compared =
+                        let comparedMask =
                             countMax - position < 8 ? (1 << UInt64(8 * (countMax - position))) - 1 : UInt64.max
                         /// Masks the pattern bytes that are `?` or part of a multi-byte character.
-                        let marks = (((patternWord & highBits) >> 7) &* 0xFF) & compared
+                        let nonASCIIMask = (((patternWord & highBits) >> 7) &* 0xFF) & comparedMask
                         // A `?` may match several bytes of the text, which shifts everything after it.
-                        if marks != 0, (patternWord ^ ones) & marks | textWord & highBits & compared != 0 {
+                        if nonASCIIMask != 0,
+                            (patternWord ^ anyCharacterWord) & nonASCIIMask | textWord & highBits & comparedMask != 0
+                        {
                             return position
                         }
-                        if (patternWord ^ textWord) & ~marks & compared != 0 { return nil }
+                        if (patternWord ^ textWord) & ~nonASCIIMask & comparedMask != 0 { return nil }
                     }
                     position += 8
                 }
@@ -100,10 +107,10 @@ enum Wildcard {
 
 extension Span<UInt8> {
     /// The offset of the next `*`, or the end.
-    fileprivate func end(ofPartAt start: Int) -> Int { next(Wildcard.anySequence, from: start) }
+    fileprivate func end(ofPartAt start: Int) -> Int { nextOffset(Wildcard.anySequence, from: start) }
 
     /// The offset of the next occurrence of `byte`, or the end.
-    fileprivate func next(_ byte: UInt8, from start: Int) -> Int {
+    fileprivate func nextOffset(_ byte: UInt8, from start: Int) -> Int {
         var end = start
         while end < count, self[end] != byte { end += 1 }
         return end

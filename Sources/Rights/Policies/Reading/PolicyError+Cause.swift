@@ -12,16 +12,16 @@ extension PolicyError {
             return (quotedValue.map { "\($0) is not valid. " } ?? "")
                 + "\(element.rawValue) must be \(element.expectedForm)."
         case .unknownElement:
-            let others =
+            let validElements =
                 location == nil
                 ? "Version, Id and Statement"
                 : "Sid, Effect, Principal, Action, Resource, their Not forms, and Condition"
-            return "\(quotedValue ?? "A name") is not an element. The elements here are \(others)."
+            return "\(quotedValue ?? "A name") is not an element. The elements here are \(validElements)."
         case .contradiction(let element):
             return "\(element.rawValue) and Not\(element.rawValue) cannot be used together."
         case .missing(let element): return "\(element.rawValue) is missing."
         case .forbiddenCharacter: return "a character outside U+0020 to U+00FF. Write it as a \\u escape."
-        case .conditionValue: return "A condition has a value that its operator cannot compare."
+        case .invalidConditionValue: return "A condition has a value that its operator cannot compare."
         case .allowWithNotPrincipal: return "NotPrincipal cannot be used with Allow."
         case .unsupportedPrincipal(let name): return "\"\(name)\" is not a principal."
         default: return nil

@@ -5,7 +5,7 @@ extension PolicyError {
     /// 10.2; behaviour 3.16). If that message names no cause, the ``explanation`` is appended. KMS has no message, so
     /// the result may be empty.
     package var message: String {
-        if let ownMessage { return withLocation(ownMessage) }
+        if let conclaveMessage { return withLocation(conclaveMessage) }
         let serviceMessage: String? =
             switch use {
             case .resource, .key: resourceMessage
@@ -14,17 +14,17 @@ extension PolicyError {
             case .identity: identityMessage
             }
         if let serviceMessage { return serviceMessage }
-        return use == .key ? explanation ?? "" : explaining(syntaxMessage)
+        return use == .key ? explanation ?? "" : appendingExplanation(genericSyntaxMessage)
     }
 
     /// Appends the ``explanation``, if any, to a message.
-    package func explaining(_ sentence: String) -> String {
+    package func appendingExplanation(_ sentence: String) -> String {
         guard let explanation else { return sentence }
         return sentence + (sentence.hasSuffix(".") ? " " : ". ") + explanation
     }
 
     /// The error's location and cause. Nil if the text is not a policy at all.
-    private var explanation: String? { (ownMessage ?? cause ?? identityMessage).map(withLocation) }
+    private var explanation: String? { (conclaveMessage ?? cause ?? identityMessage).map(withLocation) }
 
     private func withLocation(_ sentence: String) -> String {
         switch location {
@@ -35,17 +35,17 @@ extension PolicyError {
     }
 
     /// AWS's generic message, which names no cause.
-    private var syntaxMessage: String {
+    private var genericSyntaxMessage: String {
         switch (use, rule) {
         case (.resource, _): "This resource policy contains a syntax error."
         case (.trust, .notJSON): "This policy contains invalid Json"
-        case (_, .conditionValue): "The policy failed legacy parsing"
+        case (_, .invalidConditionValue): "The policy failed legacy parsing"
         default: "Syntax errors in policy."
         }
     }
 
     /// Messages for Conclave's own limits and rules, which AWS does not have.
-    private var ownMessage: String? {
+    private var conclaveMessage: String? {
         switch rule {
         case .limitExceeded(.statements):
             "The policy has more than \(Limit.statements.rawValue) statements. Combine some of them."
@@ -59,7 +59,7 @@ extension PolicyError {
             "The policy has more than \(JSONLimits().values) JSON values in all. Use wildcards, or split the policy."
         case .notJSON(let error) where error.reason == .tooDeep:
             "The policy is nested more than \(PolicyReader.depthMax) levels deep. Check its brackets."
-        case .deniesNobody(let name):
+        case .unmatchableDenyPrincipal(let name):
             "The Deny for \"\(name)\" would match nobody. Write the principal without wildcards and without https://."
         case .openToAllIssuers:
             "Principal \"*\" with sts:AssumeRoleWithWebIdentity would trust every token of every provider. Name the provider under Federated."
@@ -95,7 +95,7 @@ extension PolicyError {
     private var sessionMessage: String? {
         switch rule {
         case .missing(.action): "Missing required field Action"
-        case .resourceFormat(let text): "The following resources are invalid : \(text)"
+        case .invalidResourceFormat(let text): "The following resources are invalid : \(text)"
         default: nil
         }
     }
@@ -104,14 +104,15 @@ extension PolicyError {
         switch rule {
         case .prohibited: "Policy document should not specify a principal."
         case .oldVersion: "Policy document must be version 2012-10-17 or greater."
-        case .repeatedSid: "Statement IDs (SID) in a single policy must be unique."
+        case .duplicateSid: "Statement IDs (SID) in a single policy must be unique."
         case .missing(.action): "Policy statement must contain actions."
         case .missing(.resource): "Policy statement must contain resources."
-        case .resourceFormat(let text): "Resource \(text) must be in ARN format or \"*\"."
-        case .partition(let name, let resource): "Partition \"\(name)\" is not valid for resource \"\(resource)\"."
-        case .noVendor: "Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc."
+        case .invalidResourceFormat(let text): "Resource \(text) must be in ARN format or \"*\"."
+        case .invalidPartition(let name, let resource):
+            "Partition \"\(name)\" is not valid for resource \"\(resource)\"."
+        case .missingServicePrefix: "Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc."
         case .tooManyColons: "Actions/Condition can contain only one colon."
-        case .vendor(let name): "Vendor \(name) is not valid"
+        case .invalidServicePrefix(let name): "Vendor \(name) is not valid"
         default: nil
         }
     }

@@ -20,7 +20,7 @@ package struct PolicyError: Error, Equatable, Sendable {
     }
 
     package enum Rule: Equatable, Sendable {
-        // The document cannot be evaluated.
+        // Errors that make the document impossible to evaluate.
         case notJSON(JSONError)
         /// The element is empty, or has the wrong type or an invalid value.
         case malformed(Element)
@@ -29,7 +29,7 @@ package struct PolicyError: Error, Equatable, Sendable {
         /// Both an element and its negation, such as `Action` and `NotAction`.
         case contradiction(Element)
 
-        // The document can be evaluated, but AWS or Conclave rejects it.
+        // Errors in a document that can be evaluated, but that AWS or Conclave rejects.
         case tooLong(characterCountMax: Int)
         case limitExceeded(Limit)
         /// A character other than tab, line feed, carriage return and U+0020 to U+00FF.
@@ -38,14 +38,14 @@ package struct PolicyError: Error, Equatable, Sendable {
         case prohibited(Element)
         case oldVersion
         /// A condition value that its operator cannot parse.
-        case conditionValue
-        case repeatedSid
-        case resourceFormat(String)
-        case partition(String, resource: String)
+        case invalidConditionValue
+        case duplicateSid
+        case invalidResourceFormat(String)
+        case invalidPartition(String, resource: String)
         /// An action or a condition key without `service:`.
-        case noVendor
+        case missingServicePrefix
         case tooManyColons
-        case vendor(String)
+        case invalidServicePrefix(String)
         /// A trust policy names an action that is not about assuming the role.
         case invalidTrustAction
         /// A principal that no caller can match. Code that resolves principals also throws this for one that does not
@@ -54,7 +54,7 @@ package struct PolicyError: Error, Equatable, Sendable {
         /// `Allow` with `NotPrincipal`, which would allow all but a few principals.
         case allowWithNotPrincipal
         /// A `Deny` for a service or provider name that cannot exist.
-        case deniesNobody(String)
+        case unmatchableDenyPrincipal(String)
         /// A trust policy allows anyone with a token from a public issuer. A condition on one of `keys` would restrict
         /// it.
         case openToPublic(provider: String, keys: [String])
@@ -107,7 +107,7 @@ extension PolicyError.Location {
 extension PolicyError.Rule {
     /// The rule's rank among several errors; the lowest is reported. Mirrors AWS, which checks the whole document one
     /// rule at a time (iam-api.md 6.4 and 7.1).
-    var order: Int {
+    var reportingRank: Int {
         switch self {
         case .tooLong: 0
         case .notJSON, .malformed, .unknownElement, .contradiction, .limitExceeded, .forbiddenCharacter,
@@ -115,16 +115,16 @@ extension PolicyError.Rule {
             1
         case .prohibited, .missing(.principal): 2
         case .oldVersion: 3
-        case .conditionValue: 4
-        case .repeatedSid: 5
+        case .invalidConditionValue: 4
+        case .duplicateSid: 5
         case .missing(.action), .invalidTrustAction: 6
-        case .resourceFormat: 7
-        case .partition: 8
-        case .noVendor: 9
+        case .invalidResourceFormat: 7
+        case .invalidPartition: 8
+        case .missingServicePrefix: 9
         case .tooManyColons: 10
-        case .vendor: 11
+        case .invalidServicePrefix: 11
         case .missing, .unsupportedPrincipal, .allowWithNotPrincipal: 12
-        case .deniesNobody, .openToPublic, .openToAllIssuers, .unknownProviderKey: 13
+        case .unmatchableDenyPrincipal, .openToPublic, .openToAllIssuers, .unknownProviderKey: 13
         }
     }
 }

@@ -8,22 +8,26 @@ extension PolicyReader {
         guard case .object(let operators) = json else { throw failure(.malformed(.condition)) }
         var conditions: [Condition] = []
         for member in operators {
-            guard let comparison = ConditionOperator(member.name) else {
+            guard let conditionOperator = ConditionOperator(member.name) else {
                 throw failure(.malformed(.condition), member.name)
             }
             guard case .object(let keys) = member.value, !keys.isEmpty else { throw failure(.malformed(.condition)) }
             for key in keys {
                 guard !key.name.isEmpty else { throw failure(.malformed(.condition)) }
-                if !use.hasPrincipals, !key.name.contains(":") { recordViolation(.noVendor) }
-                let written = try readValues(key.value)
-                let addressKeys = [":email", ":domain", ":sourceidentity", ":rolesessionname"]
-                let isAddress = addressKeys.contains(where: key.name.lowercased().hasSuffix)
-                let addresses = isAddress ? compile(written.map { $0.lowercased() }, for: comparison.comparison) : nil
+                if !use.hasPrincipals, !key.name.contains(":") { recordViolation(.missingServicePrefix) }
+                let originalValues = try readValues(key.value)
+                let emailKeySuffixes = [":email", ":domain", ":sourceidentity", ":rolesessionname"]
+                let mayHoldEmail = emailKeySuffixes.contains(where: key.name.lowercased().hasSuffix)
+                let lowercasedValues =
+                    mayHoldEmail
+                    ? compile(originalValues.map { $0.lowercased() }, for: conditionOperator.comparison) : nil
                 conditions.append(
                     Condition(
-                        text: "\(member.name) \(key.name)", comparison: comparison, key: ConditionKey(key.name),
-                        values: compile(written, for: comparison.comparison), lowercasedValues: addresses,
-                        originalValues: written, isInDeny: !isAllow, use: use))
+                        text: "\(member.name) \(key.name)", conditionOperator: conditionOperator,
+                        key: ConditionKey(key.name),
+                        values: compile(originalValues, for: conditionOperator.comparison),
+                        lowercasedValues: lowercasedValues,
+                        originalValues: originalValues, isInDeny: !isAllow, use: use))
             }
         }
         return conditions
@@ -47,48 +51,48 @@ extension PolicyReader {
 
     private mutating func compile(_ texts: [String], for comparison: ConditionOperator.Comparison) -> ConditionValues {
         switch comparison {
-        case .string: .texts(texts.map { Pattern($0.utf8, variables) })
-        case .stringIgnoringCase: .textsIgnoringCase(texts.map { Pattern($0.utf8, variables) })
-        case .pattern: .texts(patterns(texts))
-        case .arn: .arns(arns(texts))
-        case .address: .networks(parseValues(texts) { Network($0) })
-        case .number(let order): comparableValues(texts, ConditionValues.number) { .numbers($0, order) }
+        case .string: .texts(texts.map { Pattern($0.utf8, variableFeatures) })
+        case .stringIgnoringCase: .textsIgnoringCase(texts.map { Pattern($0.utf8, variableFeatures) })
+        case .pattern: .texts(compilePatterns(texts))
+        case .arn: .arns(compileARNPatterns(texts))
+        case .ipAddress: .networks(parseValues(texts) { Network($0) })
+        case .number(let order): comparableValues(texts, ConditionValues.parseNumber) { .numbers($0, order) }
         case .date(let order): comparableValues(texts, PolicyDate.milliseconds) { .dates($0, order) }
-        case .bool: comparableValues(texts, ConditionValues.bool) { .bools($0) }
+        case .bool: comparableValues(texts, ConditionValues.parseBool) { .bools($0) }
         case .binary: comparableValues(texts, Base64.decodeIgnoringSpareBits) { .binaries($0) }
-        case .null: .absence(parseValues(texts, ConditionValues.bool))
+        case .null: .mustBeAbsent(parseValues(texts, ConditionValues.parseBool))
         }
     }
 
-    private mutating func patterns(_ texts: [String]) -> [Pattern] {
+    private mutating func compilePatterns(_ texts: [String]) -> [Pattern] {
         if texts.contains(where: { $0.utf8.count > PolicyError.Limit.patternBytes.rawValue }) {
             recordViolation(.limitExceeded(.patternBytes))
         }
-        return texts.map { Pattern($0.utf8, variables.union(.wildcards)) }
+        return texts.map { Pattern($0.utf8, variableFeatures.union(.wildcards)) }
     }
 
-    private mutating func arns(_ texts: [String]) -> [Pattern] {
-        let patterns = patterns(texts)
+    private mutating func compileARNPatterns(_ texts: [String]) -> [Pattern] {
+        let patterns = compilePatterns(texts)
         // A variable may supply the missing ARN fields.
         let arns = patterns.filter {
             $0.hasVariables || $0.bytes == [Wildcard.anySequence] || $0.bytes.span.lastARNFieldOffset != nil
         }
-        if arns.count < patterns.count { recordViolation(.conditionValue) }
+        if arns.count < patterns.count { recordViolation(.invalidConditionValue) }
         return arns
     }
 
     /// Returns the values that parse, and records a violation if any does not.
     private mutating func parseValues<Value>(_ texts: [String], _ read: (String) -> Value?) -> [Value] {
         let values = texts.compactMap(read)
-        if values.count < texts.count { recordViolation(.conditionValue) }
+        if values.count < texts.count { recordViolation(.invalidConditionValue) }
         return values
     }
 
-    /// Yields `unreadable` if no value parses, so that even a negated condition fails (section 3.2).
+    /// Returns `.unparsable` if no value parses, so that even a negated condition fails (iam.md section 3.2).
     private mutating func comparableValues<Value>(
         _ texts: [String], _ read: (String) -> Value?, _ make: ([Value]) -> ConditionValues
     ) -> ConditionValues {
         let values = parseValues(texts, read)
-        return values.isEmpty && !texts.isEmpty ? .unreadable : make(values)
+        return values.isEmpty && !texts.isEmpty ? .unparsable : make(values)
     }
 }

@@ -5,31 +5,32 @@ extension PolicyReader {
     mutating func readPrincipals(
         _ members: Members, isAllow: Bool
     ) throws(PolicyError) -> InvertibleList<PrincipalPattern>? {
-        let found = try either(.principal, or: .notPrincipal, members)
+        let principalElement = try elementOrNegation(.principal, or: .notPrincipal, members)
         guard use.hasPrincipals else {
-            if found != nil { recordViolation(.prohibited(.principal)) }
+            if principalElement != nil { recordViolation(.prohibited(.principal)) }
             return nil
         }
-        guard let (json, isInverted) = found else {
+        guard let (json, isInverted) = principalElement else {
             recordViolation(.missing(.principal))
             return InvertibleList(entries: [], isInverted: false)
         }
         if isAllow, isInverted { recordViolation(.allowWithNotPrincipal) }
         let principals = try readPrincipals(json)
-        if !isAllow, !isInverted { checkCanBeDenied(principals) }
+        if !isAllow, !isInverted { checkDenyPrincipals(principals) }
         return InvertibleList(entries: principals, isInverted: isInverted)
     }
 
-    /// No service or provider name contains a wildcard or a scheme, so a Deny for such a name would match nobody.
-    private mutating func checkCanBeDenied(_ principals: [PrincipalPattern]) {
+    /// Records a violation for a service or provider name with a wildcard or a scheme. No real name contains one, so a
+    /// Deny for it would match nobody.
+    private mutating func checkDenyPrincipals(_ principals: [PrincipalPattern]) {
         for principal in principals {
             switch principal {
             case .service(let name), .federated(let name):
                 let hasScheme = name.split(separator: ":").dropFirst().contains { $0.hasPrefix("//") }
                 if hasScheme || name.contains(where: { $0 == "*" || $0 == "?" }) {
-                    recordViolation(.deniesNobody(Self.excerpt(name[...])))
+                    recordViolation(.unmatchableDenyPrincipal(Self.excerpt(name[...])))
                 }
-            case .everyone, .account, .identity, .id, .nobody: break
+            case .everyone, .account, .identity, .id, .unsupported: break
             }
         }
     }
@@ -40,7 +41,7 @@ extension PolicyReader {
         guard case .object(let kinds) = json, !kinds.isEmpty else { throw failure(.malformed(.principal)) }
         var principals: [PrincipalPattern] = []
         for kind in kinds {
-            for name in try texts(kind.value, of: .principal) {
+            for name in try readStrings(kind.value, of: .principal) {
                 if kind.name == "AWS" {
                     principals.append(readAWSPrincipal(name))
                     continue
@@ -49,7 +50,7 @@ extension PolicyReader {
                 switch kind.name {
                 case "Service": principals.append(.service(name))
                 case "Federated": principals.append(.federated(name))
-                case "CanonicalUser": principals.append(.nobody)
+                case "CanonicalUser": principals.append(.unsupported)
                 default: throw failure(.malformed(.principal), kind.name)
                 }
             }
@@ -62,6 +63,6 @@ extension PolicyReader {
         // Only stored policies contain unique IDs; callers submit ARNs.
         if isStored, !text.isEmpty, text.utf8.allSatisfy(PolicyASCII.isLetterOrDigit) { return .id(text) }
         recordViolation(.unsupportedPrincipal(Self.excerpt(text[...])))
-        return .nobody
+        return .unsupported
     }
 }

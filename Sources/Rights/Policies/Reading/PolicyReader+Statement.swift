@@ -1,7 +1,7 @@
 internal import JSON
 
 extension PolicyReader {
-    private static let elements: Set<PolicyError.Element> = [
+    private static let statementElements: Set<PolicyError.Element> = [
         .sid, .effect, .principal, .notPrincipal, .action, .notAction, .resource, .notResource, .condition,
     ]
     /// The actions allowed in a trust policy (iam-api.md 7.1). Case-sensitive.
@@ -11,7 +11,7 @@ extension PolicyReader {
     ]
 
     mutating func readStatement(_ json: JSONValue) throws(PolicyError) -> Statement {
-        let members = try members(json, of: .statement, allowed: Self.elements)
+        let members = try readMembers(json, of: .statement, allowed: Self.statementElements)
         let isAllow = try readEffect(members[.effect])
         return Statement(
             sid: try readSid(members[.sid]), isAllow: isAllow,
@@ -20,6 +20,7 @@ extension PolicyReader {
             conditions: try readConditions(members[.condition], isAllow: isAllow))
     }
 
+    /// Returns true for `Allow` and false for `Deny`.
     private func readEffect(_ json: JSONValue?) throws(PolicyError) -> Bool {
         switch json {
         case .string("Allow"): true
@@ -39,7 +40,7 @@ extension PolicyReader {
     }
 
     /// Returns whichever of an element and its negation the statement has, or nil if it has neither.
-    func either(
+    func elementOrNegation(
         _ element: PolicyError.Element, or opposite: PolicyError.Element, _ members: Members
     ) throws(PolicyError) -> (value: JSONValue, isInverted: Bool)? {
         switch (members[element], members[opposite]) {
@@ -54,17 +55,17 @@ extension PolicyReader {
 
     private mutating func readActions(_ members: Members, isAllow: Bool) throws(PolicyError) -> InvertibleList<Pattern>
     {
-        guard let (json, isInverted) = try either(.action, or: .notAction, members) else {
+        guard let (json, isInverted) = try elementOrNegation(.action, or: .notAction, members) else {
             recordViolation(.missing(.action))
             return InvertibleList(entries: [], isInverted: false)
         }
         var patterns: [Pattern] = []
-        for text in try texts(json, of: .action) {
+        for text in try readStrings(json, of: .action) {
             if use == .trust, isInverted || !Self.trustActions.contains(text) { recordViolation(.invalidTrustAction) }
-            if !isStored, let flaw = violation(ofAction: text, grants: isAllow != isInverted) {
-                recordViolation(flaw, text)
+            if !isStored, let violatedRule = violation(ofAction: text, grants: isAllow != isInverted) {
+                recordViolation(violatedRule, text)
             }
-            // Section 2.1: an empty name, or one with whitespace, matches no action.
+            // An empty name, or one with whitespace, matches no action (iam.md section 2.1).
             guard !text.isEmpty, !text.hasSuffix(":"), text.utf8.allSatisfy({ $0 > UInt8(ascii: " ") }) else {
                 continue
             }
@@ -73,34 +74,34 @@ extension PolicyReader {
         return InvertibleList(entries: patterns, isInverted: isInverted)
     }
 
-    /// Validates an action: `*`, or `vendor:name` with wildcards only in the name. AWS also accepts a name with a comma
-    /// or a space, which matches nothing.
+    /// Validates an action: `*`, or `service:name` with wildcards only in the name. AWS also accepts a name with a
+    /// comma or a space, which matches nothing.
     ///
-    /// - Parameter grants: Whether a match grants permissions. If not, such a name is rejected, since it would leave in
-    ///   place permissions that it is meant to remove.
+    /// - Parameter grants: Whether a match grants permissions. If not, a name with a comma or a space is rejected,
+    ///   since it would leave in place permissions that it is meant to remove.
     private func violation(ofAction text: String, grants: Bool) -> PolicyError.Rule? {
         if text == "*" { return nil }
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        guard parts.count > 1 else { return .noVendor }
+        guard parts.count > 1 else { return .missingServicePrefix }
         guard parts.count == 2 else { return .tooManyColons }
-        guard !parts[0].isEmpty, parts[0].utf8.allSatisfy(Self.isVendorCharacter) else {
-            return .vendor(Self.excerpt(parts[0]))
+        guard !parts[0].isEmpty, parts[0].utf8.allSatisfy(Self.isServiceNameCharacter) else {
+            return .invalidServicePrefix(Self.excerpt(parts[0]))
         }
         let extraCharacters = grants ? "*?_, " : "*?_"
-        let isName =
+        let isValidName =
             !parts[1].isEmpty
-            && parts[1].utf8.allSatisfy { Self.isVendorCharacter($0) || extraCharacters.utf8.contains($0) }
-        return isName ? nil : .malformed(.action)
+            && parts[1].utf8.allSatisfy { Self.isServiceNameCharacter($0) || extraCharacters.utf8.contains($0) }
+        return isValidName ? nil : .malformed(.action)
     }
 
-    private static func isVendorCharacter(_ byte: UInt8) -> Bool {
+    private static func isServiceNameCharacter(_ byte: UInt8) -> Bool {
         PolicyASCII.isLetterOrDigit(byte) || byte == UInt8(ascii: "-")
     }
 
     // MARK: Resources
 
     private mutating func readResources(_ members: Members) throws(PolicyError) -> InvertibleList<ResourcePattern> {
-        guard let (json, isInverted) = try either(.resource, or: .notResource, members) else {
+        guard let (json, isInverted) = try elementOrNegation(.resource, or: .notResource, members) else {
             // A trust policy's resource is implicitly its role.
             if use == .trust { return InvertibleList(entries: [.everything], isInverted: false) }
             recordViolation(.missing(.resource))
@@ -108,12 +109,12 @@ extension PolicyReader {
         }
         if use == .trust { recordViolation(.prohibited(isInverted ? .notResource : .resource)) }
         var patterns: [ResourcePattern] = []
-        for text in try texts(json, of: .resource) {
-            if !isStored, let flaw = violation(ofResource: text) { recordViolation(flaw) }
+        for text in try readStrings(json, of: .resource) {
+            if !isStored, let violatedRule = violation(ofResource: text) { recordViolation(violatedRule) }
             if text.utf8.count > PolicyError.Limit.patternBytes.rawValue {
                 recordViolation(.limitExceeded(.patternBytes))
             }
-            if let pattern = ResourcePattern(text, variables: variables, use: use) { patterns.append(pattern) }
+            if let pattern = ResourcePattern(text, variables: variableFeatures, use: use) { patterns.append(pattern) }
         }
         return InvertibleList(entries: patterns, isInverted: isInverted)
     }
@@ -126,12 +127,12 @@ extension PolicyReader {
         guard fields[0] == "arn", fields.count == 6 || use == .identity && fields.count >= 3,
             fields.last?.isEmpty == false
         else {
-            return .resourceFormat(Self.excerpt(text[...]))
+            return .invalidResourceFormat(Self.excerpt(text[...]))
         }
         guard fields[1].hasPrefix("aws") || fields[1] == "*" else {
-            return .partition(Self.excerpt(fields[1]), resource: Self.excerpt(text[...]))
+            return .invalidPartition(Self.excerpt(fields[1]), resource: Self.excerpt(text[...]))
         }
-        let isVendor = !fields[2].isEmpty && fields[2].utf8.allSatisfy(Self.isVendorCharacter)
-        return isVendor ? nil : .resourceFormat(Self.excerpt(text[...]))
+        let isValidService = !fields[2].isEmpty && fields[2].utf8.allSatisfy(Self.isServiceNameCharacter)
+        return isValidService ? nil : .invalidResourceFormat(Self.excerpt(text[...]))
     }
 }

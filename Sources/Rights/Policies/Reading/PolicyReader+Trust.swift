@@ -6,8 +6,9 @@ extension PolicyReader {
     /// colons too.
     private static let colonCountMax = 8
 
-    /// - Returns: The effective statements.
-    mutating func readTrust(_ statements: [Statement]) -> [Statement] {
+    /// Validates the statements of a newly submitted trust policy, and returns them without their ineffective host name
+    /// principals.
+    mutating func readTrustStatements(_ statements: [Statement]) -> [Statement] {
         if !isStored {
             for statement in statements where statement.isAllow && statement.covers(Self.assumeRoleWithWebIdentity) {
                 checkIsRestricted(statement)
@@ -19,19 +20,19 @@ extension PolicyReader {
 
     private mutating func checkIsRestricted(_ statement: Statement) {
         let principals = statement.principals?.entries ?? []
-        if principals.contains(.everyone), !statement.conditions.contains(where: \.keepsPublicTokensOut) {
+        if principals.contains(.everyone), !statement.conditions.contains(where: \.excludesPublicTokens) {
             recordViolation(.openToAllIssuers)
         }
-        var checked: Set<String> = []
+        var checkedIssuers: Set<String> = []
         for case .federated(let provider) in principals {
-            guard let issuer = Issuer(provider: provider), let known = PublicIssuer.named(issuer),
-                checked.insert(issuer.name).inserted,
+            guard let issuer = Issuer(provider: provider), let publicIssuer = PublicIssuer.named(issuer),
+                checkedIssuers.insert(issuer.name).inserted,
                 !statement.restrictsOwner(at: issuer)
             else { continue }
             recordViolation(
                 .openToPublic(
                     provider: Self.excerpt(provider[...]),
-                    keys: known.claims.prefix(2).map { "\(issuer.name):\($0.key)" }))
+                    keys: publicIssuer.ownerClaims.prefix(2).map { "\(issuer.name):\($0.key)" }))
         }
     }
 
@@ -52,11 +53,15 @@ extension PolicyReader {
         where statement.covers(Self.assumeRoleWithWebIdentity) && !statement.covers(Self.assumeRole) {
             for condition in statement.conditions where statement.isAllow != condition.requiresKey {
                 guard case .other(let key) = condition.key, !condition.key.hasServicePrefix else { continue }
-                let names = key.indices.lazy.filter { key[$0] == ":" }.prefix(Self.colonCountMax).map {
+                let issuerNameCandidates = key.indices.lazy.filter { key[$0] == ":" }.prefix(Self.colonCountMax).map {
                     String(key[..<$0])
                 }
-                let named = Array(names).compactMap { Issuer(provider: $0) }.compactMap { issuers[$0.name] }
-                guard !named.contains(where: { $0.claim(referencedBy: condition.key) != nil }) else { continue }
+                let referencedIssuers = Array(issuerNameCandidates).compactMap { Issuer(provider: $0) }.compactMap {
+                    issuers[$0.name]
+                }
+                guard !referencedIssuers.contains(where: { $0.claim(referencedBy: condition.key) != nil }) else {
+                    continue
+                }
                 return recordViolation(.unknownProviderKey(Self.excerpt(key[...])))
             }
         }
@@ -105,7 +110,7 @@ extension Condition {
     ]
 
     /// Whether the condition fails for an outsider's token, whichever public issuer it comes from.
-    var keepsPublicTokensOut: Bool {
+    var excludesPublicTokens: Bool {
         guard requiresKey else { return false }
         switch key {
         case .known(let key): return Self.signedRequestKeys.contains(key)

@@ -23,7 +23,7 @@ struct PolicyReader {
     /// The location currently being parsed.
     private var location: PolicyError.Location?
     /// Only version 2012-10-17 supports variables; in older documents `${` is plain text.
-    private(set) var variables: Pattern.Features = []
+    private(set) var variableFeatures: Pattern.Features = []
 
     init(use: PolicyUse, isStored: Bool) {
         self.use = use
@@ -45,7 +45,7 @@ struct PolicyReader {
     mutating func recordViolation(_ rule: PolicyError.Rule, _ offendingText: String? = nil) {
         // KMS accepts statements that have no effect (kms-api.md 7.2).
         if use == .key, rule == .missing(.action) || rule == .missing(.resource) { return }
-        guard let violation, violation.rule.order <= rule.order else {
+        guard let violation, violation.rule.reportingRank <= rule.reportingRank else {
             violation = failure(rule, offendingText)
             return
         }
@@ -75,7 +75,7 @@ struct PolicyReader {
             }
             throw failure(.notJSON(error))
         }
-        let members = try members(json, of: .statement, allowed: [.version, .id, .statement])
+        let members = try readMembers(json, of: .statement, allowed: [.version, .id, .statement])
         try readVersion(members[.version])
         if let id = members[.id], id.kind != .string { throw failure(.malformed(.id)) }
         return try readStatements(members[.statement])
@@ -87,7 +87,7 @@ struct PolicyReader {
 
     private mutating func readVersion(_ json: JSONValue?) throws(PolicyError) {
         switch json {
-        case .string("2012-10-17"): variables = .variables
+        case .string("2012-10-17"): variableFeatures = .variables
         case nil, .string("2008-10-17"):
             if use == .identity { recordViolation(.oldVersion) }
         default: throw failure(.malformed(.version))
@@ -109,17 +109,17 @@ struct PolicyReader {
         for (number, element) in zip(1..., list) {
             location = .statement(number)
             let statement = try readStatement(element)
-            if let sid = statement.sid, !sids.insert(sid).inserted { recordViolation(.repeatedSid) }
+            if let sid = statement.sid, !sids.insert(sid).inserted { recordViolation(.duplicateSid) }
             statements.append(statement)
         }
         location = nil
-        return use == .trust ? readTrust(statements) : statements
+        return use == .trust ? readTrustStatements(statements) : statements
     }
 
     /// Returns an object's members, rejecting any that are not in `allowed`.
     ///
     /// - Parameter element: The element that the object represents, for error reporting.
-    func members(_ json: JSONValue, of element: PolicyError.Element, allowed: Set<PolicyError.Element>)
+    func readMembers(_ json: JSONValue, of element: PolicyError.Element, allowed: Set<PolicyError.Element>)
         throws(PolicyError) -> Members
     {
         guard case .object(let members) = json else { throw failure(.malformed(element)) }
@@ -134,7 +134,7 @@ struct PolicyReader {
     }
 
     /// Parses a string, or a non-empty list of strings.
-    mutating func texts(_ json: JSONValue, of element: PolicyError.Element) throws(PolicyError) -> [String] {
+    mutating func readStrings(_ json: JSONValue, of element: PolicyError.Element) throws(PolicyError) -> [String] {
         let list = if case .array(let elements) = json { elements } else { [json] }
         guard !list.isEmpty else { throw failure(.malformed(element)) }
         if list.count > PolicyError.Limit.values.rawValue { recordViolation(.limitExceeded(.values)) }

@@ -4,11 +4,11 @@ package struct Action: Hashable, Sendable {
     /// The name in lower case, since actions are case-insensitive.
     let lowercasedName: [UInt8]
     /// Whether every caller may perform the action, even under an explicit Deny (iam.md section 4).
-    let isOpenToAll: Bool
+    let requiresNoPermission: Bool
 
     package init(_ name: String) {
         self.name = name
         lowercasedName = name.utf8.map(PolicyASCII.lowerCased)
-        isOpenToAll = name.isSameIgnoringCase(as: "sts:GetCallerIdentity")
+        requiresNoPermission = name.isSameIgnoringCase(as: "sts:GetCallerIdentity")
     }
 }

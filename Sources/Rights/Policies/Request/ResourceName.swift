@@ -14,18 +14,19 @@ package struct ResourceName: Hashable, Sendable {
     /// - Parameter owner: The owning account, for ARNs that do not include one.
     package init?(arn: String, owner: String? = nil) {
         let bytes = arn.utf8.span
-        guard let headCount = bytes.lastARNFieldOffset, bytes.begins(with: "arn:".utf8.span) else { return nil }
+        guard let headByteCount = bytes.lastARNFieldOffset, bytes.begins(with: "arn:".utf8.span) else { return nil }
         var accountStart = 0
         var hasCapitals = false
-        for position in 0..<headCount - 1 {
+        for position in 0..<headByteCount - 1 {
             if bytes[position] == UInt8(ascii: ":") { accountStart = position + 1 }
             if PolicyASCII.lowerCased(bytes[position]) != bytes[position] { hasCapitals = true }
         }
-        let head = arn.utf8.prefix(headCount)
+        let head = arn.utf8.prefix(headByteCount)
         text =
             hasCapitals
-            ? String(decoding: head.map(PolicyASCII.lowerCased) + arn.utf8.dropFirst(headCount), as: UTF8.self) : arn
-        self.headByteCount = headCount
+            ? String(decoding: head.map(PolicyASCII.lowerCased) + arn.utf8.dropFirst(headByteCount), as: UTF8.self)
+            : arn
+        self.headByteCount = headByteCount
         account = owner ?? String(decoding: head.dropFirst(accountStart).dropLast(), as: UTF8.self)
     }
 

@@ -8,19 +8,20 @@ internal import Files
 /// It distinguishes files that the holder deleted from files that are missing, and keeps a deleted copy from being
 /// fetched again.
 struct CopyMetadata: Equatable {
-    var first: UInt64 = 1
+    var firstRecord: UInt64 = 1
     /// The copy's head when this file was written. Used only if no record is left.
     var head = ChainHead.empty
-    /// See ``Verification/accepted``.
-    var accepted: [UInt64] = []
+    /// The first record of each range that an operator has accepted as permanently lost, so that verification no longer
+    /// reports it.
+    var acceptedLossStarts: [UInt64] = []
 
     private static func path(in directory: TrailDirectory) -> String { directory.path + "/begins" }
 
     func write(in directory: TrailDirectory) throws {
         var body: [UInt8] = []
-        body.write(first)
+        body.write(firstRecord)
         head.write(to: &body)
-        for record in accepted { body.write(record) }
+        for record in acceptedLossStarts { body.write(record) }
         let bytes = Self.authenticator(body, directory.key) + body
         _ = try DurableFile.makeDirectory(directory.path)
         try DurableFile.write(bytes.span.bytes, to: Self.path(in: directory))
@@ -33,8 +34,8 @@ struct CopyMetadata: Equatable {
             bytes.starts(with: authenticator(body, directory.key))
         else { return nil }
         return try ByteReader.decode(body.span.bytes) { reader throws(DecodingFailure) in
-            var metadata = CopyMetadata(first: try reader.number(), head: try ChainHead(from: &reader))
-            while !reader.isAtEnd { metadata.accepted.append(try reader.number()) }
+            var metadata = CopyMetadata(firstRecord: try reader.number(), head: try ChainHead(from: &reader))
+            while !reader.isAtEnd { metadata.acceptedLossStarts.append(try reader.number()) }
             return metadata
         }
     }

@@ -13,13 +13,13 @@ package struct RebuiltFile: Sendable {
         case hashMismatch
     }
 
-    package let first: UInt64
+    package let firstRecord: UInt64
     package private(set) var head: ChainHead
     fileprivate var bytes: [UInt8]
     fileprivate let directory: TrailDirectory
 
     package init(of chain: ChainReader, after start: ChainHead) {
-        first = start.count + 1
+        firstRecord = start.count + 1
         head = start
         bytes = FileContent.header(after: start)
         directory = chain.directory
@@ -29,13 +29,13 @@ package struct RebuiltFile: Sendable {
         var record = [UInt8]()
         var frame = [UInt8]()
         entry.record.write(to: &record)
-        let next = record.withUnsafeBytes {
+        let newHead = record.withUnsafeBytes {
             RecordFrame.write($0.part(from: 4), after: head, directory.key, to: &frame)
         }
-        guard next == entry.head else { return .hashMismatch }
+        guard newHead == entry.head else { return .hashMismatch }
         guard bytes.count + frame.count <= TrailDirectory.fileByteCount else { return .full }
         bytes += frame
-        head = next
+        head = newHead
         return .added
     }
 
@@ -45,27 +45,32 @@ package struct RebuiltFile: Sendable {
     fileprivate func install() throws -> String? {
         try directory.rewriteLock.withLock { _ in
             _ = try DurableFile.makeDirectory(directory.path)
-            let kept = try directory.keepAsEvidence(first)
-            try directory.put(bytes, as: "records", first: first)
-            return kept
+            let evidenceName = try directory.keepAsEvidence(firstRecord)
+            try directory.put(bytes, as: "records", first: firstRecord)
+            return evidenceName
         }
     }
 }
 
 extension ChainReader {
-    /// Returns the records to rewrite for a finding: from the start of its file up to the next existing file.
+    /// Returns the records to rewrite for a finding of a verification: from the start of its file up to the next
+    /// existing file.
     ///
     /// - Returns: The range, and whether it extends into the newest file; nil if the chain ends before the finding.
-    package func extent(of finding: Verification.Finding) throws -> (records: ClosedRange<UInt64>, isNewest: Bool)? {
+    package func recordsToRewrite(of finding: Verification.Finding) throws -> (
+        records: ClosedRange<UInt64>, isNewest: Bool
+    )? {
         guard (1...max(1, head.count)).contains(finding.record), head.count > 0 else { return nil }
         let files = try files()
-        let containing = files.last { $0.first <= finding.record }
-        let next = files.first { $0.first > finding.record }
+        let containingFile = files.last { $0.firstRecord <= finding.record }
+        let nextFile = files.first { $0.firstRecord > finding.record }
         // A missing file would appear to be part of the previous file, which is intact and need not be rewritten.
         let isMissing = finding.file.flatMap { UInt64($0.prefix(16)) } == finding.record
         return (
-            (isMissing ? finding.record : containing?.first ?? finding.record)...(next.map { $0.first - 1 }
-                ?? head.count), next == nil
+            (isMissing ? finding.record : containingFile?.firstRecord ?? finding.record)...(nextFile.map {
+                $0.firstRecord - 1
+            }
+                ?? head.count), nextFile == nil
         )
     }
 }
@@ -85,8 +90,8 @@ extension TrailCopy {
     package func closeNewestFile() {
         filesLock.withLock { _ in
             state.withLock {
-                $0.open = nil
-                $0.needsPacking = true
+                $0.openFile = nil
+                $0.needsCompression = true
             }
         }
     }
@@ -94,16 +99,18 @@ extension TrailCopy {
     /// Replaces a damaged file, which must not be the open one. Returns the name under which the damaged file is kept.
     package func install(_ file: RebuiltFile) throws -> String? {
         try filesLock.withLock { _ in
-            defer { state.withLock { $0.needsPacking = true } }
+            defer { state.withLock { $0.needsCompression = true } }
             return try file.install()
         }
     }
 
-    /// Accepts a loss, so that damage starting at this record is no longer reported as a finding.
+    /// Records that an operator accepts the loss of the records from `record` on, so that verification no longer
+    /// reports damage that starts there.
     package func accept(lossAt record: UInt64) throws {
         try filesLock.withLock { _ in
-            try updateMark { mark in
-                mark.accepted = mark.accepted.filter { $0 != record && $0 >= mark.first } + [record]
+            try updateMetadata { metadata in
+                metadata.acceptedLossStarts =
+                    metadata.acceptedLossStarts.filter { $0 != record && $0 >= metadata.firstRecord } + [record]
             }
         }
     }

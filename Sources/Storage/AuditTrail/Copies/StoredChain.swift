@@ -20,25 +20,27 @@ package struct ChainID: Hashable, Codable, Sendable {
     package var key: UInt64 { branch ?? node }
 
     /// The name of the directory that holds a copy of the chain.
-    package var folder: String { "node-\(node)" + (branch.map { "-lost-\(String($0, radix: 16))" } ?? "") }
+    package var directoryName: String { "node-\(node)" + (branch.map { "-lost-\(String($0, radix: 16))" } ?? "") }
 
-    init?(folder: String) {
-        let parts = folder.split(separator: "-")
+    init?(directoryName: String) {
+        let parts = directoryName.split(separator: "-")
         guard parts.count > 1, let node = UInt64(parts[1]) else { return nil }
         self.init(node: node, branch: parts.count == 4 ? UInt64(parts[3], radix: 16) : nil)
-        guard self.folder == folder else { return nil }
+        guard self.directoryName == directoryName else { return nil }
     }
 }
 
 /// Describes the part of a chain that one node stores, as the original or as a copy.
 package struct StoredChain: Equatable, Codable, Sendable {
     package let chain: ChainID
+    /// The ID of the node that stores the files.
     package let holder: UInt64
+    /// The number of the first stored record.
     package let first: UInt64
     package let head: ChainHead
     /// The time of a copy's last record, in milliseconds since 1970.
     package let lastTime: Int64?
-    /// Whether the record at the anchor's position differs from the one that the cluster has anchored.
+    /// Whether the stored chain differs from its anchor: the chain head that the replicated state records.
     package let contradictsAnchor: Bool
 
     package init(

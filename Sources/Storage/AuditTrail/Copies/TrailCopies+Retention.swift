@@ -10,27 +10,29 @@ extension TrailCopies {
     ///
     /// - Parameter time: The current time, from a trusted clock.
     /// - Returns: Whether any copy has had new files since the last call.
-    package func pack(at time: Int64, isGone: (UInt64) -> Bool) throws -> Bool {
+    package func compressClosedFiles(at time: Int64, isGone: (UInt64) -> Bool) throws -> Bool {
         var hasNewFiles = false
         let deadline = ContinuousClock.now + .seconds(1)
         for copy in all {
             let hasEnded = copy.chain.branch != nil || isGone(copy.chain.node)
-            let needsPacking = copy.state.withLock { state in
-                state.needsPacking || state.open.map { hasEnded || .now - $0.since > Self.fileAgeMax } == true
+            let needsCompression = copy.state.withLock { state in
+                state.needsCompression || state.openFile.map { hasEnded || .now - $0.since > Self.fileAgeMax } == true
             }
-            guard needsPacking else { continue }
+            guard needsCompression else { continue }
             hasNewFiles = true
             try copy.filesLock.withLock { _ in
                 let open = copy.state.withLock { state in
-                    if let open = state.open, hasEnded || .now - open.since > Self.fileAgeMax { state.open = nil }
-                    return state.open?.first
+                    if let open = state.openFile, hasEnded || .now - open.since > Self.fileAgeMax {
+                        state.openFile = nil
+                    }
+                    return state.openFile?.first
                 }
                 for file in try copy.reader.files()
-                where file.first != open && copy.directory.packedByteCount(of: file) == nil {
+                where file.firstRecord != open && copy.directory.compressedByteCount(of: file) == nil {
                     guard .now < deadline else { return }
-                    try copy.directory.pack(file, with: .zstd, at: time)
+                    try copy.directory.compressFile(file, with: .zstd, at: time)
                 }
-                copy.state.withLock { $0.needsPacking = false }
+                copy.state.withLock { $0.needsCompression = false }
             }
         }
         return hasNewFiles
@@ -39,10 +41,12 @@ extension TrailCopies {
     /// Deletes expired files. Then, while the total size exceeds the limit, deletes the oldest file of the largest
     /// copy, so that a busy node evicts its own records before those of other nodes.
     ///
-    /// - Parameter oldest: Files compressed before this time have expired.
-    /// - Parameter announce: Called with the range and the reason before a chain's records are deleted.
+    /// - Parameter expiryTime: Files compressed before this time have expired.
+    /// - Parameter willDelete: Called with the range and the reason before a chain's records are deleted.
     /// - Returns: The total size in bytes of the remaining compressed files.
-    package func prune(toByteCount limit: Int, oldest: Int64, announce: (ChainID, ClosedRange<UInt64>, String) -> Void)
+    package func prune(
+        toByteCount limit: Int, expiryTime: Int64, willDelete: (ChainID, ClosedRange<UInt64>, String) -> Void
+    )
         throws -> Int
     {
         var plans = try all.map { try PrunePlan($0, isExact: false) }
@@ -50,20 +54,20 @@ extension TrailCopies {
         // Recount with authenticated sizes, so that padding a file cannot cause records to be deleted.
         if total > limit { plans = try plans.map { try PrunePlan($0.copy, isExact: true) } }
         for index in plans.indices {
-            while let file = plans[index].next,
-                try plans[index].copy.directory.summary(of: file)?.packedAt ?? .max < oldest
+            while let file = plans[index].nextDeletable,
+                try plans[index].copy.directory.summary(of: file)?.compressedAt ?? .max < expiryTime
             {
-                plans[index].drop(for: "age")
+                plans[index].markOldestForDeletion(for: "age")
             }
         }
         while total > limit,
-            let index = plans.indices.filter({ plans[$0].next != nil }).max(by: {
+            let index = plans.indices.filter({ plans[$0].nextDeletable != nil }).max(by: {
                 plans[$0].byteCount < plans[$1].byteCount
             })
         {
-            plans[index].drop(for: "size")
+            plans[index].markOldestForDeletion(for: "size")
         }
-        for plan in plans { try plan.delete(announce) }
+        for plan in plans { try plan.delete(willDelete) }
         return total
     }
 }
@@ -81,11 +85,11 @@ private struct PrunePlan {
     init(_ copy: TrailCopy, isExact: Bool) throws {
         let reader = copy.reader
         let directory = copy.directory
-        // Includes files before the mark's first record, which a crash may have left.
+        // Includes files before the metadata's first record, which a crash may have left.
         files = try directory.files(through: reader.head.count).map { file in
             (
                 file,
-                try directory.packedByteCount(of: file).map {
+                try directory.compressedByteCount(of: file).map {
                     isExact ? try directory.summary(of: file)?.fileByteCount ?? 0 : $0
                 }
             )
@@ -96,25 +100,26 @@ private struct PrunePlan {
     }
 
     /// The oldest remaining file, if it may be deleted.
-    var next: TrailFile? { files.first.flatMap { $0.byteCount == nil ? nil : $0.file } }
+    var nextDeletable: TrailFile? { files.first.flatMap { $0.byteCount == nil ? nil : $0.file } }
 
-    mutating func drop(for reason: String) {
+    mutating func markOldestForDeletion(for reason: String) {
         let (file, count) = files.removeFirst()
         filesToDelete.append(file)
         byteCount = byteCount - (count ?? 0)
         self.reason = reason
     }
 
-    func delete(_ announce: (ChainID, ClosedRange<UInt64>, String) -> Void) throws {
-        guard let first = filesToDelete.first?.first, let last = filesToDelete.last?.last, first <= last else { return }
+    func delete(_ willDelete: (ChainID, ClosedRange<UInt64>, String) -> Void) throws {
+        guard let first = filesToDelete.first?.firstRecord, let last = filesToDelete.last?.lastRecord, first <= last
+        else { return }
         try copy.filesLock.withLock { _ in
             // The copy may have branched meanwhile.
             guard try copy.reader.head(at: head.count) == head else { return }
-            announce(copy.chain, first...last, reason)
-            // If the disk is too full to write the mark first, delete the files and then write it again.
-            let isMarked = (try? copy.updateMark { $0.first = max($0.first, last + 1) }) != nil
+            willDelete(copy.chain, first...last, reason)
+            // If the disk is too full to write the metadata first, deletes the files and then writes it again.
+            let isMetadataSaved = (try? copy.updateMetadata { $0.firstRecord = max($0.firstRecord, last + 1) }) != nil
             try filesToDelete.forEach(copy.directory.remove)
-            if !isMarked { try copy.updateMark { $0.first = max($0.first, last + 1) } }
+            if !isMetadataSaved { try copy.updateMetadata { $0.firstRecord = max($0.firstRecord, last + 1) } }
         }
     }
 }

@@ -8,47 +8,49 @@ internal import Synchronization
 /// All trail copies that one node holds, each in its own directory. Thread-safe. Throwing methods block on disk I/O.
 package final class TrailCopies: Sendable {
     package let path: String
-    private let key: @Sendable (UInt64) -> HMACKey
+    private let keyForNode: @Sendable (UInt64) -> HMACKey
     private let copies = Mutex<[ChainID: TrailCopy]>([:])
     /// For each branch that was compared with its node's current chain: whether that chain contains the branch's
     /// records again.
-    private let restored = Mutex<[ChainID: Bool]>([:])
+    private let isRestoredByBranch = Mutex<[ChainID: Bool]>([:])
     /// Held while a copy's directory is opened or created.
     private let openLock = Mutex(())
 
     /// Performs no I/O.
     ///
     /// - Parameter key: Returns the HMAC key of a node's chain.
-    package init(path: String, key: @escaping @Sendable (UInt64) -> HMACKey) {
+    package init(path: String, keyForNode: @escaping @Sendable (UInt64) -> HMACKey) {
         self.path = path
-        self.key = key
+        self.keyForNode = keyForNode
     }
 
     package var all: [TrailCopy] { copies.withLock { Array($0.values) } }
     package subscript(chain: ChainID) -> TrailCopy? { copies.withLock { $0[chain] } }
 
     /// Describes the non-empty copies, omitting branches whose records are also in their node's current chain.
-    package func holdings(on holder: UInt64) -> [StoredChain] {
-        all.filter { copy in restored.withLock { $0[copy.chain] } != true }.map { $0.holding(on: holder) }.filter {
+    package func nonEmptyChains(on holder: UInt64) -> [StoredChain] {
+        all.filter { copy in isRestoredByBranch.withLock { $0[copy.chain] } != true }.map {
+            $0.storedChain(onNode: holder)
+        }.filter {
             !$0.isEmpty
         }
     }
 
     /// The chains that have a directory on disk.
-    package func storedChains() throws -> [ChainID] {
+    package func chainIDsOnDisk() throws -> [ChainID] {
         guard access(path, F_OK) == 0 || errno != ENOENT else { return [] }
-        return try FileManager.default.contentsOfDirectory(atPath: path).compactMap(ChainID.init(folder:))
+        return try FileManager.default.contentsOfDirectory(atPath: path).compactMap(ChainID.init(directoryName:))
     }
 
     /// Opens a chain's copy, or an empty one if none exists. The directory is created with the first record.
     ///
-    /// - Parameter anchored: The number of the chain's records that the cluster has anchored.
-    package func open(_ chain: ChainID, anchored: UInt64) throws -> TrailCopy {
+    /// - Parameter anchoredCount: The record count of the chain's anchor, the head that the replicated state records.
+    package func open(_ chain: ChainID, anchoredCount: UInt64) throws -> TrailCopy {
         try openLock.withLock { _ in
             if let copy = self[chain] { return copy }
             let copy = try TrailCopy(
-                chain, path: "\(path)/\(chain.folder)", key: key(chain.node),
-                anchored: chain.branch == nil ? anchored : .max)
+                chain, path: "\(path)/\(chain.directoryName)", key: keyForNode(chain.node),
+                anchoredCount: chain.branch == nil ? anchoredCount : .max)
             copies.withLock { $0[chain] = copy }
             return copy
         }
@@ -56,62 +58,63 @@ package final class TrailCopies: Sendable {
 
     /// Creates the parent directory of all copies.
     ///
-    /// - Returns: The free bytes on its file system, and whether `other` is on the same file system.
-    package func prepare(beside other: String) throws -> (freeByteCount: Int, isShared: Bool) {
+    /// - Returns: The free bytes on its file system, and whether `otherPath` is on the same file system.
+    package func createDirectory(comparingDeviceWith otherPath: String) throws -> (freeByteCount: Int, isShared: Bool) {
         if access(path, F_OK) != 0 { _ = try DurableFile.makeDirectory(path) }
         var space = statvfs()
-        var own = stat()
+        var ownStatus = stat()
         var otherStatus = stat()
-        guard statvfs(path, &space) == 0, stat(path, &own) == 0 else {
+        guard statvfs(path, &space) == 0, stat(path, &ownStatus) == 0 else {
             throw FileFailure(operation: .open, path: path, errno: errno)
         }
         return (
             Int(space.f_bavail) * Int(space.f_frsize),
-            stat(other, &otherStatus) != 0 || own.st_dev == otherStatus.st_dev
+            stat(otherPath, &otherStatus) != 0 || ownStatus.st_dev == otherStatus.st_dev
         )
     }
 
     // MARK: Branches
 
-    /// Handles a source whose chain diverges after `common`: moves the copy's later records to a branch, so that the
-    /// copy can follow the source again. The branch is complete before any file is removed from the copy.
+    /// Handles a source whose chain diverges after `commonHead`: moves the copy's later records to a branch, so that
+    /// the copy can follow the source again. The branch is complete before any file is removed from the copy.
     ///
-    /// - Parameter common: The last shared record, or nil if none is known.
+    /// - Parameter commonHead: The last shared record, or nil if none is known.
     /// - Returns: The branch, or nil if there were no later records.
-    package func branch(_ copy: TrailCopy, after common: ChainHead?) throws -> TrailCopy? {
+    package func branch(_ copy: TrailCopy, after commonHead: ChainHead?) throws -> TrailCopy? {
         try copy.filesLock.withLock { _ in
             let reader = copy.reader
             let directory = copy.directory
-            let first = max(reader.first, (common?.count ?? 0) + 1)
-            let files = try reader.files().filter { $0.last >= first }
+            let first = max(reader.firstRecord, (commonHead?.count ?? 0) + 1)
+            let files = try reader.files().filter { $0.lastRecord >= first }
             copy.state.withLock {
-                $0.open = nil
-                $0.place = nil
-                $0.needsPacking = true
+                $0.openFile = nil
+                $0.sourceFilePosition = nil
+                $0.needsCompression = true
             }
             let branch =
                 first > reader.head.count || files.isEmpty ? nil : try saveAsBranch(files, from: first, of: copy)
             for file in files.reversed() {
-                if let common, file.first <= common.count {
+                if let commonHead, file.firstRecord <= commonHead.count {
                     try directory.put(
-                        try Self.bytes(of: file, through: common.count, in: directory), as: "records", first: file.first
+                        try Self.bytes(of: file, through: commonHead.count, in: directory), as: "records",
+                        first: file.firstRecord
                     )
                 } else {
                     for fileExtension in TrailDirectory.fileExtensions {
-                        try DurableFile.remove(directory.path(file.first, fileExtension))
+                        try DurableFile.remove(directory.path(file.firstRecord, fileExtension))
                     }
                 }
             }
             copy.state.withLock {
-                $0.head = common ?? .empty
+                $0.head = commonHead ?? .empty
                 $0.contradictsAnchor = false
             }
-            try copy.updateMark {
-                $0.first = min($0.first, (common?.count ?? 0) + 1)
-                $0.accepted = $0.accepted.filter { $0 < first }
+            try copy.updateMetadata {
+                $0.firstRecord = min($0.firstRecord, (commonHead?.count ?? 0) + 1)
+                $0.acceptedLossStarts = $0.acceptedLossStarts.filter { $0 < first }
             }
-            try copy.readLastTime()
-            restored.withLock { $0 = $0.filter { $0.key.node != copy.chain.node } }
+            try copy.loadLastRecordTime()
+            isRestoredByBranch.withLock { $0 = $0.filter { $0.key.node != copy.chain.node } }
             return branch
         }
     }
@@ -120,25 +123,28 @@ package final class TrailCopies: Sendable {
         let reader = copy.reader
         let node = copy.chain.node
         var chain = ChainID(node: node, branchAt: try reader.head(at: first) ?? reader.head)
-        if let other = self[chain] {
+        if let existingBranch = self[chain] {
             // The same branch was already received from another holder, or a crash interrupted the last attempt.
-            if try other.reader.head(at: reader.head.count) == reader.head { return other }
+            if try existingBranch.reader.head(at: reader.head.count) == reader.head { return existingBranch }
             chain = ChainID(node: node, branchAt: reader.head)
-            if let other = self[chain], other.reader.head == reader.head { return other }
+            if let existingBranch = self[chain], existingBranch.reader.head == reader.head { return existingBranch }
         }
-        let draft = TrailDirectory(path: "\(path)/draft-\(node)", key: copy.directory.key)
-        try? FileManager.default.removeItem(atPath: draft.path)
-        _ = try DurableFile.makeDirectory(draft.path)
+        let stagingDirectory = TrailDirectory(path: "\(path)/draft-\(node)", key: copy.directory.key)
+        try? FileManager.default.removeItem(atPath: stagingDirectory.path)
+        _ = try DurableFile.makeDirectory(stagingDirectory.path)
         for file in files {
             let name = copy.directory.name(of: file)
-            guard link("\(copy.directory.path)/\(name)", "\(draft.path)/\(name)") == 0 else {
-                throw FileFailure(operation: .write, path: "\(draft.path)/\(name)", errno: errno)
+            guard link("\(copy.directory.path)/\(name)", "\(stagingDirectory.path)/\(name)") == 0 else {
+                throw FileFailure(operation: .write, path: "\(stagingDirectory.path)/\(name)", errno: errno)
             }
         }
-        try CopyMetadata(first: first, head: reader.head, accepted: copy.state.withLock { $0.mark.accepted }).write(
-            in: draft)
-        try DurableFile.rename(draft.path, to: "\(path)/\(chain.folder)")
-        return try open(chain, anchored: .max)
+        try CopyMetadata(
+            firstRecord: first, head: reader.head,
+            acceptedLossStarts: copy.state.withLock { $0.metadata.acceptedLossStarts }
+        ).write(
+            in: stagingDirectory)
+        try DurableFile.rename(stagingDirectory.path, to: "\(path)/\(chain.directoryName)")
+        return try open(chain, anchoredCount: .max)
     }
 
     private static func bytes(of file: TrailFile, through last: UInt64, in directory: TrailDirectory) throws -> [UInt8]
@@ -155,13 +161,16 @@ package final class TrailCopies: Sendable {
     /// Finds branches whose records are in their node's chain again, for example after the node started once without
     /// its trail disk.
     package func findRestoredBranches() throws {
-        for branch in all where branch.chain.branch != nil && restored.withLock({ $0[branch.chain] }) == nil {
-            guard let present = self[ChainID(node: branch.chain.node)]?.reader, case let lost = branch.reader,
-                lost.head != .empty,
-                present.head.count >= lost.head.count
+        for branch in all where branch.chain.branch != nil && isRestoredByBranch.withLock({ $0[branch.chain] }) == nil {
+            guard let currentChain = self[ChainID(node: branch.chain.node)]?.reader,
+                case let branchChain = branch.reader,
+                branchChain.head != .empty,
+                currentChain.head.count >= branchChain.head.count
             else { continue }
-            let isRestored = try present.first <= lost.first && present.head(at: lost.head.count) == lost.head
-            restored.withLock { $0[branch.chain] = isRestored }
+            let isRestored =
+                try currentChain.firstRecord <= branchChain.firstRecord
+                && currentChain.head(at: branchChain.head.count) == branchChain.head
+            isRestoredByBranch.withLock { $0[branch.chain] = isRestored }
         }
     }
 }

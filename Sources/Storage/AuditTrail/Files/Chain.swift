@@ -3,8 +3,8 @@ internal import ByteCodec
 internal import Crypto
 
 extension ChainHead {
-    /// Returns the head after appending `record`. The new link is the first half of `HMAC-SHA-256(key, count | link |
-    /// record)`.
+    /// Returns the head after appending `record`. The new chain hash is the first half of `HMAC-SHA-256(key, count |
+    /// chain hash | record)`.
     func adding(_ record: UnsafeRawBufferPointer, _ key: HMACKey) -> ChainHead {
         let digest = withUnsafeBytes(of: (count.bigEndian, link.high.bigEndian, link.low.bigEndian)) {
             key.authenticate($0.bytes, record.bytes)
@@ -13,28 +13,28 @@ extension ChainHead {
     }
 }
 
-/// A view of one record in a file: `length (4) | record | link (16) | line feed`. The line feed distinguishes the frame
-/// from the zeros that follow it.
+/// A view of one record in a file: `length (4) | record | chain hash (16) | line feed`. The line feed distinguishes the
+/// frame from the zeros that follow it.
 struct RecordFrame {
     static let overheadByteCount = 21
 
     /// The chain head at this record, as stored in the file (unverified).
     let head: ChainHead
-    /// The link stored before this frame.
-    let previous: AuditID
+    /// The chain hash stored before this frame.
+    let previousHash: AuditID
     let record: UnsafeRawBufferPointer
-    /// The link and record from which ``previous`` was computed.
+    /// The chain hash and record from which ``previousHash`` was computed.
     var predecessor: (link: AuditID, record: UnsafeRawBufferPointer)?
 
     var time: Int64 { record.number(at: 0) }
-    var request: AuditID { AuditID(record.part(from: 8)) }
-    var fields: FieldReader { FieldReader(rest: record.part(from: AuditRecord.headerByteCount)) }
+    var requestID: AuditID { AuditID(record.part(from: 8)) }
+    var fields: FieldReader { FieldReader(remainingBytes: record.part(from: AuditRecord.headerByteCount)) }
 
     /// The chain head before this record, as stored in the file (unverified).
-    var start: ChainHead { ChainHead(count: head.count - 1, link: previous) }
+    var previousHead: ChainHead { ChainHead(count: head.count - 1, link: previousHash) }
 
-    /// Whether this frame's link can be computed from the link stored before it.
-    func hasValidLink(_ key: HMACKey) -> Bool { start.adding(record, key) == head }
+    /// Whether this frame's chain hash can be computed from the one stored before it.
+    func hasValidChainHash(_ key: HMACKey) -> Bool { previousHead.adding(record, key) == head }
 
     /// The frame's range within the bytes of its file.
     func range(in bytes: UnsafeRawBufferPointer) -> Range<Int> {
@@ -42,16 +42,16 @@ struct RecordFrame {
         return offset..<(offset + record.count + Self.overheadByteCount)
     }
 
-    /// Whether the record is unmodified. Tolerates damage to the preceding link by recomputing that link.
+    /// Whether the record is unmodified. Tolerates damage to the preceding chain hash by recomputing that hash.
     func isAuthentic(_ key: HMACKey) -> Bool {
-        if hasValidLink(key) { return true }
+        if hasValidChainHash(key) { return true }
         guard let predecessor else { return false }
         return ChainHead(count: head.count - 2, link: predecessor.link).adding(predecessor.record, key).adding(
             record, key) == head
     }
 
     /// Parses the frame at the start of `bytes`. Returns nil if there is no complete frame.
-    static func parts(of bytes: UnsafeRawBufferPointer) -> (record: UnsafeRawBufferPointer, link: AuditID)? {
+    static func parse(from bytes: UnsafeRawBufferPointer) -> (record: UnsafeRawBufferPointer, link: AuditID)? {
         guard bytes.count > overheadByteCount else { return nil }
         let count = Int(bytes.number(at: 0) as UInt32)
         guard count >= AuditRecord.headerByteCount, count + overheadByteCount <= bytes.count,
@@ -65,14 +65,14 @@ struct RecordFrame {
         -> ChainHead
     {
         bytes.write(field: record.bytes, length: .uint32)
-        let next = head.adding(record, key)
-        next.link.write(to: &bytes)
+        let newHead = head.adding(record, key)
+        newHead.link.write(to: &bytes)
         bytes.append(0x0A)
-        return next
+        return newHead
     }
 }
 
-/// The content of a record file: `conclave-audit-1 | the link before its first record | frames`.
+/// The content of a record file: `conclave-audit-1 | the chain hash before its first record | frames`.
 struct FileContent {
     private static let magic = Array("conclave-audit-1".utf8)
     static let headerByteCount = 32
@@ -87,10 +87,10 @@ struct FileContent {
     }
 
     /// The chain head before the file's first record, according to the header. Nil if the header is invalid.
-    var start: ChainHead? {
+    var startHead: ChainHead? {
         guard bytes.count >= Self.headerByteCount, bytes.starts(with: Self.magic) else { return nil }
         return ChainHead(
-            count: file.first - 1, link: bytes.withUnsafeBytes { AuditID($0.part(from: Self.magic.count)) })
+            count: file.firstRecord - 1, link: bytes.withUnsafeBytes { AuditID($0.part(from: Self.magic.count)) })
     }
 
     /// The size without the trailing blocks of zeros, which were preallocated but not used.
@@ -107,31 +107,33 @@ struct FileContent {
         return count
     }
 
-    /// Calls `body` with the frames up to the first incomplete one. Their links are not verified.
+    /// Calls `body` with the frames up to the first incomplete one. Their chain hashes are not verified.
     func withFrames<Result>(_ body: ([RecordFrame]) -> Result) -> Result {
         bytes.withUnsafeBytes { bytes in
             var frames = [RecordFrame]()
-            var previous = (start ?? .empty).link
+            var previousHash = (startHead ?? .empty).link
             var rest = bytes.part(from: min(Self.headerByteCount, bytes.count))
-            while case let number = file.first + UInt64(frames.count), number <= file.last,
-                let (record, link) = RecordFrame.parts(of: rest)
+            while case let number = file.firstRecord + UInt64(frames.count), number <= file.lastRecord,
+                let (record, chainHash) = RecordFrame.parse(from: rest)
             {
-                let before = frames.last.map { ($0.previous, $0.record) }
+                let predecessor = frames.last.map { ($0.previousHash, $0.record) }
                 frames.append(
                     RecordFrame(
-                        head: ChainHead(count: number, link: link), previous: previous, record: record,
-                        predecessor: before))
-                previous = link
+                        head: ChainHead(count: number, link: chainHash), previousHash: previousHash, record: record,
+                        predecessor: predecessor))
+                previousHash = chainHash
                 rest = rest.part(from: record.count + RecordFrame.overheadByteCount)
             }
             return body(frames)
         }
     }
 
-    /// Visits records in order until a link fails to verify.
+    /// Visits records in order until a chain hash fails to verify.
     ///
     /// - Returns: The head at the last valid record.
-    func verifyLinks(from start: ChainHead, _ key: HMACKey, _ visit: (RecordFrame) -> Void = { _ in }) -> ChainHead {
+    func verifyChainHashes(from start: ChainHead, _ key: HMACKey, _ visit: (RecordFrame) -> Void = { _ in })
+        -> ChainHead
+    {
         withFrames { frames in
             var head = start
             for frame in frames {

@@ -10,7 +10,7 @@ struct ChainWriter {
     private let directory: TrailDirectory
     /// The head of the records that are on disk.
     private(set) var head: ChainHead
-    private var current: (file: TrailFileHandle, room: Int, since: ContinuousClock.Instant)?
+    private var openFile: (file: TrailFileHandle, room: Int, since: ContinuousClock.Instant)?
     private var frames: [UInt8] = []
 
     init(_ directory: TrailDirectory, after head: ChainHead) {
@@ -20,32 +20,34 @@ struct ChainWriter {
 
     /// Returns once the records are on disk. Takes one sync, unless a file fills up.
     mutating func write(_ records: [UnsafeRawBufferPointer]) throws {
-        var rest = records[...]
-        if directory.wantsNewFile.exchange(false, ordering: .relaxed) { current = nil }
-        while !rest.isEmpty {
-            var (file, room, since) =
-                try current.take() ?? (
+        var remainingRecords = records[...]
+        if directory.wantsNewFile.exchange(false, ordering: .relaxed) { openFile = nil }
+        while !remainingRecords.isEmpty {
+            var (file, freeByteCount, openedAt) =
+                try openFile.take() ?? (
                     directory.startFile(after: head), TrailDirectory.fileByteCount - FileContent.headerByteCount, .now
                 )
-            var next = head
+            var newHead = head
             frames.removeAll(keepingCapacity: true)
-            while let record = rest.first, frames.count + RecordFrame.overheadByteCount + record.count <= room {
-                next = RecordFrame.write(rest.removeFirst(), after: next, directory.key, to: &frames)
+            while let record = remainingRecords.first,
+                frames.count + RecordFrame.overheadByteCount + record.count <= freeByteCount
+            {
+                newHead = RecordFrame.write(remainingRecords.removeFirst(), after: newHead, directory.key, to: &frames)
             }
             try file.write(frames)
             try file.synchronize()
-            head = next
-            room -= frames.count
-            if rest.isEmpty { current = (file, room, since) }
+            head = newHead
+            freeByteCount -= frames.count
+            if remainingRecords.isEmpty { openFile = (file, freeByteCount, openedAt) }
         }
     }
 
     /// Closes the current file if it is too old or was deleted, replaced or truncated.
     mutating func closeFileIfStale() {
-        guard let (file, _, since) = current else { return }
+        guard let (file, _, openedAt) = openFile else { return }
         let status = file.status
-        if .now - since > Self.fileAgeMax || status.st_nlink == 0 || status.st_size != TrailDirectory.fileByteCount {
-            current = nil
+        if .now - openedAt > Self.fileAgeMax || status.st_nlink == 0 || status.st_size != TrailDirectory.fileByteCount {
+            openFile = nil
         }
     }
 }

@@ -10,13 +10,15 @@ extension FileContent {
     /// The unit that a disk writes atomically.
     private static let sectorByteCount = 512
 
-    /// Calls `body` with the correctly numbered frames on both sides of any damage. Their links may be unverified.
+    /// Calls `body` with the correctly numbered frames on both sides of any damage. Their chain hashes may be
+    /// unverified.
     ///
     /// - Parameter body: Also receives whether some of the file's records are known to be missing.
     func withReadableFrames<Result>(_ key: HMACKey, _ body: ([RecordFrame], _ hasGaps: Bool) -> Result) -> Result {
         withFrames { frames in
             // If the last frame is authentic under the expected number, all frames are numbered correctly.
-            if file.last < file.first || frames.last.map({ $0.head.count == file.last && $0.isAuthentic(key) }) == true
+            if file.lastRecord < file.firstRecord
+                || frames.last.map({ $0.head.count == file.lastRecord && $0.isAuthentic(key) }) == true
             {
                 return body(frames, false)
             }
@@ -27,18 +29,18 @@ extension FileContent {
     /// Finds where the chain resumes after a restart: at the last intact record, unless that record is part of a write
     /// torn by a crash. A torn write has sectors that are still empty, and was never acknowledged.
     ///
-    /// - Parameter anchored: The number of records known to have been on disk; none of these can be torn.
+    /// - Parameter anchoredCount: The number of records known to have been on disk; none of these can be torn.
     /// - Returns: The head, and the first damaged record before it.
-    func recoverHead(anchored: UInt64, _ key: HMACKey) -> (head: ChainHead, damaged: UInt64?) {
+    func recoverHead(anchoredCount: UInt64, _ key: HMACKey) -> (head: ChainHead, damaged: UInt64?) {
         bytes.withUnsafeBytes { bytes in
-            var head = start ?? ChainHead(count: file.first - 1, link: ChainHead.empty.link)
-            var damaged: UInt64?
+            var head = startHead ?? ChainHead(count: file.firstRecord - 1, link: ChainHead.empty.link)
+            var firstDamagedRecord: UInt64?
             for (frame, gap) in authenticFrames(in: bytes, key) {
-                if head.count >= anchored, Self.hasEmptySector(gap, of: bytes) { break }
-                if frame.head.count > head.count + 1 { damaged = damaged ?? head.count + 1 }
+                if head.count >= anchoredCount, Self.hasEmptySector(gap, of: bytes) { break }
+                if frame.head.count > head.count + 1 { firstDamagedRecord = firstDamagedRecord ?? head.count + 1 }
                 head = frame.head
             }
-            return (head, damaged)
+            return (head, firstDamagedRecord)
         }
     }
 
@@ -57,42 +59,44 @@ extension FileContent {
     private func authenticFrames(in bytes: UnsafeRawBufferPointer, _ key: HMACKey) -> [(
         frame: RecordFrame, gap: Range<Int>
     )] {
-        var found: [(frame: RecordFrame, gap: Range<Int>)] = []
+        var frames: [(frame: RecordFrame, gap: Range<Int>)] = []
         var gapStart = Self.headerByteCount
         var offset = Self.headerByteCount
         var attemptsLeft = Self.attemptsMax
         let end = usedByteCount
-        func link(before offset: Int) -> AuditID {
+        func chainHash(predecessor offset: Int) -> AuditID {
             AuditID(bytes.part(from: offset - (offset == Self.headerByteCount ? 16 : 17)))
         }
-        while offset < end, attemptsLeft > 0, case let last = found.last?.frame.head.count ?? file.first - 1,
-            last < file.last
+        while offset < end, attemptsLeft > 0,
+            case let lastRecord = frames.last?.frame.head.count ?? file.firstRecord - 1,
+            lastRecord < file.lastRecord
         {
-            guard let (record, stored) = RecordFrame.parts(of: bytes.part(from: offset)) else {
+            guard let (record, storedHash) = RecordFrame.parse(from: bytes.part(from: offset)) else {
                 offset += 1
                 continue
             }
             let gap = gapStart..<offset
-            let lost =
+            let recordInGap =
                 gap.count < Self.frameByteCountMin
                 ? nil : bytes.part(gapStart + 4, gap.count - RecordFrame.overheadByteCount)
-            let before = lost.map { (link(before: gapStart), $0) }
-            let numbers = (last + 1)...min(last + 1 + UInt64(gap.count / Self.frameByteCountMin), file.last)
-            let previous = link(before: offset)
+            let predecessor = recordInGap.map { (chainHash(predecessor: gapStart), $0) }
+            let numbers =
+                (lastRecord + 1)...min(lastRecord + 1 + UInt64(gap.count / Self.frameByteCountMin), file.lastRecord)
+            let previousHash = chainHash(predecessor: offset)
             let candidates = numbers.lazy.map { number in
                 RecordFrame(
-                    head: ChainHead(count: number, link: stored), previous: previous, record: record,
-                    predecessor: number == last + 2 ? before : nil)
+                    head: ChainHead(count: number, link: storedHash), previousHash: previousHash, record: record,
+                    predecessor: number == lastRecord + 2 ? predecessor : nil)
             }
             guard let frame = candidates.first(where: { $0.isAuthentic(key) }) else {
                 offset += 1
                 attemptsLeft -= numbers.count
                 continue
             }
-            found.append((frame, gap))
+            frames.append((frame, gap))
             offset += record.count + RecordFrame.overheadByteCount
             gapStart = offset
         }
-        return found
+        return frames
     }
 }

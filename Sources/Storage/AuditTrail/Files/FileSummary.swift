@@ -5,23 +5,23 @@ internal import Crypto
 /// An index stored before a file's compressed records, so that a search can skip files without matches.
 struct FileSummary: Equatable {
     /// When the file was compressed. Its retention age counts from this time.
-    let packedAt: Int64
+    let compressedAt: Int64
     /// The size of the compressed records.
-    let streamByteCount: Int64
-    private(set) var earliest = Int64.max
-    private(set) var latest = Int64.min
+    let compressedByteCount: Int64
+    private(set) var earliestTime = Int64.max
+    private(set) var latestTime = Int64.min
     /// Hashes of the indexed fields' values, four bytes each.
-    private var terms: [UInt8] = []
+    private var valueHashes: [UInt8] = []
 
-    init(of content: FileContent, streamByteCount: Int64, at time: Int64, _ key: HMACKey) {
-        packedAt = time
-        self.streamByteCount = streamByteCount
-        var found = Set<UInt32>()
-        var last = [UnsafeRawBufferPointer?](repeating: nil, count: 256)
-        // Most terms repeat. This direct-mapped cache avoids the set's slow hashing for them.
-        var recent = [UInt32?](repeating: nil, count: 4_096)
-        var earliest = earliest
-        var latest = latest
+    init(of content: FileContent, compressedByteCount: Int64, at time: Int64, _ key: HMACKey) {
+        compressedAt = time
+        self.compressedByteCount = compressedByteCount
+        var uniqueHashes = Set<UInt32>()
+        var lastValueByField = [UnsafeRawBufferPointer?](repeating: nil, count: 256)
+        // Most values repeat. This direct-mapped cache avoids the set's slow hashing for them.
+        var recentHashes = [UInt32?](repeating: nil, count: 4_096)
+        var earliest = earliestTime
+        var latest = latestTime
         let frameCount: Int = content.withFrames { $0.count }
         content.withReadableFrames(key) { frames, _ in
             // The summary of a damaged file matches every query, so that searches open the file and notice the damage.
@@ -35,28 +35,33 @@ struct FileSummary: Equatable {
                 latest = max(latest, time)
                 frame.fields.forEachIndexed { field, text in
                     // Many values are the same as in the previous record.
-                    guard exchange(&last[Int(field)], with: text)?.equals(bytes: text) != true else { return }
-                    let term = Self.hash(field, text)
-                    if exchange(&recent[Int(term >> 20)], with: term) != term { found.insert(term) }
+                    guard exchange(&lastValueByField[Int(field)], with: text)?.equals(bytes: text) != true else {
+                        return
+                    }
+                    let valueHash = Self.hash(field, text)
+                    if exchange(&recentHashes[Int(valueHash >> 20)], with: valueHash) != valueHash {
+                        uniqueHashes.insert(valueHash)
+                    }
                 }
             }
         }
-        self.earliest = earliest
-        self.latest = latest
-        for term in found.sorted() { terms.write(term) }
+        self.earliestTime = earliest
+        self.latestTime = latest
+        for valueHash in uniqueHashes.sorted() { valueHashes.write(valueHash) }
     }
 
     /// The approximate size of the file when it was written, ignoring anything appended since.
-    var fileByteCount: Int { Int(streamByteCount) + terms.count }
+    var fileByteCount: Int { Int(compressedByteCount) + valueHashes.count }
 
     func describes(_ content: FileContent, _ key: HMACKey) -> Bool {
-        self == FileSummary(of: content, streamByteCount: streamByteCount, at: packedAt, key)
+        self == FileSummary(of: content, compressedByteCount: compressedByteCount, at: compressedAt, key)
     }
 
     func mayContain(_ term: AuditQuery.Term) -> Bool {
-        guard term.field.isIndexed, earliest != Int64.min else { return true }
-        let wanted = Self.hash(term.field.rawValue, term.text.utf8)
-        return terms.withUnsafeBytes { terms in (0..<(terms.count / 4)).contains { terms.number(at: 4 * $0) == wanted }
+        guard term.field.isIndexed, earliestTime != Int64.min else { return true }
+        let termHash = Self.hash(term.field.rawValue, term.text.utf8)
+        return valueHashes.withUnsafeBytes { terms in
+            (0..<(terms.count / 4)).contains { terms.number(at: 4 * $0) == termHash }
         }
     }
 
@@ -68,8 +73,8 @@ struct FileSummary: Equatable {
     /// Prefixes the summary with an HMAC, since a forged summary could hide records from searches or get them deleted.
     func encode(for file: TrailFile, _ key: HMACKey) -> [UInt8] {
         var bytes: [UInt8] = []
-        for number in [packedAt, earliest, latest, streamByteCount] { bytes.write(number) }
-        bytes += terms
+        for number in [compressedAt, earliestTime, latestTime, compressedByteCount] { bytes.write(number) }
+        bytes += valueHashes
         return Self.authenticator(bytes, file, key) + bytes
     }
 
@@ -77,15 +82,15 @@ struct FileSummary: Equatable {
         let body = Array(bytes.dropFirst(Digest.byteCount))
         guard body.count >= 32, bytes.starts(with: Self.authenticator(body, file, key)) else { return nil }
         func number(_ index: Int) -> Int64 { body.withUnsafeBytes { $0.number(at: 8 * index) } }
-        packedAt = number(0)
-        earliest = number(1)
-        latest = number(2)
-        streamByteCount = number(3)
-        terms = Array(body.dropFirst(32))
+        compressedAt = number(0)
+        earliestTime = number(1)
+        latestTime = number(2)
+        compressedByteCount = number(3)
+        valueHashes = Array(body.dropFirst(32))
     }
 
     private static func authenticator(_ body: [UInt8], _ file: TrailFile, _ key: HMACKey) -> [UInt8] {
-        let purpose = Array("summary of \(file.first):".utf8)
+        let purpose = Array("summary of \(file.firstRecord):".utf8)
         return key.authenticate(purpose.span.bytes, body.span.bytes).bytes
     }
 }

@@ -25,15 +25,17 @@ final class TrailFileHandle {
 
     func seek(to offset: Int) { lseek(descriptor, offset, SEEK_SET) }
 
-    /// Reads the next `wanted` bytes, or fewer at the end of the file.
-    func read(_ wanted: Int) throws -> [UInt8] {
-        try [UInt8](unsafeUninitializedCapacity: wanted) { buffer, count in
-            while count < wanted,
-                case let more = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), wanted - count),
-                more != 0
+    /// Reads the next `byteCount` bytes, or fewer at the end of the file.
+    func read(_ byteCount: Int) throws -> [UInt8] {
+        try [UInt8](unsafeUninitializedCapacity: byteCount) { buffer, count in
+            while count < byteCount,
+                case let readCount = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), byteCount - count),
+                readCount != 0
             {
-                guard more > 0 || errno == EINTR else { throw FileFailure(operation: .read, path: path, errno: errno) }
-                count += max(more, 0)
+                guard readCount > 0 || errno == EINTR else {
+                    throw FileFailure(operation: .read, path: path, errno: errno)
+                }
+                count += max(readCount, 0)
             }
         }
     }

@@ -20,7 +20,9 @@ package struct AuditQuery: Codable, Sendable {
     /// The time range in milliseconds since 1970. Both bounds are inclusive.
     package var since = Int64.min
     package var until = Int64.max
+    /// The request ID that the record must have.
     package var request: AuditID?
+    /// The chain hash that the record must have.
     package var link: AuditID?
     /// A field that the record must have, with any value.
     package var field: AuditField?
@@ -40,16 +42,16 @@ package struct AuditQuery: Codable, Sendable {
 
     /// Whether a record with these fields satisfies the required values and patterns.
     package func matches(_ fields: AuditFields) -> Bool {
-        fields.bytes.withUnsafeBytes { matches(FieldReader(rest: $0)) }
+        fields.bytes.withUnsafeBytes { matches(FieldReader(remainingBytes: $0)) }
     }
 
     func mayMatch(_ summary: FileSummary) -> Bool {
-        summary.latest >= since && summary.earliest <= until
+        summary.latestTime >= since && summary.earliestTime <= until
             && clauses.allSatisfy { $0.contains(where: summary.mayContain) }
     }
 
     func matches(_ frame: RecordFrame) -> Bool {
-        guard frame.time >= since, frame.time <= until, request ?? frame.request == frame.request,
+        guard frame.time >= since, frame.time <= until, request ?? frame.requestID == frame.requestID,
             link ?? frame.head.link == frame.head.link
         else {
             return false

@@ -7,7 +7,7 @@ package import AuditRecords
 package struct ChainReader: Sendable {
     let directory: TrailDirectory
     /// Records before this number are skipped.
-    let first: UInt64
+    let firstRecord: UInt64
     package let head: ChainHead
     /// A copy knows its first record, so a missing file at the start counts as damage.
     var isCopy = false
@@ -19,18 +19,21 @@ package struct ChainReader: Sendable {
 
     /// Lists the files, oldest first.
     func files() throws -> [TrailFile] {
-        try directory.files(through: head.count).filter { $0.last >= first || $0.first >= first }
+        try directory.files(through: head.count).filter {
+            $0.lastRecord >= firstRecord || $0.firstRecord >= firstRecord
+        }
     }
 
     /// The number of the oldest available record.
-    package func oldest() throws -> UInt64 { max(first, try files().first?.first ?? head.count + 1) }
+    package func oldestRecord() throws -> UInt64 { max(firstRecord, try files().first?.firstRecord ?? head.count + 1) }
 
-    /// Returns a reader whose searches stop at record `last`.
+    /// Returns a reader whose searches stop at record `lastRecord`.
     package func ending(at last: UInt64) -> ChainReader {
         guard last < head.count else { return self }
         let head = ChainHead(count: last, link: ChainHead.empty.link)
         return ChainReader(
-            directory: directory, first: first, head: head, isCopy: isCopy, trustsSummaries: trustsSummaries,
+            directory: directory, firstRecord: firstRecord, head: head, isCopy: isCopy,
+            trustsSummaries: trustsSummaries,
             lossesAcceptedInCopy: lossesAcceptedInCopy)
     }
 
@@ -39,14 +42,15 @@ package struct ChainReader: Sendable {
     package func head(at record: UInt64) throws -> ChainHead? {
         if record == 0 { return .empty }
         if record >= head.count { return record == head.count ? head : nil }
-        for file in try files() where file.first <= record + 1 && file.last >= record {
-            let found: ChainHead? = try directory.content(of: file).withReadableFrames(directory.key) { frames, _ in
+        for file in try files() where file.firstRecord <= record + 1 && file.lastRecord >= record {
+            let authenticHead: ChainHead? = try directory.content(of: file).withReadableFrames(directory.key) {
+                frames, _ in
                 if let frame = frames.first(where: { $0.head.count == record }), frame.isAuthentic(directory.key) {
                     return frame.head
                 }
-                return frames.first { $0.head.count == record + 1 && $0.hasValidLink(directory.key) }?.start
+                return frames.first { $0.head.count == record + 1 && $0.hasValidChainHash(directory.key) }?.previousHead
             }
-            if let found { return found }
+            if let authenticHead { return authenticHead }
         }
         return nil
     }
@@ -54,6 +58,6 @@ package struct ChainReader: Sendable {
 
 extension Trail {
     package var reader: ChainReader {
-        ChainReader(directory: directory, first: 1, head: head, trustsSummaries: !damage.isKnown)
+        ChainReader(directory: directory, firstRecord: 1, head: head, trustsSummaries: !damage.isKnown)
     }
 }

@@ -3,7 +3,7 @@ internal import AuditRecords
 /// Access to the audit trails of all nodes.
 package protocol ClusterTrails: Sendable {
     /// The trails to search, by ``ChainID/key``.
-    func nodes() throws -> [UInt64]
+    func chainKeys() throws -> [UInt64]
     func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage
 }
 
@@ -11,7 +11,7 @@ package protocol ClusterTrails: Sendable {
 package struct ClusterSearch {
     private struct Source {
         let node: UInt64
-        var next: UInt64
+        var cursor: UInt64
         var entries: ArraySlice<AuditEntry> = []
         var isExhausted = false
     }
@@ -21,11 +21,11 @@ package struct ClusterSearch {
     private let pageSize: Int
     private var sources: [Source]
     /// For each node, the number of the first record to exclude as too new.
-    package var ends: [UInt64: UInt64] = [:]
+    package var endRecordByNode: [UInt64: UInt64] = [:]
     /// The nodes whose records are omitted, with the reason.
     package private(set) var failures: [UInt64: String] = [:]
     /// Full sentences that describe the missing records of removed nodes.
-    package private(set) var notes: [UInt64: String] = [:]
+    package private(set) var gapMessages: [UInt64: String] = [:]
     /// The nodes on which damaged records were skipped.
     package private(set) var damagedNodes: Set<UInt64> = []
 
@@ -36,30 +36,34 @@ package struct ClusterSearch {
         self.trails = trails
         self.query = query
         self.pageSize = pageSize
-        sources = try trails.nodes().map { Source(node: $0, next: positions[$0] ?? (query.isNewestFirst ? .max : 1)) }
+        sources = try trails.chainKeys().map {
+            Source(node: $0, cursor: positions[$0] ?? (query.isNewestFirst ? .max : 1))
+        }
     }
 
     /// For each node, the first record that has not been returned or skipped.
     package var positions: [UInt64: UInt64] {
-        Dictionary(sources.map { ($0.node, $0.entries.first?.head.count ?? $0.next) }) { $1 }
+        Dictionary(sources.map { ($0.node, $0.entries.first?.head.count ?? $0.cursor) }) { $1 }
     }
 
     package var isAtEnd: Bool { sources.allSatisfy { $0.isExhausted && $0.entries.isEmpty } }
 
     /// Excludes records written from now on. Use only with oldest-first searches.
-    package mutating func endAtPresent() async {
+    package mutating func excludeFutureRecords() async {
         for source in sources {
-            ends[source.node] = try? await trails.search(query, on: source.node, from: .max, limit: 1).next
+            endRecordByNode[source.node] = try? await trails.search(query, on: source.node, from: .max, limit: 1).next
         }
     }
 
     /// - Returns: The next entry, or nil at the end or after the deadline.
     package mutating func next(before deadline: ContinuousClock.Instant? = nil) async -> AuditEntry? {
-        while case let drained = sources.indices.filter({ sources[$0].entries.isEmpty && !sources[$0].isExhausted }),
-            !drained.isEmpty
+        while case let drainedIndices = sources.indices.filter({
+            sources[$0].entries.isEmpty && !sources[$0].isExhausted
+        }),
+            !drainedIndices.isEmpty
         {
             if let deadline, .now > deadline { return nil }
-            await refill(drained)
+            await refill(drainedIndices)
         }
         let times = sources.indices.compactMap { index in sources[index].entries.first.map { ($0.record.time, index) } }
         guard let (_, index) = query.isNewestFirst ? times.max(by: <) : times.min(by: <) else { return nil }
@@ -67,21 +71,23 @@ package struct ClusterSearch {
     }
 
     private mutating func refill(_ indexes: [Int]) async {
-        let answers = indexes.map { [trails, query, pageSize, sources] index in
-            Task { try await trails.search(query, on: sources[index].node, from: sources[index].next, limit: pageSize) }
+        let pageTasks = indexes.map { [trails, query, pageSize, sources] index in
+            Task {
+                try await trails.search(query, on: sources[index].node, from: sources[index].cursor, limit: pageSize)
+            }
         }
-        for (index, answer) in zip(indexes, answers) {
+        for (index, answer) in zip(indexes, pageTasks) {
             let node = sources[index].node
             do {
                 let page = try await answer.value
                 if page.hasDamage == true { damagedNodes.insert(page.origin ?? node) }
                 if let gap = page.gap {
-                    if gap.isFailure { failures[gap.node] = gap.text } else { notes[gap.node] = gap.text }
+                    if gap.isFailure { failures[gap.node] = gap.text } else { gapMessages[gap.node] = gap.text }
                 }
-                let end = ends[node] ?? .max
+                let end = endRecordByNode[node] ?? .max
                 let entries = try page.entries(of: node).prefix { $0.head.count < end }
                 sources[index] = Source(
-                    node: node, next: page.next, entries: entries, isExhausted: page.isLast || page.next >= end)
+                    node: node, cursor: page.next, entries: entries, isExhausted: page.isLast || page.next >= end)
             } catch {
                 failures[node] = "\(error)"
                 sources[index].isExhausted = true

@@ -17,26 +17,28 @@ package struct TextPattern: Codable, Sendable {
 
     /// Backtracks only to the last `*`, so the number of steps is at most the product of the two lengths.
     func matches(_ text: UnsafeRawBufferPointer) -> Bool {
-        var next = 0
+        var patternIndex = 0
         var position = 0
         var star: (next: Int, position: Int)?
         while position < text.count {
             let byte = ignoresCase ? Self.lowercased(text[position]) : text[position]
-            if next < bytes.count, bytes[next] == UInt8(ascii: "*") {
-                next += 1
-                star = (next, position)
-            } else if next < bytes.count, bytes[next] == byte || bytes[next] == UInt8(ascii: "?") {
-                next += 1
+            if patternIndex < bytes.count, bytes[patternIndex] == UInt8(ascii: "*") {
+                patternIndex += 1
+                star = (patternIndex, position)
+            } else if patternIndex < bytes.count,
+                bytes[patternIndex] == byte || bytes[patternIndex] == UInt8(ascii: "?")
+            {
+                patternIndex += 1
                 position += 1
             } else if let last = star {
-                next = last.next
+                patternIndex = last.next
                 position = last.position + 1
-                star = (next, position)
+                star = (patternIndex, position)
             } else {
                 return false
             }
         }
-        return bytes[next...].allSatisfy { $0 == UInt8(ascii: "*") }
+        return bytes[patternIndex...].allSatisfy { $0 == UInt8(ascii: "*") }
     }
 
     private static func lowercased(_ byte: UInt8) -> UInt8 {

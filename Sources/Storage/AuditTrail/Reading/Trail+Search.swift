@@ -5,7 +5,7 @@ internal import FoundationEssentials
 /// An audit record with its node and position in the chain.
 package struct AuditEntry: Sendable {
     package let node: UInt64
-    /// The record's number and link.
+    /// The record's number and chain hash.
     package let head: ChainHead
     package let record: AuditRecord
 }
@@ -52,14 +52,14 @@ extension Trail {
         try reader.search(query, from: start, limit: limit)
     }
 
-    package func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
-        try reader.find(requests, after: count)
+    package func findRequests(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
+        try reader.findRequests(requests, after: count)
     }
 }
 
-/// Where a scan step ended, and what it skipped.
-struct ScanEnd {
-    var next: UInt64
+/// Where the next scan step starts, and what the last one skipped.
+struct ScanCursor {
+    var nextRecord: UInt64
     var isLast = false
     var hasDamage = false
     var hasAcceptedLoss = false
@@ -73,33 +73,33 @@ extension ChainReader {
     package func search(_ query: AuditQuery, from start: UInt64, limit: Int) throws -> AuditPage {
         var bytes = [UInt8]()
         var count = 0
-        let end = try scan(query, from: start) { frame in
+        let cursor = try scan(query, from: start) { frame in
             frame.head.write(to: &bytes)
             bytes.write(field: frame.record.bytes, length: .uint32)
             count += 1
             return count < limit && bytes.count < Self.pageByteCount
         }
         return AuditPage(
-            bytes: Data(bytes), next: end.next, isLast: end.isLast, hasDamage: end.hasDamage,
-            hasAcceptedLoss: end.hasAcceptedLoss)
+            bytes: Data(bytes), next: cursor.nextRecord, isLast: cursor.isLast, hasDamage: cursor.hasDamage,
+            hasAcceptedLoss: cursor.hasAcceptedLoss)
     }
 
     /// Finds which of `requests` have a record after record `count`. Each value says whether the recorded outcome is
     /// known.
-    func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
-        var found = [AuditID: Bool]()
+    func findRequests(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
+        var isOutcomeKnownByRequest = [AuditID: Bool]()
         var remaining = requests
-        var step = ScanEnd(next: count + 1)
-        while !step.isLast, !remaining.isEmpty {
-            step = try scan(AuditQuery(), from: step.next) { frame in
-                guard remaining.contains(frame.request) else { return true }
+        var cursor = ScanCursor(nextRecord: count + 1)
+        while !cursor.isLast, !remaining.isEmpty {
+            cursor = try scan(AuditQuery(), from: cursor.nextRecord) { frame in
+                guard remaining.contains(frame.requestID) else { return true }
                 let isKnown = frame.fields[.outcome]?.equals(AuditOutcome.unknown.rawValue) == false
-                found[frame.request] = isKnown
-                if isKnown { remaining.remove(frame.request) }
+                isOutcomeKnownByRequest[frame.requestID] = isKnown
+                if isKnown { remaining.remove(frame.requestID) }
                 return !remaining.isEmpty
             }
         }
-        return found
+        return isOutcomeKnownByRequest
     }
 
     /// Runs one scan step. Verifies every record it passes, since tampering may be the reason that a record does not
@@ -109,57 +109,62 @@ extension ChainReader {
     /// damage, and the caller can read that step from a copy instead.
     ///
     /// - Parameter visit: Receives the authentic records that match. Returns whether to continue.
-    func scan(_ query: AuditQuery, from start: UInt64, _ visit: (RecordFrame) -> Bool) throws -> ScanEnd {
+    func scan(_ query: AuditQuery, from start: UInt64, _ visit: (RecordFrame) -> Bool) throws -> ScanCursor {
         let count = head.count
         let isBackward = query.isNewestFirst
         let deadline = ContinuousClock.now + Self.stepDuration
         func isAtOrPast(_ number: UInt64, of other: UInt64) -> Bool { isBackward ? number <= other : number >= other }
         func successor(_ number: UInt64) -> UInt64 { isBackward ? number - 1 : number + 1 }
         let files = try files()
-        let oldest = files.first?.first ?? count + 1
-        let isStartMissing = isCopy && oldest > first && (isBackward ? start >= first : start < oldest)
-        // Read only when the step meets damage. If they cannot be read, the damage is reported.
-        lazy var accepted = (try? acceptedLosses()) ?? []
-        var hasAcceptedLoss = isStartMissing && accepted.contains(first)
+        let oldestRecord = files.first?.firstRecord ?? count + 1
+        let isStartMissing =
+            isCopy && oldestRecord > firstRecord && (isBackward ? start >= firstRecord : start < oldestRecord)
+        // The accepted losses are read only when the step meets damage. If they cannot be read, the damage is reported.
+        lazy var acceptedLossStarts = (try? acceptedLosses()) ?? []
+        var hasAcceptedLoss = isStartMissing && acceptedLossStarts.contains(firstRecord)
         var hasDamage = isStartMissing && !hasAcceptedLoss
-        func ending(at next: UInt64, isLast: Bool = false) -> ScanEnd {
-            ScanEnd(next: next, isLast: isLast, hasDamage: hasDamage, hasAcceptedLoss: hasAcceptedLoss)
+        func makeCursor(at next: UInt64, isLast: Bool = false) -> ScanCursor {
+            ScanCursor(nextRecord: next, isLast: isLast, hasDamage: hasDamage, hasAcceptedLoss: hasAcceptedLoss)
         }
         for file in isBackward ? files.reversed() : files {
-            let end = isBackward ? max(file.first, first) : file.last
+            let end = isBackward ? max(file.firstRecord, firstRecord) : file.lastRecord
             guard isAtOrPast(end, of: start) else { continue }
             if try !trustsSummaries || directory.summary(of: file).map(query.mayMatch) ?? true {
                 let content = try directory.content(of: file)
                 // An empty file may just have been deleted by retention.
-                let isRetained = isCopy || !content.bytes.isEmpty || directory.packedByteCount(of: file) != nil
-                var expected = isBackward ? min(start, file.last) : max(start, file.first, first)
+                let isRetained = isCopy || !content.bytes.isEmpty || directory.compressedByteCount(of: file) != nil
+                var expectedRecord =
+                    isBackward ? min(start, file.lastRecord) : max(start, file.firstRecord, firstRecord)
                 /// Call when the expected record is damaged or missing. Returns whether the step must stop before that
                 /// record.
                 func endsBeforeDamage() -> Bool {
-                    if accepted.contains(where: { file.first <= $0 && $0 <= expected }) {
+                    if acceptedLossStarts.contains(where: { file.firstRecord <= $0 && $0 <= expectedRecord }) {
                         hasAcceptedLoss = true
                         return false
                     }
-                    hasDamage = hasDamage || expected == start
+                    hasDamage = hasDamage || expectedRecord == start
                     return !hasDamage
                 }
                 let next: UInt64? = content.withReadableFrames(directory.key) { frames, _ in
                     for frame in isBackward ? frames.reversed() : frames {
                         let number = frame.head.count
-                        guard number >= first, isAtOrPast(number, of: expected), frame.isAuthentic(directory.key) else {
+                        guard number >= firstRecord, isAtOrPast(number, of: expectedRecord),
+                            frame.isAuthentic(directory.key)
+                        else {
                             continue
                         }
-                        if number != expected, endsBeforeDamage() { return expected }
-                        expected = successor(number)
-                        if query.matches(frame), !visit(frame) { return expected }
+                        if number != expectedRecord, endsBeforeDamage() { return expectedRecord }
+                        expectedRecord = successor(number)
+                        if query.matches(frame), !visit(frame) { return expectedRecord }
                     }
-                    return isRetained && isAtOrPast(end, of: expected) && file.first <= file.last && endsBeforeDamage()
-                        ? expected : nil
+                    return isRetained && isAtOrPast(end, of: expectedRecord) && file.firstRecord <= file.lastRecord
+                        && endsBeforeDamage()
+                        ? expectedRecord : nil
                 }
-                if let next { return ending(at: next) }
+                if let next { return makeCursor(at: next) }
             }
-            if .now > deadline { return ending(at: successor(end)) }
+            if .now > deadline { return makeCursor(at: successor(end)) }
         }
-        return ending(at: isBackward ? 0 : count + 1, isLast: true)
+        return makeCursor(at: isBackward ? 0 : count + 1, isLast: true)
     }
 }

@@ -2,14 +2,14 @@ internal import AuditRecords
 
 /// Usage counts aggregated from audit records.
 package struct AuditTally: ReadingStep {
-    package enum Subject: Codable, Sendable {
-        /// Counts secret values that were returned, by ``Reading``.
+    package enum Metric: Codable, Sendable {
+        /// Counts secret values that were returned, by ``SecretRead``.
         case readings
-        /// Counts records, by ``Day``.
+        /// Counts records, by ``AccountDay``.
         case calls
     }
 
-    package struct Reading: Hashable, Codable, Sendable {
+    package struct SecretRead: Hashable, Codable, Sendable {
         /// The secret's ARN.
         package let secret: String
         package let version: String
@@ -17,7 +17,7 @@ package struct AuditTally: ReadingStep {
         package let reader: String
     }
 
-    package struct Day: Hashable, Codable, Sendable {
+    package struct AccountDay: Hashable, Codable, Sendable {
         package let account: String
         package let daysSince1970: Int64
     }
@@ -31,8 +31,8 @@ package struct AuditTally: ReadingStep {
         }
     }
 
-    package fileprivate(set) var readings: [Reading: Sum] = [:]
-    package fileprivate(set) var calls: [Day: Int] = [:]
+    package fileprivate(set) var readings: [SecretRead: Sum] = [:]
+    package fileprivate(set) var calls: [AccountDay: Int] = [:]
     /// The record number at which the next step starts; nil at the end.
     package fileprivate(set) var next: UInt64?
     package fileprivate(set) var end: UInt64?
@@ -54,22 +54,22 @@ package struct AuditTally: ReadingStep {
         calls.merge(other.calls, uniquingKeysWith: +)
     }
 
-    fileprivate mutating func addReadings(of frame: RecordFrame) {
+    fileprivate mutating func addSecretReads(of frame: RecordFrame) {
         var secret: UnsafeRawBufferPointer?
         for (field, text) in frame.fields {
             if field == .resource { secret = text }
             guard field == .versionRead, let secret, let reader = frame.fields[.role] ?? frame.fields[.caller] else {
                 continue
             }
-            let reading = Reading(secret: secret.text, version: text.text, reader: reader.text)
+            let reading = SecretRead(secret: secret.text, version: text.text, reader: reader.text)
             readings.merge(CollectionOfOne((reading, Sum(count: 1, lastTime: frame.time))), uniquingKeysWith: +)
         }
     }
 }
 
 extension Trail {
-    package func tally(_ subject: AuditTally.Subject, of query: AuditQuery, from start: UInt64) throws -> AuditTally {
-        try reader.tally(subject, of: query, from: start)
+    package func tally(_ metric: AuditTally.Metric, of query: AuditQuery, from start: UInt64) throws -> AuditTally {
+        try reader.tally(metric, of: query, from: start)
     }
 }
 
@@ -78,11 +78,11 @@ extension ChainReader {
     private static let rowsPerStepMax = 1_500
 
     /// Runs one step of an aggregation.
-    package func tally(_ subject: AuditTally.Subject, of query: AuditQuery, from start: UInt64) throws -> AuditTally {
+    package func tally(_ metric: AuditTally.Metric, of query: AuditQuery, from start: UInt64) throws -> AuditTally {
         var tally = AuditTally()
-        let end = try scan(query, from: start) { frame in
-            switch subject {
-            case .readings: tally.addReadings(of: frame)
+        let cursor = try scan(query, from: start) { frame in
+            switch metric {
+            case .readings: tally.addSecretReads(of: frame)
             case .calls:
                 tally.calls[
                     .init(account: frame.fields[.account]?.text ?? "", daysSince1970: frame.time / 86_400_000),
@@ -90,9 +90,9 @@ extension ChainReader {
             }
             return tally.readings.count + tally.calls.count < Self.rowsPerStepMax
         }
-        (tally.next, tally.end) = end.isLast ? (nil, end.next) : (end.next, nil)
-        tally.hasDamage = end.hasDamage
-        tally.hasAcceptedLoss = end.hasAcceptedLoss
+        (tally.next, tally.end) = cursor.isLast ? (nil, cursor.nextRecord) : (cursor.nextRecord, nil)
+        tally.hasDamage = cursor.hasDamage
+        tally.hasAcceptedLoss = cursor.hasAcceptedLoss
         return tally
     }
 }

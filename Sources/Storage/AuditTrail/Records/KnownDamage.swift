@@ -8,18 +8,18 @@ package final class KnownDamage: Sendable {
     private struct State {
         var isKnown = false
         var isReportedSinceCheckBegan = false
-        var isCheckWanted = true
+        var isCheckDue = true
     }
 
     private let state = Mutex(State())
 
     package var isKnown: Bool { state.withLock { $0.isKnown } }
     /// Whether a check of all files is due. Also true before the first check.
-    package var isCheckWanted: Bool { state.withLock { $0.isCheckWanted } }
+    package var isCheckDue: Bool { state.withLock { $0.isCheckDue } }
 
     package func beginCheck() {
         state.withLock {
-            $0.isCheckWanted = false
+            $0.isCheckDue = false
             $0.isReportedSinceCheckBegan = false
         }
     }
@@ -35,7 +35,7 @@ package final class KnownDamage: Sendable {
             $0.isReportedSinceCheckBegan = true
         }
     }
-    func requestCheck() { state.withLock { $0.isCheckWanted = true } }
+    func requestCheck() { state.withLock { $0.isCheckDue = true } }
 }
 
 extension Trail {

@@ -4,7 +4,7 @@ internal import AuditRecords
 /// free a call's objects.
 struct QueuedRecords {
     /// A buffer larger than this is freed instead of reused.
-    private static let keptByteCountMax = 256 << 10
+    private static let reusedByteCountMax = 256 << 10
 
     private var bytes: [UInt8] = []
     private(set) var count = 0
@@ -20,7 +20,7 @@ struct QueuedRecords {
     }
 
     mutating func removeAll() {
-        bytes.removeAll(keepingCapacity: bytes.count <= Self.keptByteCountMax)
+        bytes.removeAll(keepingCapacity: bytes.count <= Self.reusedByteCountMax)
         count = 0
     }
 

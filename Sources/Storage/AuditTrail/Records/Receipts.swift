@@ -11,9 +11,9 @@ internal import Synchronization
 /// Thread-safe.
 package final class Receipts: Sendable {
     private struct State {
-        var requests: [AuditID] = []
+        var requestIDs: [AuditID] = []
         /// The anchor in the replicated state, or nil while that is uncertain.
-        var anchored: ChainHead?
+        var storedAnchor: ChainHead?
         var isAnchorInFlight = false
         /// Whether a task is waiting in ``beginAnchor()``.
         var hasWaiter = false
@@ -27,21 +27,21 @@ package final class Receipts: Sendable {
     private let state = Mutex(State())
 
     package func add(_ request: AuditID) {
-        state.withLock { if $0.requests.count < Self.countMax { $0.requests.append(request) } }
+        state.withLock { if $0.requestIDs.count < Self.countMax { $0.requestIDs.append(request) } }
     }
 
     /// Removes and returns all receipts. Read the trail's head afterwards, so that it covers their records.
-    package func take() -> [AuditID] { state.withLock { exchange(&$0.requests, with: []) } }
+    package func take() -> [AuditID] { state.withLock { exchange(&$0.requestIDs, with: []) } }
 
     /// Takes the receipts and the right to send an anchor, if there is a full batch, the last anchor is known, and no
     /// other is in flight or waiting. A non-nil result must be followed by ``endAnchor(at:)``.
     package func takeBatch() -> (requests: [AuditID], anchored: ChainHead)? {
         state.withLock { state in
-            guard state.requests.count >= Self.batchCount, !state.isAnchorInFlight, !state.hasWaiter,
-                let anchored = state.anchored
+            guard state.requestIDs.count >= Self.batchCount, !state.isAnchorInFlight, !state.hasWaiter,
+                let anchored = state.storedAnchor
             else { return nil }
             state.isAnchorInFlight = true
-            return (exchange(&state.requests, with: []), anchored)
+            return (exchange(&state.requestIDs, with: []), anchored)
         }
     }
 
@@ -56,13 +56,13 @@ package final class Receipts: Sendable {
         }) {
             try await Task.sleep(for: .milliseconds(5))
         }
-        return state.withLock { $0.anchored }
+        return state.withLock { $0.storedAnchor }
     }
 
-    /// - Parameter anchored: The anchor now in the replicated state, or nil if that is uncertain.
-    package func endAnchor(at anchored: ChainHead?) {
+    /// - Parameter storedAnchor: The anchor now in the replicated state, or nil if that is uncertain.
+    package func endAnchor(at storedAnchor: ChainHead?) {
         state.withLock {
-            $0.anchored = anchored
+            $0.storedAnchor = storedAnchor
             $0.isAnchorInFlight = false
         }
     }

@@ -12,7 +12,7 @@ package final class RecordBatcher {
     private let trail: Trail
     private let eventLoop: any EventLoop
     private var records = QueuedRecords()
-    private var written: EventLoopPromise<Bool>?
+    private var writePromise: EventLoopPromise<Bool>?
 
     package init(for trail: Trail, on eventLoop: any EventLoop) {
         self.trail = trail
@@ -22,16 +22,16 @@ package final class RecordBatcher {
     /// - Returns: A future for whether the record reached the disk. The future never fails.
     package func append(_ record: AuditRecord) -> EventLoopFuture<Bool> {
         guard record.fields.bytes.count <= Trail.recordByteCountMax else { return trail.append(record, on: eventLoop) }
-        if written == nil { eventLoop.assumeIsolated().execute { self.flush() } }
-        let promise = written ?? eventLoop.makePromise(of: Bool.self)
-        written = promise
+        if writePromise == nil { eventLoop.assumeIsolated().execute { self.flush() } }
+        let promise = writePromise ?? eventLoop.makePromise(of: Bool.self)
+        writePromise = promise
         records.append(record)
         if records.count >= Self.countMax { flush() }
         return promise.futureResult
     }
 
     private func flush() {
-        guard let promise = written.take() else { return }
+        guard let promise = writePromise.take() else { return }
         let isAccepted = trail.append(records, promising: promise)
         records.removeAll()
         if !isAccepted { promise.succeed(false) }

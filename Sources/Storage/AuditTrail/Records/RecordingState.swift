@@ -29,41 +29,45 @@ package final class RecordingState: Sendable {
     /// Whether the node's own setting forces auditing on, regardless of the cluster's switch.
     package let isForcedOn: Bool
     /// The ``BootTime`` in seconds at which the lease ends, or one of the three constants above.
-    private let offUntil: Atomic<Int>
-    private let followed = Atomic<UInt64>(0)
+    private let offUntilSeconds: Atomic<Int>
+    private let appliedSwitchIndexValue = Atomic<UInt64>(0)
 
     /// Starts as on if auditing is forced on, and otherwise as off without a lease.
     package init(isForcedOn: Bool) {
         self.isForcedOn = isForcedOn
-        offUntil = Atomic(isForcedOn ? Self.on : Self.unconfirmed)
+        offUntilSeconds = Atomic(isForcedOn ? Self.on : Self.unconfirmed)
     }
 
-    package var isOn: Bool { offUntil.load(ordering: .sequentiallyConsistent) == Self.on }
+    package var isOn: Bool { offUntilSeconds.load(ordering: .sequentiallyConsistent) == Self.on }
 
     /// Whether calls must be recorded now: auditing is on, or the lease has expired.
     package var isRecordingCalls: Bool {
-        let until = offUntil.load(ordering: .sequentiallyConsistent)
+        let until = offUntilSeconds.load(ordering: .sequentiallyConsistent)
         return until == Self.on || BootTime.now.seconds >= until
     }
 
     /// The log index of the last change to the cluster's switch that this node has adopted; 0 before the first.
-    package var followedIndex: UInt64 {
-        get { followed.load(ordering: .sequentiallyConsistent) }
-        set { followed.store(newValue, ordering: .sequentiallyConsistent) }
+    package var appliedSwitchIndex: UInt64 {
+        get { appliedSwitchIndexValue.load(ordering: .sequentiallyConsistent) }
+        set { appliedSwitchIndexValue.store(newValue, ordering: .sequentiallyConsistent) }
     }
 
-    package func switchOn() { offUntil.store(Self.on, ordering: .sequentiallyConsistent) }
+    package func switchOn() { offUntilSeconds.store(Self.on, ordering: .sequentiallyConsistent) }
 
     /// - Parameter requestTime: A time taken before the quorum was queried.
     package func switchOff(confirmedAfter requestTime: BootTime) {
-        offUntil.store(requestTime.seconds + Self.leaseSeconds, ordering: .sequentiallyConsistent)
+        offUntilSeconds.store(requestTime.seconds + Self.leaseSeconds, ordering: .sequentiallyConsistent)
     }
 
     /// Switches off without a lease, for a cluster whose feature level has no audit switch yet.
-    package func stayOff() { offUntil.store(Self.offIndefinitely, ordering: .sequentiallyConsistent) }
+    package func switchOffIndefinitely() {
+        offUntilSeconds.store(Self.offIndefinitely, ordering: .sequentiallyConsistent)
+    }
 
-    /// Ends ``stayOff()`` once the cluster has an audit switch.
+    /// Ends ``switchOffIndefinitely()`` once the cluster has an audit switch.
     package func beginLease() {
-        if offUntil.load(ordering: .sequentiallyConsistent) == Self.offIndefinitely { switchOff(confirmedAfter: .now) }
+        if offUntilSeconds.load(ordering: .sequentiallyConsistent) == Self.offIndefinitely {
+            switchOff(confirmedAfter: .now)
+        }
     }
 }

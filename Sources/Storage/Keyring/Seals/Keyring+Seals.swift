@@ -5,15 +5,15 @@ extension Keyring {
     package var seals: [Seal] { file.seals }
 
     /// The root key, for commands that run on the node's machine; see ``SealedKeyring/open(root:)``.
-    package var rootKeyForOperator: SecretBytes { root }
+    package var rootKeyForOperator: SecretBytes { rootKey }
 
     /// Rewrites the file with a new list of seals, in a format that releases before 0.6.0 cannot read.
     ///
     /// - Throws: ``KeyringError/file(_:)`` if the file cannot be written or no seal would remain. Nothing is changed in
     ///   that case.
-    package func changeSeals(at path: String, _ changed: ([Seal]) -> [Seal]) throws(KeyringError) {
-        try change(at: path) { file, root throws(KeyringError) in
-            let seals = changed(file.seals)
+    package func changeSeals(at path: String, _ transform: ([Seal]) -> [Seal]) throws(KeyringError) {
+        try updateFile(at: path) { file, root throws(KeyringError) in
+            let seals = transform(file.seals)
             guard !seals.isEmpty else { throw .file("'\(path)' keeps its last seal; add another one") }
             file.seal(root, under: seals)
         }
@@ -22,13 +22,13 @@ extension Keyring {
     /// Writes the keyring file of a node restored from a snapshot. Keeps the shared seals and, of the old per-node
     /// seals, only the one that opened the keyring.
     ///
-    /// - Parameter isFirst: Whether `key` is in the new node's `seal-key-file`.
-    package func write(to path: String, restoredWith key: SealKey, isFirst: Bool) throws(KeyringError) {
+    /// - Parameter isInitialSeal: Whether `key` is in the new node's `seal-key-file`.
+    package func write(to path: String, restoredWith key: SealKey, isInitialSeal: Bool) throws(KeyringError) {
         guard file.sealKind == SealSlots.kind else { return try write(to: path) }
-        let used =
-            isFirst
-            ? Seal(.first, recipient: key.recipient)
+        let openingSeal =
+            isInitialSeal
+            ? Seal(.initial, recipient: key.recipient)
             : seals.first { $0.recipient == key.recipient && !$0.label.isShared }
-        try changeSeals(at: path) { seals in (used.map { [$0] } ?? []) + seals.filter(\.label.isShared) }
+        try changeSeals(at: path) { seals in (openingSeal.map { [$0] } ?? []) + seals.filter(\.label.isShared) }
     }
 }

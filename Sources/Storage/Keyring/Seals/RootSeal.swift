@@ -18,14 +18,14 @@ extension Keyring {
     package func rootSeal(under seals: [Seal]) -> RootSeal {
         let keys = keys
         var file = keys.file
-        file.seal(keys.root, under: seals)
+        file.seal(keys.rootKey, under: seals)
         return RootSeal(kind: file.sealKind, wrappedKey: file.sealedRootKey)
     }
 
     /// Returns false if `seal` holds a different root key. The single-seal format cannot be checked without its key, so
     /// it always passes.
     package func matchesRootKey(_ seal: RootSeal) -> Bool {
-        seal.kind != SealSlots.kind || (try? SealedKeyring(encoded(under: seal), from: "").open(root: root)) != nil
+        seal.kind != SealSlots.kind || (try? SealedKeyring(encoded(under: seal), from: "").open(root: rootKey)) != nil
     }
 
     /// Returns the keyring file for another node of the cluster. All nodes have the same keys; only the seal differs.

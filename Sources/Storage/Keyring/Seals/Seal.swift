@@ -15,7 +15,7 @@ package struct Seal: Hashable, Codable, Sendable {
 /// The part of a seal that is readable while the keyring is sealed. Contains no secrets.
 package struct SealLabel: Hashable, Codable, Sendable {
     /// The initial seal of every node.
-    package static let first = SealLabel(name: "file", source: .file(path: nil))
+    package static let initial = SealLabel(name: "file", source: .file(path: nil))
 
     /// Where the ``SealKey`` comes from.
     package enum Source: Hashable, Codable, Sendable {

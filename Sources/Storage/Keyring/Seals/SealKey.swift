@@ -35,7 +35,7 @@ package struct SealKey: Sendable {
 
     package init(key: SecretBytes) {
         secret = key
-        self.key = WrappingKey(reference: "seal/file", key: key, cluster: "")
+        self.key = WrappingKey(reference: "seal/file", key: key, clusterID: "")
     }
 
     /// Creates a key file with mode 0600 unless it already exists, so that concurrent callers end up with the same key.
@@ -54,7 +54,7 @@ package struct SealKey: Sendable {
 
     /// Encrypts symmetrically under this key, authenticating `context`.
     package func wrap(_ rootKey: SecretBytes, context: [UInt8]) -> [UInt8] {
-        MessageWrap.seal(rootKey.bytes, under: key, cluster: "", purpose: .rootKey) { $0.append(context.span.bytes) }
+        MessageWrap.seal(rootKey.bytes, under: key, clusterID: "", purpose: .rootKey) { $0.append(context.span.bytes) }
     }
 
     /// - Throws: ``KeyringError/wrongSeal`` unless `wrapped` was made by ``wrap(_:context:)`` with this key and
@@ -62,7 +62,7 @@ package struct SealKey: Sendable {
     package func unwrap(_ wrapped: [UInt8], context: [UInt8]) throws(KeyringError) -> SecretBytes {
         do throws(KeyringError) {
             return try MessageWrap.open(
-                wrapped.span.bytes, cluster: "", purpose: .rootKey, find: { $0 == key.reference ? key : nil }
+                wrapped.span.bytes, clusterID: "", purpose: .rootKey, findKey: { $0 == key.reference ? key : nil }
             ) {
                 $0.append(context.span.bytes)
             }

@@ -15,16 +15,17 @@ package struct SealRecipient: Hashable, Codable, Sendable {
     /// Returns an empty, undecryptable result if the recipient is not valid.
     package func encrypt(_ secret: SecretBytes, context: [UInt8]) -> [UInt8] {
         let ephemeral = SealKey.random()
-        let sender = ephemeral.recipient.bytes
-        guard let shared = X25519.sharedSecret(ephemeral.privateKey, bytes) else { return [] }
-        return sender + messageKey(shared, from: sender).wrap(secret, context: context)
+        let senderPublicKey = ephemeral.recipient.bytes
+        guard let sharedSecret = X25519.sharedSecret(ephemeral.privateKey, bytes) else { return [] }
+        return senderPublicKey + messageKey(sharedSecret, from: senderPublicKey).wrap(secret, context: context)
     }
 
-    fileprivate func messageKey(_ shared: SecretBytes, from sender: [UInt8]) -> SealKey {
+    fileprivate func messageKey(_ sharedSecret: SecretBytes, from sender: [UInt8]) -> SealKey {
         let salt = sender + bytes
         let info = Array("conclave/v1/seal-recipient".utf8)
         return SealKey(
-            key: HKDF.derive(from: shared, salt: salt.span.bytes, info: info.span.bytes, count: SealKey.keyByteCount))
+            key: HKDF.derive(
+                from: sharedSecret, salt: salt.span.bytes, info: info.span.bytes, count: SealKey.keyByteCount))
     }
 }
 
@@ -34,9 +35,9 @@ extension SealKey {
     /// - Throws: ``KeyringError/wrongSeal`` unless `message` was encrypted to this key's ``recipient`` with this
     ///   context.
     package func decrypt(_ message: [UInt8], context: [UInt8]) throws(KeyringError) -> SecretBytes {
-        let sender = Array(message.prefix(X25519.keyByteCount))
-        guard let shared = X25519.sharedSecret(privateKey, sender) else { throw .wrongSeal }
-        return try recipient.messageKey(shared, from: sender).unwrap(
-            Array(message.dropFirst(sender.count)), context: context)
+        let senderPublicKey = Array(message.prefix(X25519.keyByteCount))
+        guard let sharedSecret = X25519.sharedSecret(privateKey, senderPublicKey) else { throw .wrongSeal }
+        return try recipient.messageKey(sharedSecret, from: senderPublicKey).unwrap(
+            Array(message.dropFirst(senderPublicKey.count)), context: context)
     }
 }

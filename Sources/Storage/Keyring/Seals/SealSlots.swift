@@ -12,15 +12,17 @@ struct SealSlots {
     static let kind = "several"
 
     let slots: [(label: SealLabel, root: [UInt8])]
-    private var recipients: [UInt8] = []
+    private var encryptedRecipients: [UInt8] = []
 
     init(_ seals: [Seal], root: SecretBytes, context: [UInt8]) {
         slots = seals.map { ($0.label, $0.recipient.encrypt(root, context: context)) }
         var list: [UInt8] = []
         for seal in seals { list.write(field: seal.recipient.bytes) }
-        let bound = encodedSlots
-        recipients = MessageWrap.seal(list.span.bytes, under: Self.key(root), cluster: "", purpose: .sealList) {
-            $0.append(bound.span.bytes)
+        let authenticatedSlots = encodedSlots
+        encryptedRecipients = MessageWrap.seal(
+            list.span.bytes, under: Self.wrappingKey(root), clusterID: "", purpose: .sealList
+        ) {
+            $0.append(authenticatedSlots.span.bytes)
         }
     }
 
@@ -28,13 +30,13 @@ struct SealSlots {
         slots = try reader.list(max: 100_000) { reader throws(DecodingFailure) in
             (label: try reader.sealLabel(), root: try reader.field())
         }
-        recipients = try reader.rest()
+        encryptedRecipients = try reader.rest()
     }
 
-    func encode() -> [UInt8] { encodedSlots + recipients }
+    func encode() -> [UInt8] { encodedSlots + encryptedRecipients }
 
     /// - Throws: ``KeyringError/wrongSeal``.
-    func root(with key: SealKey, context: [UInt8]) throws(KeyringError) -> SecretBytes {
+    func decryptRootKey(with key: SealKey, context: [UInt8]) throws(KeyringError) -> SecretBytes {
         for slot in slots {
             if let root = try? key.decrypt(slot.root, context: context) { return root }
         }
@@ -43,12 +45,13 @@ struct SealSlots {
 
     /// - Throws: ``KeyringError/notAuthentic`` if anything was altered or the root key is wrong.
     func seals(root: SecretBytes) throws(KeyringError) -> [Seal] {
-        let key = Self.key(root)
-        let bound = encodedSlots
+        let key = Self.wrappingKey(root)
+        let authenticatedSlots = encodedSlots
         let list = try MessageWrap.open(
-            recipients.span.bytes, cluster: "", purpose: .sealList, find: { $0 == key.reference ? key : nil }
+            encryptedRecipients.span.bytes, clusterID: "", purpose: .sealList,
+            findKey: { $0 == key.reference ? key : nil }
         ) {
-            $0.append(bound.span.bytes)
+            $0.append(authenticatedSlots.span.bytes)
         }
         let seals = try? ByteReader.decode(list.bytes) { reader throws(DecodingFailure) in
             var seals: [Seal] = []
@@ -68,17 +71,17 @@ struct SealSlots {
         return bytes
     }
 
-    private static func key(_ root: SecretBytes) -> WrappingKey {
-        WrappingKey(reference: "root", key: root, cluster: "")
+    private static func wrappingKey(_ root: SecretBytes) -> WrappingKey {
+        WrappingKey(reference: "root", key: root, clusterID: "")
     }
 }
 
 extension KeyringFile {
     /// Encrypts the root key under a node's initial seal, in the format that every release can read.
-    mutating func seal(_ root: SecretBytes, underFirst key: SealKey) {
-        sealKind = SealLabel.first.kind
+    mutating func seal(_ root: SecretBytes, underInitial key: SealKey) {
+        sealKind = SealLabel.initial.kind
         sealedRootKey = key.wrap(root, context: sealContext)
-        seals = [Seal(.first, recipient: key.recipient)]
+        seals = [Seal(.initial, recipient: key.recipient)]
     }
 
     /// Encrypts the root key under exactly these seals, in a format that releases before 0.6.0 cannot read.

@@ -13,8 +13,8 @@ package struct SealedKeyring: Sendable {
 
     /// Parses the bytes of a keyring file. `path` is used in error messages.
     package init(_ bytes: [UInt8], from path: String) throws(KeyringError) {
-        let unknown = KeyringError.file("'\(path)' is not a keyring of this version of conclave")
-        guard let file = KeyringFile(decoding: bytes) else { throw unknown }
+        let unknownFormatError = KeyringError.file("'\(path)' is not a keyring of this version of conclave")
+        guard let file = KeyringFile(decoding: bytes) else { throw unknownFormatError }
         var slots: SealSlots?
         if file.sealKind == SealSlots.kind {
             let encoded = file.sealedRootKey
@@ -22,23 +22,23 @@ package struct SealedKeyring: Sendable {
                 try SealSlots(&reader)
             }
         }
-        guard slots != nil || file.sealKind == SealLabel.first.kind else { throw unknown }
+        guard slots != nil || file.sealKind == SealLabel.initial.kind else { throw unknownFormatError }
         self.file = file
         self.slots = slots
     }
 
     package var clusterID: String { file.clusterID }
-    package var labels: [SealLabel] { slots?.slots.map(\.label) ?? [.first] }
+    package var labels: [SealLabel] { slots?.slots.map(\.label) ?? [.initial] }
 
     package func hasRootKey(of keyring: Keyring) -> Bool { file.rootKeyID == keyring.file.rootKeyID }
 
     /// - Throws: ``KeyringError/wrongSeal`` unless the key belongs to one of the file's seals;
     ///   ``KeyringError/notAuthentic`` for an altered file.
     package func open(with key: SealKey) throws(KeyringError) -> Keyring {
-        if let slots { return try open(root: try slots.root(with: key, context: file.sealContext)) }
+        if let slots { return try open(root: try slots.decryptRootKey(with: key, context: file.sealContext)) }
         var file = file
-        file.seals = [Seal(.first, recipient: key.recipient)]
-        return try Keyring(file, root: try key.unwrap(file.sealedRootKey, context: file.sealContext))
+        file.seals = [Seal(.initial, recipient: key.recipient)]
+        return try Keyring(file, rootKey: try key.unwrap(file.sealedRootKey, context: file.sealContext))
     }
 
     /// Opens a file in the multi-seal format with ``Keyring/rootKeyForOperator``.
@@ -46,6 +46,6 @@ package struct SealedKeyring: Sendable {
         guard let slots else { throw .wrongSeal }
         var file = file
         file.seals = try slots.seals(root: root)
-        return try Keyring(file, root: root)
+        return try Keyring(file, rootKey: root)
     }
 }

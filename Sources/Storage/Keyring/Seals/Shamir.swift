@@ -14,9 +14,9 @@ enum Shamir {
     /// be distinct.
     static func combine(_ points: [(x: UInt8, y: SecretBytes)]) -> SecretBytes {
         let xValues = points.map(\.x)
-        let weights = xValues.map { own in
-            xValues.filter { $0 != own }.reduce(UInt8(1)) { weight, other in
-                multiply(weight, multiply(other, inverse(other ^ own)))
+        let weights = xValues.map { x in
+            xValues.filter { $0 != x }.reduce(UInt8(1)) { weight, other in
+                multiply(weight, multiply(other, inverse(other ^ x)))
             }
         }
         return sum(points.map(\.y), weights: weights)

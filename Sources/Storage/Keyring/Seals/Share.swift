@@ -43,11 +43,11 @@ package struct Share: Sendable {
     }
 
     package var text: SecretBytes {
-        let checked = SecretBytes(count: point.count + 2) { bytes in
+        let pointWithChecksum = SecretBytes(count: point.count + 2) { bytes in
             point.withUnsafeBytes { bytes.copyMemory(from: $0) }
             bytes[point.count...].copyBytes(from: hash.prefix(2))
         }
-        let digits = checked.withUnsafeBytes { Self.regroup($0, from: 8, to: 5) }
+        let digits = pointWithChecksum.withUnsafeBytes { Self.regroup($0, from: 8, to: 5) }
         let start = Self.prefix.count + 1
         return SecretBytes(count: Self.prefix.count + digits.count / 4 * 5) { text in
             text.initializeMemory(as: UInt8.self, repeating: UInt8(ascii: "-"))
@@ -68,12 +68,12 @@ package struct Share: Sendable {
     }
 
     /// Repacks the bits into groups of a different width.
-    private static func regroup(_ groups: UnsafeRawBufferPointer, from old: Int, to new: Int) -> SecretBytes {
-        SecretBytes(count: groups.count * old / new) { result in
-            for bitIndex in 0..<groups.count * old {
-                let shift: Int = old - 1 - bitIndex % old
-                let bit: UInt8 = (groups[bitIndex / old] >> shift) & 1
-                result[bitIndex / new] = (result[bitIndex / new] << 1) | bit
+    private static func regroup(_ groups: UnsafeRawBufferPointer, from oldWidth: Int, to newWidth: Int) -> SecretBytes {
+        SecretBytes(count: groups.count * oldWidth / newWidth) { result in
+            for bitIndex in 0..<groups.count * oldWidth {
+                let shift: Int = oldWidth - 1 - bitIndex % oldWidth
+                let bit: UInt8 = (groups[bitIndex / oldWidth] >> shift) & 1
+                result[bitIndex / newWidth] = (result[bitIndex / newWidth] << 1) | bit
             }
         }
     }

@@ -40,11 +40,15 @@ package struct ShareCollector: Sendable {
         let hash = share.hash
         guard let label = labels.first(where: { $0.shareSet?.hashes.contains(hash) == true }), let set = label.shareSet
         else { throw .wrongShareSet }
-        var entered = shares[set] ?? []
-        guard !entered.contains(where: { $0.number == share.number }) else { throw .repeated(number: share.number) }
-        entered.append(share)
-        shares[set] = entered
-        progress = Progress(seal: label.name, entered: entered.map(\.number), threshold: set.threshold)
-        if entered.count >= set.threshold { key = SealKey(key: Shamir.combine(entered.map { ($0.number, $0.value) })) }
+        var enteredShares = shares[set] ?? []
+        guard !enteredShares.contains(where: { $0.number == share.number }) else {
+            throw .repeated(number: share.number)
+        }
+        enteredShares.append(share)
+        shares[set] = enteredShares
+        progress = Progress(seal: label.name, entered: enteredShares.map(\.number), threshold: set.threshold)
+        if enteredShares.count >= set.threshold {
+            key = SealKey(key: Shamir.combine(enteredShares.map { ($0.number, $0.value) }))
+        }
     }
 }

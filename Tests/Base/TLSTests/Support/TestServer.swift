@@ -103,7 +103,7 @@ final class EventQueue<Element: Sendable>: Sendable {
         }
     }
 
-    /// The next element that `isWanted` accepts; those before it are dropped.
+    /// The next element that `matchesFilter` accepts; those before it are dropped.
     func first(where isWanted: (Element) -> Bool) async -> Element? {
         while let element = await next() {
             if isWanted(element) { return element }

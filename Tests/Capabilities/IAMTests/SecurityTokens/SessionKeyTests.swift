@@ -40,9 +40,13 @@ struct SessionKeyTests {
             }
         }
         try await expect(nil)
-        try await service.changeIdentities { try $0.setAccessKey(user.accessKeyID, of: .name("alice"), active: false) }
+        try await service.changeIdentities {
+            try $0.updateAccessKey(user.accessKeyID, of: .name("alice"), active: false)
+        }
         try await expect(Self.invalidToken)
-        try await service.changeIdentities { try $0.setAccessKey(user.accessKeyID, of: .name("alice"), active: true) }
+        try await service.changeIdentities {
+            try $0.updateAccessKey(user.accessKeyID, of: .name("alice"), active: true)
+        }
         try await expect(nil)
         try await service.changeIdentities { try $0.deleteAccessKey(user.accessKeyID, of: .name("alice")) }
         try await expect(Self.invalidToken)

@@ -35,7 +35,7 @@ struct WebIdentityRoleTests {
             ).arn
             #expect(arn == Self.provider)
         }
-        try await AccountManager(service.services).setProviderKeys(TokenMaker.keys, of: Self.provider)
+        try await AccountManager(service.services).setProviderKeys(TokenMaker.defaultKeySet, of: Self.provider)
         role = try await service.role(
             "app",
             trust: Self.federated(
@@ -226,7 +226,7 @@ struct WebIdentityRoleTests {
             ).status == 200)
         await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys("{}", of: Self.provider) }
         await #expect(throws: OperatorError.self) {
-            try await accounts.setProviderKeys(TokenMaker.keys, of: Self.provider + "D")
+            try await accounts.setProviderKeys(TokenMaker.defaultKeySet, of: Self.provider + "D")
         }
         await #expect(throws: OperatorError.self) {
             try await accounts.providerKeys(of: "https://oidc.example.com/id/ABC")

@@ -17,7 +17,7 @@ struct ReplicationOperationsTests {
     private func service() async throws -> TestService {
         let service = try TestService()
         try await service.propose(
-            .pair(Region(name: other, clusterID: "c", authorityPEM: "CA", endpoints: []), token: nil))
+            .pair(Region(name: other, clusterID: "c", caPEM: "CA", endpoints: []), token: nil))
         return service
     }
 
@@ -90,7 +90,7 @@ struct ReplicationOperationsTests {
         ] {
             try await service.ok("ReplicateSecretToRegions", request)
             let pending = try service.store.pendingDeliveries(to: other, after: 0)
-            try await service.propose(.settle(region: other, pending.map { Settlement($0, result) }))
+            try await service.propose(.settleDeliveries(region: other, pending.map { Settlement($0, result) }))
             let reported = try await status(service.ok("DescribeSecret", ["SecretId": "s"]))
             #expect(reported == [row("Failed", "Replication failed: \(reason)", key: "alias/own")])
         }
@@ -166,7 +166,8 @@ struct ReplicationOperationsTests {
         let service = try await service()
         let secret = SecretReference(name: try #require(SecretName("s")), suffix: try #require(ARNSuffix("AbC123")))
         let content = SecretCopy<ReplicaValue>.Content(
-            request: 1, claim: .none, kmsKeyID: nil, description: "theirs", type: nil, tags: nil, policy: nil,
+            requestIndex: 1, conflictPolicy: .none, kmsKeyID: nil, description: "theirs", type: nil, tags: nil,
+            policy: nil,
             versions: [])
         let copy = SecretCopy<ReplicaValue>(
             account: try #require(AccountID(TestService.account)), secret: secret, change: .stored(content))

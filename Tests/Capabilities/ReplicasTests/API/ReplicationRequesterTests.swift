@@ -29,7 +29,7 @@ struct ReplicationRequesterTests {
         var session = Session(.role(id: "i", name: "n"), name: "s", issuedAt: 1, expiresAt: 2)
         session.policy = "{}"
         session.tags = [SessionTag(key: "k", value: "v")]
-        session.key = Session.LongTermKey(id: "L", account: "2")
+        session.longTermKey = Session.LongTermKey(id: "L", account: "2")
         let stored = requester(.session(session))
         let bytes = stored.encode()
         #expect(ReplicationRequester.decode(bytes, in: Self.scope)?.principal == stored.principal)

@@ -20,7 +20,8 @@ struct AccountsOutboxTests {
             return ChangeIdentities.Row(key: [3] + "g\(number)".utf8, content: content)
         }
         try await region.propose(
-            .changeIdentities(ChangeIdentities(basis: AccessBasis(account: account, revision: revision), rows: rows)))
+            .changeIdentities(
+                ChangeIdentities(basis: AuthorizationRevision(account: account, revision: revision), rows: rows)))
     }
 
     /// Runs a new delivery session until both regions match.
@@ -31,12 +32,12 @@ struct AccountsOutboxTests {
         var outbox = AccountsOutbox(to: other.name, of: home.home)
         var pages = 0
         var rows = 0
-        while let request = try await outbox.next(canStartRound: false) {
-            if case .list = request { pages += 1 }
-            if case .store(_, let part) = request { rows += part.rows.count }
+        while let request = try await outbox.nextRequest(canStartRound: false) {
+            if case .listRowDigests = request { pages += 1 }
+            if case .storePart(_, let part) = request { rows += part.rows.count }
             try outbox.handleResponse(
                 try await other.home.receive(
-                    Delivery(session: session, subject: .accounts, batch: request.encode()), from: home.name))
+                    Delivery(session: session, kind: .accounts, batch: request.encode()), from: home.name))
         }
         let account = try #require(TestRegion.account)
         #expect(try [RowDigest](of: account, in: home.store).digest == [RowDigest](of: account, in: other.store).digest)
@@ -66,7 +67,7 @@ struct AccountsOutboxTests {
         let part = PlaintextAccountPart(
             isFirst: true, isLast: false, rows: [.init(key: [2], content: [7], secrets: [secret])],
             rootKeys: [.init(id: "A", isActive: true, secret: secret)])
-        let bytes = AccountsRequest.store(try #require(TestRegion.account), part).encode().withUnsafeBytes {
+        let bytes = AccountsRequest.storePart(try #require(TestRegion.account), part).encode().withUnsafeBytes {
             [UInt8]($0)
         }
         let rest: [UInt8] = [1, 0, 1, 1, 2, 1, 1, 7, 1, 1, 115, 1, 1, 65, 1, 1, 115]

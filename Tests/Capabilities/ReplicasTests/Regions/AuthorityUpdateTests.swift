@@ -24,9 +24,9 @@ struct AuthorityUpdateTests {
             let template = CertificateTemplate(
                 commonName: "node", names: [.dns("node")], purposes: [.clientAuthentication], validitySeconds: 600)
             let region = Region(
-                name: "r", clusterID: "c", authorityPEM: known.map(\.certificatePEM).joined(), endpoints: [])
+                name: "r", clusterID: "c", caPEM: known.map(\.certificatePEM).joined(), endpoints: [])
             let presented = try Certificate(pem: try issuer.issue(template, now: 1_000).certificatePEM)
-            return region.accepts(announced.map(\.certificatePEM).joined(), from: presented)
+            return region.acceptsCABundle(announced.map(\.certificatePEM).joined(), from: presented)
         }
         #expect(try accepts([old, new], from: old, knowing: [old]))
         #expect(try accepts([new], from: new, knowing: [old, new]))
@@ -41,18 +41,18 @@ struct AuthorityUpdateTests {
 
     @Test("the update is encoded after the level, from level 8 on")
     func bytes() throws {
-        let update = AuthorityUpdate(ownPEM: "A", trusted: Digest(ofBundle: "B"))
-        let members = RegionMembers()
+        let update = CAUpdate(senderCAPEM: "A", trustedBundleDigest: Digest(ofBundle: "B"))
+        let members = RegionMembership()
         let start = Array(GreetingRequest(members: members, level: .v0_5).body.readableBytesView)
-        let request = GreetingRequest(members: members, level: .v0_9, authorities: update)
-        let end: [UInt8] = [0, 8, 1, 1, 1, 0x41] + update.trusted.bytes
+        let request = GreetingRequest(members: members, level: .v0_9, caUpdate: update)
+        let end: [UInt8] = [0, 8, 1, 1, 1, 0x41] + update.trustedBundleDigest.bytes
         #expect(Array(request.body.readableBytesView) == start + end)
         #expect(try GreetingRequest(decoding: request.body) == request)
         #expect(
-            GreetingRequest(members: members, level: .v0_8, authorities: update).body.readableBytes == start.count + 2)
-        let paused = AuthorityUpdate(ownPEM: nil, trusted: update.trusted)
+            GreetingRequest(members: members, level: .v0_8, caUpdate: update).body.readableBytes == start.count + 2)
+        let paused = CAUpdate(senderCAPEM: nil, trustedBundleDigest: update.trustedBundleDigest)
         let greeting = GreetingResponse(
-            dialsCaller: true, endpoints: [], members: members, level: .v0_9, authorities: paused)
+            dialsCaller: true, endpoints: [], members: members, level: .v0_9, caUpdate: paused)
         #expect(try GreetingResponse(decoding: greeting.body) == greeting)
     }
 }

@@ -70,8 +70,8 @@ struct PairingTests {
     @Test("an unknown or expired token is refused")
     func badTokens() async throws {
         try await withRegions { here, there in
-            let authority = try Certificate(pem: try #require(try there.home.regionInfo()).authorityPEM)
-            let tokens = [RegionToken.make(authority: authority), try await there.token(seconds: -1)]
+            let authority = try Certificate(pem: try #require(try there.home.regionInfo()).caPEM)
+            let tokens = [RegionToken.make(ca: authority), try await there.token(seconds: -1)]
             for token in tokens {
                 #expect(
                     try await refusal { try await here.add(there, token) }?.contains(
@@ -99,7 +99,7 @@ struct PairingTests {
             let token = try await there.token()
             func add(_ name: String) async throws {
                 try await here.admin.add(
-                    name, endpoints: [there.address], ownEndpoints: nil, token: (token.key, token.authority))
+                    name, endpoints: [there.address], ownEndpoints: nil, token: (token.key, token.caDigest))
             }
             #expect(try await refusal { try await add("us-east-1") }?.contains("own region") == true)
             #expect(
@@ -115,7 +115,7 @@ struct PairingTests {
             #expect(
                 try await refusal {
                     try await here.admin.add(
-                        "eu-west-1", endpoints: many, ownEndpoints: nil, token: (token.key, token.authority))
+                        "eu-west-1", endpoints: many, ownEndpoints: nil, token: (token.key, token.caDigest))
                 }?.contains("64 addresses") == true)
             let twin = try await TestRegion("eu-west-1")
             try await here.add(there, token)
@@ -132,7 +132,7 @@ struct PairingTests {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
             let credential = try await here.home.credential()
-            let authority = try #require(try there.home.regionInfo()).authorityPEM
+            let authority = try #require(try there.home.regionInfo()).caPEM
             func greet(as name: String) async throws {
                 let link = try await RegionLink.open(
                     to: there.address, frameBytesMax: 1_024, on: MultiThreadedEventLoopGroup.singleton
@@ -142,7 +142,7 @@ struct PairingTests {
                         true
                     }.makeSessionToAnyPeer()
                 }
-                _ = try await link.greet(with: GreetingRequest(members: RegionMembers(), level: .newest))
+                _ = try await link.greet(with: GreetingRequest(members: RegionMembership(), level: .newest))
             }
             try await greet(as: RegionProtocol.link)
             await #expect(throws: RegionLinkFailure.notPaired) { try await greet(as: WireFormat.applicationProtocol) }
@@ -163,7 +163,7 @@ struct PairingTests {
                 card.name = name
                 card.clusterID = clusterID
                 let pairing = PairingClient(
-                    region: "eu-west-1", token: token.key, authority: token.authority, caller: card,
+                    region: "eu-west-1", tokenKey: token.key, caDigest: token.caDigest, localRegion: card,
                     group: MultiThreadedEventLoopGroup.singleton)
                 #expect(
                     try await refusal { _ = try await pairing.pair([there.address]) }?.contains(
@@ -180,7 +180,7 @@ struct PairingTests {
             try await here.add(there, try await there.token())
             let region = try #require(try here.store.region("eu-west-1")).region
             let link = try await RegionDialer(
-                home: here.home, region: region, group: MultiThreadedEventLoopGroup.singleton
+                localCluster: here.home, region: region, group: MultiThreadedEventLoopGroup.singleton
             ).connect().link
             for kind in [RegionFrameKind.openSession, .fetch] {
                 await #expect(throws: RegionRefusal.malformed) {
@@ -196,10 +196,11 @@ struct PairingTests {
             let given = [try #require(NodeAddress(host: "localhost", port: here.address.port))]
             let token = try await there.token()
             try await here.admin.add(
-                there.name, endpoints: [there.address], ownEndpoints: given, token: (token.key, token.authority))
+                there.name, endpoints: [there.address], ownEndpoints: given, token: (token.key, token.caDigest))
             let region = try #require(try there.store.region(here.name)).region
             #expect(region.endpoints == given)
-            let caller = RegionDialer(home: there.home, region: region, group: MultiThreadedEventLoopGroup.singleton)
+            let caller = RegionDialer(
+                localCluster: there.home, region: region, group: MultiThreadedEventLoopGroup.singleton)
             #expect(try await caller.connect().greeting.endpoints == given)
         }
     }
@@ -210,8 +211,10 @@ struct PairingTests {
             try await here.add(there, try await there.token())
             let region = try #require(try here.store.region(there.name)).region
             func call(as home: LocalClusterContext) async throws {
-                _ = try await RegionDialer(home: home, region: region, group: MultiThreadedEventLoopGroup.singleton)
-                    .connect()
+                _ = try await RegionDialer(
+                    localCluster: home, region: region, group: MultiThreadedEventLoopGroup.singleton
+                )
+                .connect()
             }
             let key = try PrivateKey.generateP256()
             let hash = SHA256.hash("token".utf8.span.bytes)
@@ -231,12 +234,13 @@ struct PairingTests {
             try await call(as: here.home)
             #expect(
                 try there.store.region(here.name)?.members
-                    == here.home.members(for: try #require(try here.store.region(there.name))))
+                    == here.home.membership(for: try #require(try here.store.region(there.name))))
             await #expect(throws: RegionLinkFailure.self) { try await call(as: second) }
             try await call(as: here.home)
 
             // A removed node is not dialled either: this region now considers the other region's only node removed.
-            let others = RegionMembers(active: [NodeID(2)], removedAt: TestRegion.now.adding(milliseconds: 60_000))
+            let others = RegionMembership(
+                activeNodeIDs: [NodeID(2)], lastRemovalAt: TestRegion.now.adding(milliseconds: 60_000))
             try await here.propose(.region(.setMembers(others, region: there.name)))
             await #expect(throws: RegionLinkFailure.wrongCluster) { try await call(as: here.home) }
             // Pairing again restores access.
@@ -251,13 +255,13 @@ struct PairingTests {
             let token = try await there.token()
             try await here.add(there, token)
             let caller = RegionDialer(
-                home: here.home, region: try #require(try here.store.region("eu-west-1")).region,
+                localCluster: here.home, region: try #require(try here.store.region("eu-west-1")).region,
                 group: MultiThreadedEventLoopGroup.singleton)
             let link = try await caller.connect().link
             try await there.admin.remove("us-east-1")
             // The existing link closes on the next request, and new links are refused.
             await #expect(throws: RegionLinkFailure.self) {
-                try await link.greet(with: GreetingRequest(members: RegionMembers(), level: .newest))
+                try await link.greet(with: GreetingRequest(members: RegionMembership(), level: .newest))
             }
             await #expect(throws: RegionLinkFailure.notPaired) { try await caller.connect() }
             #expect(try await refusal { try await here.add(there, token) }?.contains("used up") == true)

@@ -45,7 +45,8 @@ struct WireTests {
 
     @Test("greetings, sessions and deliveries round-trip")
     func messages() throws {
-        let members = RegionMembers(active: [1, 3].map(NodeID.init), removedAt: Timestamp(millisecondsSince1970: 5))
+        let members = RegionMembership(
+            activeNodeIDs: [1, 3].map(NodeID.init), lastRemovalAt: Timestamp(millisecondsSince1970: 5))
         let old = GreetingRequest(members: members, level: .v0_5)
         let new = GreetingRequest(members: members, level: .v0_6)
         #expect(try GreetingRequest(decoding: old.body) == old && GreetingRequest(decoding: new.body) == new)
@@ -71,11 +72,11 @@ struct WireTests {
     func proofs() {
         let token = SHA256.hash("a".utf8.span.bytes)
         let other = SHA256.hash("b".utf8.span.bytes)
-        let proof = PairingProof(token: token).proof(of: [1], to: other)
-        #expect(proof == PairingProof(token: token).proof(of: [1], to: other))
-        #expect(proof != PairingProof(token: other).proof(of: [1], to: other))
-        #expect(proof != PairingProof(token: token).proof(of: [1], to: token))
-        #expect(proof != PairingProof(token: token).proof(of: [2], to: other))
-        #expect(proof != PairingProof(token: token).proof(of: [1], forRequestProof: other))
+        let proof = PairingProof(tokenKey: token).requestProof(of: [1], to: other)
+        #expect(proof == PairingProof(tokenKey: token).requestProof(of: [1], to: other))
+        #expect(proof != PairingProof(tokenKey: other).requestProof(of: [1], to: other))
+        #expect(proof != PairingProof(tokenKey: token).requestProof(of: [1], to: token))
+        #expect(proof != PairingProof(tokenKey: token).requestProof(of: [2], to: other))
+        #expect(proof != PairingProof(tokenKey: token).responseProof(of: [1], forRequestProof: other))
     }
 }

@@ -29,7 +29,7 @@ struct AccountReplicaTests {
                 try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).first
             ).delivery
             return .copy(
-                primary, position: delivery.position,
+                primary, position: delivery.logIndex,
                 delivery.copy.mapValues { ReplicaValue(value: $1, fingerprint: .of("f")) })
         }
         try place.create("p", "one")
@@ -60,7 +60,7 @@ struct AccountReplicaTests {
         let seven: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 7]
         let links: [(AccountLink, [[UInt8]])] = [
             (
-                .primary(.init(replica: secret.arn, role: "r", position: 7, result: .keyDenied)),
+                .primary(.init(replica: secret.arn, role: "r", minimumLogIndex: 7, result: .keyDenied)),
                 [[1], arn, [1, 1, 1, 114], seven, [12]]
             ),
             (.replica(of: secret.arn, wasAssociated: true), [[1], arn, [0, 1]]),
@@ -75,7 +75,7 @@ struct AccountReplicaTests {
             (.associate(secret, replica: secret.arn, role: nil), [[3], name, arn, [0]]),
             (.disassociate(secret, replica: secret.arn), [[4], name, arn]),
             (.copy(secret, position: 7, copy), [[5], name, seven, written { $0.write(replica: copy) }]),
-            (.fail(secret, position: 7, .keyDisabled), [[6], name, seven, [9]]),
+            (.recordFailure(secret, position: 7, .keyDisabled), [[6], name, seven, [9]]),
         ]
         for (command, parts) in commands {
             let mutation = Mutation.fixed(.accountReplica(command))

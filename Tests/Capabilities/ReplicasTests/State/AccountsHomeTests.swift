@@ -31,7 +31,7 @@ struct AccountsHomeTests {
     {
         let part = AccountPart(
             isFirst: isFirst, isLast: isLast, rows: [.init(key: [2, user], content: [1])], rootKeys: keys)
-        return try here.apply(.accounts(.store(part, from: region, session: try session(region))))
+        return try here.apply(.accounts(.storePart(part, from: region, session: try session(region))))
     }
 
     private func rows() throws -> StateStore.IdentityRows {
@@ -39,7 +39,7 @@ struct AccountsHomeTests {
     }
 
     private func change(_ key: [UInt8]) throws -> Outcome {
-        let basis = AccessBasis(account: StoreFixture.account, revision: try rows().revision)
+        let basis = AuthorizationRevision(account: StoreFixture.account, revision: try rows().revision)
         return try here.fixture.apply(
             .changeIdentities(ChangeIdentities(basis: basis, rows: [.init(key: key, content: [1])])))
     }
@@ -60,7 +60,7 @@ struct AccountsHomeTests {
         for start in stride(from: 0, through: StateLimits.stagedRowsMax, by: size) {
             let rows = (start..<start + size).map { ChangeIdentities.Row(key: [2] + Array("\($0)".utf8), content: [1]) }
             let part = AccountPart(isFirst: start == 0, isLast: false, rows: rows, rootKeys: [])
-            let outcome = try here.apply(.accounts(.store(part, from: "home", session: session)))
+            let outcome = try here.apply(.accounts(.storePart(part, from: "home", session: session)))
             #expect(outcome == .deliveries([start < StateLimits.stagedRowsMax ? .done : .incomplete]))
         }
         try send(1, isFirst: false)
@@ -71,7 +71,7 @@ struct AccountsHomeTests {
     func readOnly() throws {
         try send(1)
         #expect(try change([2, 2]) == .failed(.region(.homeIs("home"))) && change([8, 1]) == .done)
-        try here.apply(.remove(region: "home"))
+        try here.apply(.removeRegion(region: "home"))
         #expect(try change([2, 2]) == .done && here.store.accountsHome() == nil)
     }
 
@@ -88,8 +88,8 @@ struct AccountsHomeTests {
     @Test("only the home region writes accounts, and only one of its followers can take over")
     func fencing() throws {
         func announce(_ region: String, _ promotion: UInt32, _ followers: [String]) throws -> String? {
-            let home = AccountsHome(region: region, promotion: promotion, followers: followers)
-            try here.apply(.accounts(.announce(home, session: try session(region))))
+            let home = AccountsHome(region: region, promotionEpoch: promotion, sharedWithRegions: followers)
+            try here.apply(.accounts(.announceHome(home, session: try session(region))))
             return try here.store.accountsHome()?.region
         }
         #expect(try announce("home", 0, ["here", "third"]) == "home" && announce("stranger", 9, ["here"]) == "home")

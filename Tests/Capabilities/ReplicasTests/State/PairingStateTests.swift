@@ -33,7 +33,7 @@ struct PairingStateTests {
         third.name = "ap-south-1"
         third.clusterID = "third"
         #expect(try place.apply(.pair(third, token: .of("t"))) == .failed(.region(.tokenUsed)))
-        #expect(try place.apply(.remove(region: other.region)) == .done)
+        #expect(try place.apply(.removeRegion(region: other.region)) == .done)
         #expect(
             try place.apply(.pair(other.regionInfo, token: .of("t"))) == .failed(.region(.tokenUsed)),
             "it was removed since")
@@ -49,7 +49,7 @@ struct PairingStateTests {
         moved.endpoints = [.of("elsewhere.example:1")]
         #expect(try place.apply(.pair(moved, token: nil)) == .done)
         #expect(try place.store.region(other.region)?.region == moved)
-        for change in [\Region.clusterID, \.authorityPEM, \.name] {
+        for change in [\Region.clusterID, \.caPEM, \.name] {
             var impostor = other.regionInfo
             impostor[keyPath: change] = "impostor"
             try token("for \(change)")
@@ -61,7 +61,7 @@ struct PairingStateTests {
         #expect(try place.apply(.setPaused(true, region: other.region)) == .done)
         #expect(try place.store.region(other.region)?.isPaused == true)
         for command in [
-            RegionCommand.setPaused(true, region: "none"), .remove(region: "none"), .beginSession(from: "none"),
+            RegionCommand.setPaused(true, region: "none"), .removeRegion(region: "none"), .beginSession(from: "none"),
         ] {
             #expect(try place.apply(command) == .failed(.region(.regionNotFound("none"))))
         }
@@ -71,10 +71,10 @@ struct PairingStateTests {
     func members() throws {
         try place.apply(.pair(other.regionInfo, token: nil))
         func report(_ active: [UInt64], removedAt: Int64) throws -> [UInt64]? {
-            let members = RegionMembers(
-                active: active.map(NodeID.init), removedAt: Timestamp(millisecondsSince1970: removedAt))
+            let members = RegionMembership(
+                activeNodeIDs: active.map(NodeID.init), lastRemovalAt: Timestamp(millisecondsSince1970: removedAt))
             #expect(try place.apply(.setMembers(members, region: other.region)) == .done)
-            return try place.store.region(other.region)?.members.active.map(\.raw)
+            return try place.store.region(other.region)?.members.activeNodeIDs.map(\.raw)
         }
         #expect(try report([1, 2], removedAt: 0) == [1, 2])
         #expect(try report([1, 2, 3], removedAt: 0) == [1, 2, 3])
@@ -82,8 +82,8 @@ struct PairingStateTests {
         #expect(try report([1, 2, 3], removedAt: 0) == [1, 3], "it is behind, or was removed")
         let members = try #require(try place.store.region(other.region)).members
         #expect(
-            members.admits(NodeID(1), issuedAt: 0) && !members.admits(NodeID(2), issuedAt: 4)
-                && members.admits(NodeID(4), issuedAt: 5))
+            members.isCurrentNode(NodeID(1), issuedAt: 0) && !members.isCurrentNode(NodeID(2), issuedAt: 4)
+                && members.isCurrentNode(NodeID(4), issuedAt: 5))
     }
 
     @Test("old tokens make room for new ones")

@@ -27,7 +27,7 @@ struct PromotionTests {
 
     private func promote(_ place: RegionFixture, from lost: RegionFixture) throws {
         try place.apply(
-            .beginPromotion(from: lost.region, number: try place.store.promotionPlan(from: lost.region).number))
+            .beginPromotion(from: lost.region, number: try place.store.promotionPlan(from: lost.region).epoch))
         #expect(try place.apply(.takeOver(.of("s"))).failure == nil)
         _ = try place.fixture.put("s", "of-\(place.region)", value: place.region)
     }
@@ -72,7 +72,7 @@ struct PromotionTests {
         try promote(c, from: a)
         try TestDelivery.all(from: c, to: b)
         try promote(b, from: c)
-        #expect(try b.store.region("c")?.promotion?.number == 2)
+        #expect(try b.store.region("c")?.lastPromotion?.epoch == 2)
         try expectAllFollow(b, seed: seed)
     }
 
@@ -95,8 +95,8 @@ struct PromotionTests {
 
     @Test("an unpaired region is listed in the plan, and follows only when forced")
     func unpaired() throws {
-        try b.apply(.remove(region: "c"))
-        #expect(try b.store.promotionPlan(from: "a").unpaired == ["c"])
+        try b.apply(.removeRegion(region: "c"))
+        #expect(try b.store.promotionPlan(from: "a").unpairedRegions == ["c"])
         try promote(b, from: a)
         try b.pair(with: c)
         for isForced in [false, true] {
@@ -122,6 +122,8 @@ struct PromotionTests {
         for id in ids { _ = try a.fixture.put("s", id, value: id) }
         try promote(b, from: a)
         try TestDelivery.all(from: b, to: a)
-        #expect(try a.store.rejoinPlan("b", keepingHistory: true).secrets.flatMap(\.undelivered).map(\.rawValue) == ids)
+        #expect(
+            try a.store.rejoinPlan("b", keepingHistory: true).secrets.flatMap(\.undeliveredVersions).map(\.rawValue)
+                == ids)
     }
 }

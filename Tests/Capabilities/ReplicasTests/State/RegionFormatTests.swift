@@ -15,12 +15,13 @@ import struct Raft.NodeID
 
 @Suite("Encodings of region commands and rows")
 struct RegionFormatTests {
-    private static let region = Region(name: "r", clusterID: "c", authorityPEM: "CA", endpoints: [.of("p:1")])
+    private static let region = Region(name: "r", clusterID: "c", caPEM: "CA", endpoints: [.of("p:1")])
     private static let given = ConfiguredEndpoints(remote: [.of("a:1")], local: [.of("b:2")])
-    private static let members = RegionMembers(active: [NodeID(1), NodeID(3)], removedAt: StoreFixture.start)
+    private static let members = RegionMembership(
+        activeNodeIDs: [NodeID(1), NodeID(3)], lastRemovalAt: StoreFixture.start)
     private static let request = ReplicaRequest(
         [.init(region: "r", kmsKeyID: "k"), .init(region: "s")], isForced: true)
-    private static let home = AccountsHome(region: "r", promotion: 2, followers: ["s"])
+    private static let home = AccountsHome(region: "r", promotionEpoch: 2, sharedWithRegions: ["s"])
     private static let part = AccountPart(
         isFirst: true, isLast: false, rows: [.init(key: [2, 1], content: [3]), .init(key: [2, 2], content: nil)],
         rootKeys: [PutAccessKey(id: "A", wrappedSecret: [4], isActive: true)])
@@ -49,32 +50,33 @@ struct RegionFormatTests {
     static let commands: [RegionCommand] = [
         .createToken(key: .of("t"), expiresAt: StoreFixture.start), .pair(region, token: .of("t")),
         .setPaused(true, region: "r"),
-        .setEndpoints([.of("a:1")], region: "r"), .setMembers(members, region: "r"), .remove(region: "r"),
+        .setEndpoints([.of("a:1")], region: "r"), .setMembers(members, region: "r"), .removeRegion(region: "r"),
         .createSecret(secret, request), .addReplicas(.of("n"), request),
         .removeReplicas(.of("n"), regions: ["r", "s"]), .promote(.of("n")),
-        .beginSession(from: "r"), .changeHistory(of: "r", to: 7),
+        .beginSession(from: "r"), .setHistoryID(of: "r", to: 7),
         .deliver(
             from: "r", session: 8,
             [
                 copy(
                     .stored(
                         .init(
-                            request: 9, claim: .replace, promotion: 2, siblings: request.targets, kmsKeyID: "k",
+                            requestIndex: 9, conflictPolicy: .replace, promotionEpoch: 2,
+                            otherReplicas: request.targets, kmsKeyID: "k",
                             description: "d", type: "t",
                             tags: [SecretTag(key: TagKey("a"), value: "b")],
                             policy: "{}", versions: versions))), copy(.values(versions)), copy(.removed),
-                copy(.detached(request: 9)), copy(.wanted),
+                copy(.detached(request: 9)), copy(.resendRequested),
             ]),
-        .settle(
+        .settleDeliveries(
             region: "r",
             [
                 settlement(isWhole: true, valuesThrough: 4, .done),
                 settlement(isWhole: false, valuesThrough: nil, .detached),
             ]),
         .takeOver(.of("n")), .rejoin(region: "r"), .beginPromotion(from: "r", number: 2),
-        .accounts(.share(with: "r")), .accounts(.follow("r")), .accounts(.replace), .accounts(.leave),
-        .accounts(.announce(home, session: 8)),
-        .accounts(.store(part, from: "r", session: 8)),
+        .accounts(.share(with: "r")), .accounts(.follow("r")), .accounts(.replaceAccount), .accounts(.leave),
+        .accounts(.announceHome(home, session: 8)),
+        .accounts(.storePart(part, from: "r", session: 8)),
         // The same commands without optional fields.
         .pair(region, token: nil), .pair(region, token: nil, given: given),
         .pair(region, token: nil, given: ConfiguredEndpoints()),
@@ -84,7 +86,8 @@ struct RegionFormatTests {
                 copy(
                     .stored(
                         .init(
-                            request: 9, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil,
+                            requestIndex: 9, conflictPolicy: .none, kmsKeyID: nil, description: nil, type: nil,
+                            tags: nil,
                             policy: nil, versions: [])))
             ]),
     ]
@@ -92,10 +95,10 @@ struct RegionFormatTests {
     private static func settlement(isWhole: Bool, valuesThrough: UInt64?, _ result: DeliveryResult) -> Settlement {
         Settlement(
             PendingDelivery(
-                number: 2, copy: SecretCopy(account: StoreFixture.account, secret: .of("n"), change: .removed),
-                position: 3, isWhole: isWhole,
-                request: 5,
-                valuesThrough: valuesThrough), result)
+                secretNumber: 2, copy: SecretCopy(account: StoreFixture.account, secret: .of("n"), change: .removed),
+                logIndex: 3, isFinalPart: isWhole,
+                requestIndex: 5,
+                deliveredUpToValueNumber: valuesThrough), result)
     }
 
     static let outcomes: [Outcome] =
@@ -136,25 +139,29 @@ struct RegionFormatTests {
     @Test("rows round-trip and have a stable encoding")
     func rows() throws {
         let record = RegionRecord(
-            region: Self.region, given: Self.given, members: Self.members, isPaused: true, session: 1, history: 2,
-            theirHistory: 3,
-            promotion: Promotion(number: 2, at: StoreFixture.start))
+            region: Self.region, configuredEndpoints: Self.given, members: Self.members, isPaused: true, session: 1,
+            localHistoryID: 2,
+            remoteHistoryID: 3,
+            lastPromotion: Promotion(epoch: 2, at: StoreFixture.start))
         #expect(try RegionRecord(decoding: record.encode().span.bytes) == record)
         #expect(Self.home.encode() == [1, 1, 114, 0, 0, 0, 2, 1, 1, 115, 0])
         #expect(try AccountsHome(decoding: Self.home.encode().span.bytes) == Self.home)
         let tokens = [nil, "c"].map { RegionTokenRecord(key: .of("t"), expiresAt: StoreFixture.start, clusterID: $0) }
         for token in tokens { #expect(try RegionTokenRecord(decoding: token.encode().span.bytes) == token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
-        let deliveries = [DeliveryRow.Kind.changed, .removed, .detached(request: 4), .wanted].map { kind in
+        let deliveries = [DeliveryRow.Kind.changed, .removed, .detached(request: 4), .resendRequested].map { kind in
             DeliveryRow(
-                position: 1, since: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix, kind: kind)
+                logIndex: 1, pendingSince: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix,
+                kind: kind)
         }
         for row in deliveries { #expect(try DeliveryRow(decoding: row.encode().span.bytes) == row) }
-        let origin = SecretReplication.Origin(region: "r", request: 5, promotion: 2, siblings: Self.request.targets)
+        let origin = SecretReplication.Origin(
+            region: "r", requestIndex: 5, promotionEpoch: 2, otherReplicas: Self.request.targets)
         let statuses: [SecretReplication.Status] = [.inProgress, .inSync, .failed(.nameTaken)]
         let replicas = statuses.map { status in
             SecretReplication.Replica(
-                region: "r", kmsKeyID: "k", claim: .replace, request: 6, valuesThrough: 7, status: status)
+                region: "r", kmsKeyID: "k", conflictPolicy: .replace, requestIndex: 6, deliveredUpToValueNumber: 7,
+                status: status)
         }
         let rows = [
             SecretReplication.primary(replicas, former: origin), .primary([], former: nil), .replica(origin),
@@ -180,12 +187,14 @@ struct RegionFormatTests {
 
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
         let suffix = SecretReference.of("n").suffix
-        let waiting = DeliveryRow(position: 1, since: StoreFixture.start, key: key, suffix: suffix, kind: .read(day))
+        let waiting = DeliveryRow(
+            logIndex: 1, pendingSince: StoreFixture.start, key: key, suffix: suffix, kind: .read(day))
         #expect(try DeliveryRow(decoding: waiting.encode().span.bytes) == waiting)
         #expect(Array(waiting.encode().suffix(5)) == [6] + dayBytes)
 
         let replicas = [nil, day].map {
-            SecretReplication.Replica(region: "r", claim: .none, request: 6, status: .inSync, lastAccessedDay: $0)
+            SecretReplication.Replica(
+                region: "r", conflictPolicy: .none, requestIndex: 6, status: .inSync, lastAccessedDay: $0)
         }
         let row = ReplicationRow(key: key, suffix: suffix, replication: .primary(replicas, former: nil))
         #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
@@ -202,7 +211,7 @@ struct RegionFormatTests {
             [a, a], [a, Self.version("v2", .string, [.current], nil)], [b, Self.version("v3", .string, [], nil)],
         ][variant]
         let content = SecretCopy<ReplicaValue>.Content(
-            request: 1, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil,
+            requestIndex: 1, conflictPolicy: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil,
             versions: versions)
         let mutation = Mutation.fixed(.region(.deliver(from: "r", session: 1, [Self.copy(.stored(content))])))
         #expect(throws: DecodingFailure.self) { try Mutation(decoding: mutation.encode().span.bytes) }

@@ -24,7 +24,7 @@ struct ReplicaFindingsTests {
     }
 
     private func poll(after seconds: Int64 = 0) throws -> [Finding] {
-        try ReplicaFindings(store: home.store, contacts: RegionContactTracker()).findings(
+        try ReplicaFindings(store: home.store, contactTracker: RegionContactTracker()).findings(
             at: home.fixture.now.adding(milliseconds: seconds * 1_000))
     }
 

@@ -69,10 +69,10 @@ struct ReplicaGuardTests {
         var pending = try #require(try delivery.next()?.pending.first)
         #expect(pending.requester == [7])
 
-        let query = OccupantsQuery.encodeRequest([Self.key])
-        let answer = try away.store.occupants(query.bytes, for: "home")
-        let occupants = try OccupantsQuery.decodeResponse(answer.span.bytes, to: [Self.key], in: away.store.scope)
-        let occupant = try away.store.occupant(of: Self.key, for: "home")
+        let query = NameConflictQuery.encodeRequest([Self.key])
+        let answer = try away.store.answerNameConflictQuery(query.bytes, for: "home")
+        let occupants = try NameConflictQuery.decodeResponse(answer.span.bytes, to: [Self.key], in: away.store.scope)
+        let occupant = try away.store.conflictingSecret(of: Self.key, for: "home")
         #expect(occupant != nil && occupants == [occupant])
         pending.allowOverwrite(of: occupants[0])
         if isChanged { try away.fixture.apply(.putResourcePolicy(Self.theirs, policy: "{}")) }
@@ -108,7 +108,7 @@ struct ReplicaGuardTests {
         try TestDelivery.all(from: away, to: home)
         let after = try versions(in: home)
         #expect(after.count == StateLimits.versionsPerSecretMax)
-        let listed = Set(plan.secrets.flatMap(\.removed).map(\.rawValue))
+        let listed = Set(plan.secrets.flatMap(\.removedVersions).map(\.rawValue))
         #expect(before.subtracting(after).isSubset(of: listed))
         #expect(try home.content("s") == away.content("s"))
     }
@@ -143,10 +143,10 @@ struct ReplicaGuardTests {
         let sent = try home.store.pendingAccounts(for: "away")
         #expect(sent.map(\.account) == [StoreFixture.account])
         try home.fixture.apply(.putAccessKey(PutAccessKey(id: "A", wrappedSecret: [4], isActive: false)))
-        #expect(try home.store.pendingAccounts(for: "away").map(\.since) == sent.map(\.since))
+        #expect(try home.store.pendingAccounts(for: "away").map(\.pendingSince) == sent.map(\.pendingSince))
         try home.apply(.settleAccounts(region: "away", sent))
         let later = try home.store.pendingAccounts(for: "away")
-        #expect(later.map(\.since) == [home.fixture.now])
+        #expect(later.map(\.pendingSince) == [home.fixture.now])
         try home.apply(.settleAccounts(region: "away", later))
         #expect(try home.store.pendingAccounts(for: "away").isEmpty)
     }
@@ -155,7 +155,7 @@ struct ReplicaGuardTests {
 @Suite("Encodings of replica safeguards")
 struct ReplicaGuardFormatTests {
     private static let time = Timestamp(millisecondsSince1970: 5)
-    private static let waiting = PendingAccount(account: StoreFixture.account, position: 3, since: time)
+    private static let waiting = PendingAccount(account: StoreFixture.account, logIndex: 3, pendingSince: time)
 
     private static func uint64Bytes(_ number: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, number] }
 
@@ -202,9 +202,10 @@ struct ReplicaGuardFormatTests {
             .deliver(from: "r", session: 8, [SecretCopy(account: StoreFixture.account, secret: secret, change: change)])
         }
         try expect(
-            deliver(.protection(CopiedProtection(type: "t", tags: [], policy: "p"))),
+            deliver(.accessAttributes(CopiedAccessAttributes(type: "t", tags: [], policy: "p"))),
             endsWith: [[8, 1, 1, 116, 1, 0, 1, 1, 112]])
-        let content = SecretCopy<ReplicaValue>.Content(request: 9, claim: .replace, versions: [], replaces: digest)
+        let content = SecretCopy<ReplicaValue>.Content(
+            requestIndex: 9, conflictPolicy: .replace, versions: [], expectedDigest: digest)
         try expect(
             deliver(.stored(content)),
             endsWith: [[7], Self.uint64Bytes(9), [1], [UInt8](repeating: 0, count: 12), digestBytes])
@@ -215,8 +216,8 @@ struct ReplicaGuardFormatTests {
         let secret = SecretReference.of("n")
         let key = SecretKey(account: StoreFixture.account, name: secret.name)
         let replica = SecretReplication.Replica(
-            region: "r", claim: .takeOver, request: 6, status: .failed(.overwriteDenied), requester: [7])
-        let origin = SecretReplication.Origin(region: "r", request: 6, historyThrough: 9)
+            region: "r", conflictPolicy: .takeOver, requestIndex: 6, status: .failed(.overwriteDenied), requester: [7])
+        let origin = SecretReplication.Origin(region: "r", requestIndex: 6, retainedUpToValueNumber: 9)
         let cases: [(SecretReplication, [[UInt8]])] = [
             (.primary([replica], former: nil), [[1, 1, 1, 114, 0, 0x82, 1, 7], Self.uint64Bytes(6), [0, 13, 0]]),
             (.replica(origin), [[4, 1, 114], Self.uint64Bytes(6), [0, 0, 0, 0, 0], Self.uint64Bytes(9)]),
@@ -251,12 +252,12 @@ struct ReplicaGuardFormatTests {
         try place.create("s", "one")
         let keys = ["free", "s"].map { SecretKey(account: StoreFixture.account, name: SecretReference.of($0).name) }
         let parts: [[UInt8]] = [[2, 0, 1, 6], Array("AbC123".utf8), [1, 114, 0, 1, 0, 0, 0]]
-        let query = OccupantsQuery.encodeRequest(keys)
-        let answer = try place.store.occupants(query.bytes, for: "other")
+        let query = NameConflictQuery.encodeRequest(keys)
+        let answer = try place.store.answerNameConflictQuery(query.bytes, for: "other")
         #expect(answer == Array(parts.joined()))
         let none: [UInt8] = [0]
         #expect(throws: DecodingFailure.self) {
-            try OccupantsQuery.decodeResponse(none.span.bytes, to: keys, in: place.store.scope)
+            try NameConflictQuery.decodeResponse(none.span.bytes, to: keys, in: place.store.scope)
         }
     }
 }

@@ -80,14 +80,14 @@ struct ReplicaReadTests {
         try TestDelivery.all(from: away, to: home)
         try home.apply(.rejoin(region: away.region))
         try read(in: home, on: today)
-        #expect(try home.store.pendingDeliveries(to: away.region, after: 0).map(\.copy.change) == [.wanted])
+        #expect(try home.store.pendingDeliveries(to: away.region, after: 0).map(\.copy.change) == [.resendRequested])
     }
 
     @Test("a read report is not audited and changes no permissions")
     func notAudited() throws {
         func leavesRecord(_ command: RegionCommand, in place: RegionFixture) throws -> Bool {
             var mutation = Mutation(account: .nobody, at: StoreFixture.start, keyTerm: 1, command: .region(command))
-            mutation.origin = Origin(node: NodeID(1), recordCount: 0, call: nil)
+            mutation.origin = MutationOrigin(node: NodeID(1), trailLength: 0, callRecord: nil)
             _ = try place.fixture.apply(mutation)
             return try !place.store.pendingAuditRecords(of: NodeID(1), limit: 1).isEmpty
         }
@@ -95,9 +95,11 @@ struct ReplicaReadTests {
         var delivery = try TestDelivery(from: away, to: home)
         let batch = try #require(try delivery.next())
         #expect(try !leavesRecord(batch.command, in: home) && days == [today])
-        #expect(try !leavesRecord(.settle(region: home.region, batch.pending.map { Settlement($0, .done) }), in: away))
+        #expect(
+            try !leavesRecord(
+                .settleDeliveries(region: home.region, batch.pending.map { Settlement($0, .done) }), in: away))
         #expect(try away.fixture.rowCount("deliveries") == 0)
-        #expect(batch.command.effects(in: .shipped).rights == .unchanged)
+        #expect(batch.command.effects(in: .shipped).permissions == .unchanged)
     }
 
     @Test("a region can report reads only of its own replica of the same secret")

@@ -329,7 +329,8 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         _ = try home.fixture.put("s", "v2")
         #expect(
-            try home.apply(.remove(region: away.region)) == .done && away.apply(.remove(region: home.region)) == .done)
+            try home.apply(.removeRegion(region: away.region)) == .done
+                && away.apply(.removeRegion(region: home.region)) == .done)
         #expect(try home.replication("s")?.replicas.isEmpty == true && home.fixture.rowCount("deliveries") == 0)
         #expect(try away.fixture.put("s", "v3") == .failed(.region(.isReplica)))
         #expect(try away.apply(.promote(.of("s"))).failure == nil)
@@ -355,7 +356,7 @@ struct ReplicaTests {
         #expect(try home.fixture.put("s", "v4") == .failed(.region(.isReplica)))
         #expect(try home.content("s")?.versions["v2"]?.value == "never arrived")
         let lost = try home.store.rejoinPlan(away.region, keepingHistory: true).secrets
-        #expect(lost.map(\.undelivered) == [[VersionID("v2")]] && lost.map(\.secret) == [.of("s")])
+        #expect(lost.map(\.undeliveredVersions) == [[VersionID("v2")]] && lost.map(\.secret) == [.of("s")])
         // A later change does not overwrite the former primary either.
         _ = try away.fixture.put("s", "v5", value: "five")
         try TestDelivery.all(from: away, to: home)

@@ -125,7 +125,7 @@ private struct FaultSimulation {
         for name in Self.names {
             // A former primary keeps its own content until it receives its successor's.
             guard case .replica(let origin)? = try away.replication(name), origin.region == home.region,
-                origin.request != 0,
+                origin.requestIndex != 0,
                 let content = try away.content(name)
             else { continue }
             let key = home.region + content.suffix

@@ -30,7 +30,7 @@ struct RegionRestoreTests {
 
     @Test("a digest shows whether a replica matches its primary")
     func digests() throws {
-        try home.apply(.changeHistory(of: "away", to: 1))
+        try home.apply(.setHistoryID(of: "away", to: 1))
         _ = try home.fixture.put("t", "v2", value: "two")
         #expect(try comparisons() == [.done, .incomplete])
         var delivery = try TestDelivery(from: home, to: away)
@@ -64,7 +64,7 @@ struct RegionRestoreTests {
         let expected: [UInt8] = [1] + name + digest.digest.bytes
         #expect(CopyDigest.encode([digest]).withUnsafeBytes { $0.elementsEqual(expected) })
         let row = DeliveryRow(
-            position: 1, since: StoreFixture.start, key: SecretKey(account: account, name: secret.name),
+            logIndex: 1, pendingSince: StoreFixture.start, key: SecretKey(account: account, name: secret.name),
             suffix: secret.suffix,
             kind: .behind(valuesThrough: 7))
         #expect(Array(row.encode().dropFirst(17)) == name + [5, 0, 0, 0, 0, 0, 0, 0, 7])

@@ -78,7 +78,7 @@ struct ChangeTests {
         let reach: Set = [Array("secret:pay/".utf8)]
         guard
             case .found(let found, _) = try fixture.store.changes(
-                of: watched(), after: 0, through: fixture.index, limit: 9, reach: reach)
+                of: watched(), after: 0, through: fixture.index, limit: 9, readablePrefixes: reach)
         else {
             throw StoreError.corrupted(table: "secrets")
         }
@@ -147,13 +147,13 @@ struct ChangeTests {
         #expect(try SecretRecord(decoding: after.span.bytes) == record)
 
         var row: [UInt8] = []
-        RemovalsHeader(count: 2, prunedThrough: 3).encode(to: &row)
+        RemovalsHeader(count: 2, prunedUpToIndex: 3).encode(to: &row)
         #expect(row == [1, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3])
 
         let arn = SecretReference.of("s").arn
         let removed = ChangedSecret(
             index: 5, changedAt: Timestamp(millisecondsSince1970: 6), isDeleted: true,
-            protection: SecretProtection(
+            accessAttributes: SecretAccessAttributes(
                 arn: arn, primaryRegion: "r", type: nil, tags: [], policy: "p", rotationFunction: nil),
             defaultKeyName: "k",
             versions: [ChangedSecret.Version(id: VersionID("v"), labels: [StagingLabel("L")], keyReference: "x")])

@@ -26,7 +26,8 @@ struct ExpiryStateTests {
 
     /// Returns each finding's code with its secret's name, or with its count for a summary finding.
     private func findings(on number: Int) throws -> [String] {
-        try ExpiryFindings(store: fixture.store, now: day(number).adding(milliseconds: 1)).all().map { finding in
+        try ExpiryFindings(store: fixture.store, now: day(number).adding(milliseconds: 1)).collectFindings().map {
+            finding in
             guard case .secret(_, let arn) = finding.owner else { return "\(finding.code) +\(finding.count)" }
             return "\(finding.code) \(arn.split(separator: ":").last?.dropLast(7) ?? "")"
         }

@@ -34,7 +34,7 @@ struct ExpiryValueTests {
         arguments: [(365, 30), (90, 30), (9, 3), (0, 0), (-5, 0)])
     func notice(lifeDays: Int, noticeDays: Int) {
         let end = StoreFixture.start
-        #expect(Expiry(from: end.adding(days: -lifeDays), to: end).noticeFrom == end.adding(days: -noticeDays))
+        #expect(Expiry(from: end.adding(days: -lifeDays), to: end).warningStart == end.adding(days: -noticeDays))
     }
 
     @Test("a certificate is found alone, after a broken one, and in JSON")
@@ -63,9 +63,9 @@ struct ExpiryValueTests {
 
     @Test("a token's lifetime starts at iat, at nbf, or at the write")
     func tokens() {
-        #expect(expiry(token(#"{"iat":100,"nbf":700,"exp":1000}"#))?.noticeFrom == at(700))
-        #expect(expiry(token(#"{"nbf":700,"exp":1e3}"#))?.noticeFrom == at(900))
-        #expect(expiry(" " + token(#"{"exp":1000.0}"#) + "\n")?.noticeFrom == at(800))
+        #expect(expiry(token(#"{"iat":100,"nbf":700,"exp":1000}"#))?.warningStart == at(700))
+        #expect(expiry(token(#"{"nbf":700,"exp":1e3}"#))?.warningStart == at(900))
+        #expect(expiry(" " + token(#"{"exp":1000.0}"#) + "\n")?.warningStart == at(800))
         #expect(expiry(token(#"{"exp":9e999}"#))?.end.millisecondsSince1970 == Timestamp.latestMilliseconds)
         #expect(expiry(token(#"{"exp":-9e999}"#))?.end == at(0))
     }

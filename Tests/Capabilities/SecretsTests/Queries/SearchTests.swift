@@ -19,7 +19,7 @@ struct SearchTests {
         _ query: NameQuery, from cursor: [UInt8] = [], reach: [String] = [""],
         where isVisible: (String) -> Bool = { _ in true }
     ) throws -> NameScan {
-        let ranges = try fixture.store.nameRanges(for: query, reach: Set(reach.map { Array($0.utf8) }))
+        let ranges = try fixture.store.nameRanges(for: query, allowedPrefixes: Set(reach.map { Array($0.utf8) }))
         var walk = NameScan(query, from: cursor)
         while !walk.isDone { try walk.step(through: ranges, of: fixture.store) { isVisible($0.arn.name.rawValue) } }
         return walk
@@ -31,8 +31,8 @@ struct SearchTests {
 
     @Test(
         "pages are full and match a simple filter over all names",
-        arguments: [NameQuery.Folding.none, .folders, .countedFolders])
-    func againstModel(folding: NameQuery.Folding) throws {
+        arguments: [NameQuery.FolderGrouping.none, .folders, .countedFolders])
+    func againstModel(folding: NameQuery.FolderGrouping) throws {
         var generator = SplitMix(seed: 40)
         func word(_ counts: ClosedRange<Int>) -> String {
             String(
@@ -56,15 +56,17 @@ struct SearchTests {
                 expected[slash.map { "\(name[...$0]) " } ?? name, default: 0] += 1
             }
             var query = query(text, under: prefix)
-            query.folding = folding
+            query.folderGrouping = folding
             query.limit = Int.random(in: 1...9, using: &generator)
             var found: [String] = []
             var cursor: [UInt8]? = []
             while let start = cursor {
                 let walk = try page(query, from: start, reach: granted.map { "secret:" + $0 }, where: isVisible)
-                #expect(walk.next == nil ? start.isEmpty || !entries(walk).isEmpty : entries(walk).count == query.limit)
+                #expect(
+                    walk.nextCursor == nil
+                        ? start.isEmpty || !entries(walk).isEmpty : entries(walk).count == query.limit)
                 found = found + entries(walk)
-                cursor = walk.next
+                cursor = walk.nextCursor
             }
             #expect(found == expected.map { $0.hasSuffix(" ") ? $0 + "\(folding == .folders ? 1 : $1)" : $0 }.sorted())
         }
@@ -73,12 +75,12 @@ struct SearchTests {
     @Test("only matching, accessible records are decrypted, and only one per folder")
     func openedRecords() throws {
         for name in ["a/1", "a/2", "a/Stripe", "b/1", "b/stripe", "b/x/1"] { _ = try fixture.create(name) }
-        #expect(try page(query("STRIPE")).openedCount == 2)
-        #expect(try page(query("STRIPE"), reach: ["secret:a/"]).openedCount == 1)
-        #expect(try page(query(), reach: []).openedCount == 0)
+        #expect(try page(query("STRIPE")).decryptedCount == 2)
+        #expect(try page(query("STRIPE"), reach: ["secret:a/"]).decryptedCount == 1)
+        #expect(try page(query(), reach: []).decryptedCount == 0)
         var folded = query()
-        folded.folding = .folders
-        #expect(try page(folded).openedCount == 2)
+        folded.folderGrouping = .folders
+        #expect(try page(folded).decryptedCount == 2)
         try fixture.apply(.putResourcePolicy(.of("b/1"), policy: "{}"))
         #expect(entries(try page(query(), reach: [])) == ["b/1"])
     }
@@ -89,14 +91,14 @@ struct SearchTests {
         for number in 0..<count { _ = try fixture.create("many/\(number)") }
         _ = try fixture.create("z")
         var counted = query()
-        counted.folding = .countedFolders
+        counted.folderGrouping = .countedFolders
         counted.folderCountLimits.first = count
         var walk = NameScan(counted, from: [])
         try walk.step(through: NameRanges([[]], under: []), of: fixture.store) { _ in true }
-        #expect(!walk.isDone && walk.openedCount < count)
+        #expect(!walk.isDone && walk.decryptedCount < count)
         #expect(entries(try page(counted)) == ["many/ \(count)", "z"])
         let last = try page(query()) { $0 == "z" }
-        #expect(entries(last) == ["z"] && last.next == nil)
+        #expect(entries(last) == ["z"] && last.nextCursor == nil)
     }
 
     @Test("counts are capped, lower later in a page, and exclude hidden secrets")
@@ -105,13 +107,13 @@ struct SearchTests {
             for number in 0..<count { _ = try fixture.create("\(folder)/\(number)") }
         }
         var counted = query()
-        counted.folding = .countedFolders
+        counted.folderGrouping = .countedFolders
         counted.folderCountLimits = (first: 4, laterFrom: 8, later: 2)
         let walk = try page(counted)
         #expect(
             walk.folders.map(\.secretCount) == [4, 4, 2, 2]
                 && walk.folders.map(\.hasMore) == [true, false, true, false])
-        #expect(walk.openedCount == 5 + 4 + 3 + 2)
+        #expect(walk.decryptedCount == 5 + 4 + 3 + 2)
         #expect(try page(counted) { $0 < "a/4" }.folders == [SecretFolder(name: "a/", secretCount: 4)])
     }
 
@@ -122,7 +124,7 @@ struct SearchTests {
         let named = NameQuery(
             account: StoreFixture.account, prefix: "", text: "", names: ["b/1", "a/1", "A/2", "none", long])
         #expect(entries(try page(named)) == ["a/1", long, "b/1"])
-        #expect(try page(named, reach: ["secret:b/"]).openedCount == 1)
+        #expect(try page(named, reach: ["secret:b/"]).decryptedCount == 1)
     }
 
     @Test("a name longer than a database key is found by its end")

@@ -39,7 +39,7 @@ struct LayoutTests {
     }
 
     private func raise(_ fixture: StoreFixture) throws {
-        try fixture.store.environment.write { txn in try fixture.store.raise(to: .v0_3, in: &txn) }
+        try fixture.store.environment.write { txn in try fixture.store.raiseLevel(to: .v0_3, in: &txn) }
     }
 
     @Test("migration preserves the contents after any history", arguments: sampled(1...4))

@@ -185,7 +185,7 @@ struct AccessRecorderTests {
     @Test("marks are bounded, and go in mutations of bounded size by account")
     func bounds() throws {
         let value = try fixture.store.value(at: .of("s"), VersionSelector()).get().version
-        for number in 0..<(AccessRecorder.marksMax + 100) {
+        for number in 0..<(AccessRecorder.trackedAccessesMax + 100) {
             var other = value
             other.versionID = VersionID("v\(number)")
             if number % 2 == 0 { other.arn.account = StoreFixture.otherAccount }
@@ -195,7 +195,7 @@ struct AccessRecorderTests {
         let counts = log.mutations.map { mutation in
             if case .recordAccess(let marks, _)? = mutation.command.value as? SecretCommand { marks.count } else { 0 }
         }
-        #expect(counts.reduce(0, +) == AccessRecorder.marksMax)
+        #expect(counts.reduce(0, +) == AccessRecorder.trackedAccessesMax)
         #expect(counts.allSatisfy { $0 <= StateLimits.accessMarksPerCommandMax })
         #expect(Set(log.mutations.map(\.account)) == [StoreFixture.account, StoreFixture.otherAccount])
     }

@@ -65,7 +65,7 @@ final class TestCluster: Sendable {
 
     /// A token that is good for `seconds` from now; negative: that ended so long ago.
     func makeToken(seconds: Int64 = 600) throws -> JoinToken {
-        let token = JoinToken.make(authority: try Certificate(pem: first.authorityPEM))
+        let token = JoinToken.make(caCertificate: try Certificate(pem: first.authorityPEM))
         let end = Timestamp(millisecondsSince1970: Self.now.millisecondsSince1970 + seconds * 1_000)
         try apply(.cluster(.createJoinToken(hash: token.secretHash, expiresAt: end)))
         return token

@@ -13,7 +13,7 @@ import struct Raft.NodeID
 
 @Suite("Rotation of the cluster CA")
 struct AuthorityRotationTests {
-    private static let other = Region(name: "eu-west-1", clusterID: "c", authorityPEM: "X", endpoints: [])
+    private static let other = Region(name: "eu-west-1", clusterID: "c", caPEM: "X", endpoints: [])
 
     let fixture: StoreFixture
     private var record: ClusterRecord { get throws { try #require(try fixture.store.clusterRecord()) } }
@@ -23,7 +23,7 @@ struct AuthorityRotationTests {
         try #require(try fixture.createCluster() == .node(NodeID(1)))
     }
 
-    private func apply(_ command: AuthorityCommand) throws -> Outcome { try fixture.cluster(.authority(command)) }
+    private func apply(_ command: CACommand) throws -> Outcome { try fixture.cluster(.authority(command)) }
 
     private func sealedKey() throws -> [UInt8] {
         let (table, key) = ClusterRecord.authorityKeyPlace
@@ -31,15 +31,15 @@ struct AuthorityRotationTests {
             key.span.bytes, table: table, key: key.span.bytes, revision: 1, term: 1)
     }
 
-    private func begin() throws -> Outcome { try apply(.begin(nextPEM: "NEW", sealedNextKey: try sealedKey())) }
+    private func begin() throws -> Outcome { try apply(.beginRotation(nextPEM: "NEW", sealedNextKey: try sealedKey())) }
 
     private func advance() throws -> Outcome {
         let record = try record
-        return try apply(.advance(from: record.rotation?.since ?? 0, nextNode: record.nextNodeID))
+        return try apply(.advancePhase(from: record.rotation?.phaseStartIndex ?? 0, nextNode: record.nextNodeID))
     }
 
     private func confirm(_ bundle: String) throws -> Outcome {
-        try apply(.confirm(pairedCluster: Self.other.name, bundle: Digest(ofBundle: bundle)))
+        try apply(.confirmTrust(pairedCluster: Self.other.name, bundle: Digest(ofBundle: bundle)))
     }
 
     @Test("both CAs are trusted before the new one signs, and the old one is dropped last")
@@ -60,16 +60,16 @@ struct AuthorityRotationTests {
         var stale = try sealedKey()
         stale[4] = 0
         #expect(
-            try apply(.begin(nextPEM: "NEW", sealedNextKey: stale)) == .failed(.expired),
+            try apply(.beginRotation(nextPEM: "NEW", sealedNextKey: stale)) == .failed(.expired),
             "the CA key is sealed under a key term that is not in use")
         #expect(try begin() == .done)
         #expect(try begin() == .failed(.expired))
-        let since = try #require(try record.rotation).since
-        #expect(try apply(.advance(from: since - 1, nextNode: NodeID(2))) == .failed(.expired))
+        let since = try #require(try record.rotation).phaseStartIndex
+        #expect(try apply(.advancePhase(from: since - 1, nextNode: NodeID(2))) == .failed(.expired))
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")
         #expect(
-            try apply(.advance(from: since, nextNode: NodeID(2))) == .failed(.expired),
+            try apply(.advancePhase(from: since, nextNode: NodeID(2))) == .failed(.expired),
             "the newly joined node was not queried")
     }
 
@@ -100,11 +100,11 @@ struct AuthorityRotationTests {
     func pairingAgain() throws {
         func pair(_ authorities: String) throws -> Outcome {
             var region = Self.other
-            region.authorityPEM = authorities
+            region.caPEM = authorities
             return try fixture.apply(.region(.pair(region, token: nil)))
         }
         #expect(try [pair("X"), pair("XY")] == [.done, .done])
-        #expect(try fixture.store.region(Self.other.name)?.region.authorityPEM == "X")
+        #expect(try fixture.store.region(Self.other.name)?.region.caPEM == "X")
         #expect(
             try apply(.trustPairedCluster(Self.other.name, authoritiesPEM: "XY", replacing: Digest(ofBundle: "W")))
                 == .failed(.expired))
@@ -119,10 +119,10 @@ struct AuthorityRotationTests {
     @Test("the commands and the record have a fixed encoding")
     func bytes() throws {
         let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
-        let commands: [(AuthorityCommand, String)] = [
-            (.begin(nextPEM: "N", sealedNextKey: [9]), "01014e0109"),
-            (.advance(from: 5, nextNode: NodeID(3)), "0200000000000000050000000000000003"),
-            (.confirm(pairedCluster: "r", bundle: Digest(ofBundle: "abc")), "030172\(abc)"),
+        let commands: [(CACommand, String)] = [
+            (.beginRotation(nextPEM: "N", sealedNextKey: [9]), "01014e0109"),
+            (.advancePhase(from: 5, nextNode: NodeID(3)), "0200000000000000050000000000000003"),
+            (.confirmTrust(pairedCluster: "r", bundle: Digest(ofBundle: "abc")), "030172\(abc)"),
             (.trustPairedCluster("r", authoritiesPEM: "N", replacing: .of("abc")), "040172014e\(abc)"),
         ]
         let header = Self.hex(Array(Mutation.fixed(.createAccount).encode().dropLast()))
@@ -135,12 +135,12 @@ struct AuthorityRotationTests {
         }
         var cluster = try record
         let before = Self.hex(Array(cluster.encode().dropFirst()))
-        let phases: [(AuthorityRotation.Phase, String)] = [
+        let phases: [(CARotation.Phase, String)] = [
             (.trusting(nextPEM: "N", sealedNextKey: [9]), "01014e0109"), (.switching(formerPEM: "C"), "020143"),
             (.dropping, "03"),
         ]
         for (phase, bytes) in phases {
-            cluster.rotation = AuthorityRotation(phase: phase, since: 7, confirmedBy: ["c"])
+            cluster.rotation = CARotation(phase: phase, phaseStartIndex: 7, confirmedClusterIDs: ["c"])
             let encoded = cluster.encode()
             #expect(Self.hex(encoded) == "02\(before)\(bytes)0000000000000007010163")
             #expect(try ClusterRecord(decoding: encoded.span.bytes) == cluster)

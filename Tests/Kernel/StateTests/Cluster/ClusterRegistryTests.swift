@@ -158,7 +158,7 @@ struct ClusterRegistryTests {
     @Test("what a pod's token was checked by must still count when the pod is let in; a cluster that begins anew trusts no pods")
     func podTrust() throws {
         let trust = PodTrust(issuer: "i", audience: "a", subject: "s", keySet: "k")
-        func admit(_ key: String, _ trust: PodTrust) throws -> Outcome { try fixture.apply(.pods(.admit(AdmitPod(node: .of(key, name: key), trust: trust.digest)))) }
+        func admit(_ key: String, _ trust: PodTrust) throws -> Outcome { try fixture.apply(.pods(.admit(AdmitPod(node: .of(key, name: key), trustDigest: trust.digest)))) }
         #expect(try admit("p", trust) == refused(.podNotTrusted))
         #expect(try fixture.apply(.pods(.trust(trust))) == .done)
         #expect(try admit("p", trust) == .node(NodeID(2)))
@@ -183,7 +183,7 @@ struct ClusterRegistryTests {
         #expect(try fixture.createToken("t") == .done)
         #expect(try fixture.cluster(.admitNode(tokenHash: .of("t"), node("b", at: "first.site-b.example"))) == .node(NodeID(2)))
         for (lost, other) in [(NodeID(1), NodeID(2)), (NodeID(2), NodeID(1))] {
-            let pod = AdmitPod(node: node("p", at: "first.example"), trust: trust.digest, lost: lost)
+            let pod = AdmitPod(node: node("p", at: "first.example"), trustDigest: trust.digest, replacedNode: lost)
             #expect(try fixture.apply(.pods(.admit(pod))) == refused(.podNameTaken(other)))
         }
         #expect(try fixture.store.nodes().map(\.state) == [.active, .active])
@@ -293,7 +293,7 @@ struct ClusterRegistryTests {
         ]
         let pods: [(PodsCommand, String)] = [
             (.trust(PodTrust(issuer: "i", audience: "a", subject: "s", keySet: "k")), "01" + "01" + "09" + "01" + "0169" + "0161" + "0173" + "016b"),
-            (.trust(nil), "01" + "00"), (.admit(AdmitPod(node: node, trust: .of("abc"), lost: NodeID(3))), "02" + nodeBytes + abc + "01" + "0000000000000003"),
+            (.trust(nil), "01" + "00"), (.admit(AdmitPod(node: node, trustDigest: .of("abc"), replacedNode: NodeID(3))), "02" + nodeBytes + abc + "01" + "0000000000000003"),
         ]
         let header = Mutation.fixed(.createAccount).encode().dropLast()
         for (command, bytes) in expected.map({ (Command.cluster($0), "0f" + $1) }) + pods.map({ (.pods($0), "13" + $1) }) {

@@ -77,7 +77,7 @@ struct ByteCodecTests {
         // The value is shorter than its length prefix says.
         #expect(throws: DecodingFailure.trailingBytes) {
             try read([2, 1, 1]) { reader throws(DecodingFailure) in
-                try reader.sized(max: 2) { reader throws(DecodingFailure) in try reader.flag() }
+                try reader.lengthPrefixed(max: 2) { reader throws(DecodingFailure) in try reader.flag() }
             }
         }
     }

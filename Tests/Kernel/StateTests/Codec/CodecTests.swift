@@ -42,15 +42,15 @@ struct CodecTests {
                     keys: UpdateNode.KeyChange(current: .of("a"), next: .of("b")), version: "v"))),
         .cluster(.removeNode(NodeID(3))), .cluster(.refound(by: .survivor(NodeID(3)))), .cluster(.refound(by: .newcomer(.of("k")))),
         .pods(.trust(PodTrust(issuer: "i", audience: "a", subject: "s", keySet: "{}"))), .pods(.trust(nil)),
-        .pods(.admit(AdmitPod(node: .of("k", name: "n/u"), trust: .of("t"), lost: NodeID(3)))),
+        .pods(.admit(AdmitPod(node: .of("k", name: "n/u"), trustDigest: .of("t"), replacedNode: NodeID(3)))),
         .migrate,
         // The same with nothing given.
         .cluster(.updateNode(UpdateNode(id: NodeID(2)))),
         .createSecret(CreateSecret(secret: .of("n"))), .updateSecret(UpdateSecret(secret: .of("n"))),
         .putSecretValue(PutSecretValue(secret: .of("n"), version: .of("v1", "x", in: "n"))),
         .updateSecretVersionStage(UpdateSecretVersionStage(secret: .of("n"), stage: .current)), .recordAccess([], day: UTCDay(daysSince1970: -1)),
-        .backups(.schedule(BackupSchedule(intervalSeconds: 3_600, keptCount: 14))), .backups(.schedule(nil)), .backups(.done(.save)),
-        .backups(.failed(.proof, "r")), .backups(.seal(NodeID(2), RootSeal(kind: "k", wrappedKey: [1, 2]))),
+        .backups(.setSchedule(BackupSchedule(intervalSeconds: 3_600, keptCount: 14))), .backups(.setSchedule(nil)), .backups(.succeeded(.save)),
+        .backups(.failed(.drill, "r")), .backups(.registerSeal(NodeID(2), RootSeal(kind: "k", wrappedKey: [1, 2]))),
     ]
 
     static let outcomes: [Outcome] = [
@@ -253,7 +253,7 @@ struct CodecTests {
     @Test("from release 0.3 on, a record has what finds the versions without labels, and these have rows of their own")
     func goldenVersions() throws {
         var record = Self.record
-        record.others = .separateRows(VersionIndex([.init(mark: 9, rowNumber: 7, valueNumber: 1), .init(mark: 10, rowNumber: 1 << 40, valueNumber: 5)]))
+        record.others = .separateRows(VersionIndex([.init(idHashPrefix: 9, rowNumber: 7, valueNumber: 1), .init(idHashPrefix: 10, rowNumber: 1 << 40, valueNumber: 5)]))
         let bytes = record.encode()
         let old = Self.hex(Self.record.encode())
         let end = "02" + "0009" + "07" + "06" + "000a" + "f9ffffffff1f" + "fbffffffff1f"
@@ -266,7 +266,7 @@ struct CodecTests {
         let reduced = try SecretRecord(decoding: record.encode().span.bytes)
         let mark = UInt16(VersionID("v").mark >> 16)
         guard case .separateRows(let index) = reduced.others else { preconditionFailure("the record had rows apart") }
-        #expect(index.entries == [.init(mark: 9, rowNumber: 7, valueNumber: 1), .init(mark: mark, rowNumber: 20, valueNumber: 8), .init(mark: 10, rowNumber: 1 << 40, valueNumber: 5)])
+        #expect(index.entries == [.init(idHashPrefix: 9, rowNumber: 7, valueNumber: 1), .init(idHashPrefix: mark, rowNumber: 20, valueNumber: 8), .init(idHashPrefix: 10, rowNumber: 1 << 40, valueNumber: 5)])
 
         var row: [UInt8] = []
         VersionRow.encode(record.versions[0], to: &row)

@@ -44,7 +44,8 @@ struct GoldenTests {
         var mutation = Mutation.fixed(.createAccount)
         mutation.basis = 9
         mutation.permit = Permit(
-            accounts: [AccessBasis(account: StoreFixture.account, revision: 5)], resourceFingerprint: .of("abc"))
+            accountRevisions: [AuthorizationRevision(account: StoreFixture.account, revision: 5)],
+            resourceFingerprint: .of("abc"))
         let head =
             "0102030405060708" + "090a0b0c0d0e0f10" + "0000001cbe991a14" + "00000123456789ab" + "00000007"
             + "0000000000000009"
@@ -85,10 +86,10 @@ struct GoldenTests {
             Self.hex(ValueRow.encode(version, at: Self.time)) == "02" + "027631" + "0000000000000003" + "01" + Self.abc
                 + "0172" + "02aabb" + "cc")
         var backups = BackupRecord()
-        backups.change(by: .schedule(BackupSchedule(intervalSeconds: 1, keptCount: 2)), at: Self.time)
-        backups.change(by: .done(.save), at: Self.time)
-        backups.change(by: .failed(.proof, "r"), at: Self.time)
-        backups.change(by: .seal(NodeID(4), RootSeal(kind: "k", wrappedKey: [5])), at: Self.time)
+        backups.apply(by: .setSchedule(BackupSchedule(intervalSeconds: 1, keptCount: 2)), at: Self.time)
+        backups.apply(by: .succeeded(.save), at: Self.time)
+        backups.apply(by: .failed(.drill, "r"), at: Self.time)
+        backups.apply(by: .registerSeal(NodeID(4), RootSeal(kind: "k", wrappedKey: [5])), at: Self.time)
         let time = "010000000000000003"
         #expect(
             Self.hex(backups.encode())

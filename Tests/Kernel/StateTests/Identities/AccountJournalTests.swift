@@ -16,8 +16,8 @@ struct AccountJournalTests {
         try fixture.apply(.createAccount)
     }
 
-    private func basis() throws -> AccessBasis {
-        AccessBasis(
+    private func basis() throws -> AuthorizationRevision {
+        AuthorizationRevision(
             account: account, revision: try #require(try fixture.store.identities(of: account, after: .max)).revision)
     }
 

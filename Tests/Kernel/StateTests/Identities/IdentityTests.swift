@@ -24,7 +24,7 @@ struct IdentityTests {
     private func change(_ fixture: StoreFixture, _ rows: [String: String?], on revision: UInt64? = nil) throws
         -> Outcome
     {
-        let basis = AccessBasis(account: account, revision: try revision ?? self.revision(fixture))
+        let basis = AuthorizationRevision(account: account, revision: try revision ?? self.revision(fixture))
         let rows = rows.sorted { $0.key < $1.key }.map { row in
             ChangeIdentities.Row(key: [UInt8](row.key.utf8), content: row.value.map { [UInt8]($0.utf8) })
         }
@@ -34,7 +34,7 @@ struct IdentityTests {
     private func contents(_ fixture: StoreFixture, after revision: UInt64 = 0) throws -> [String: String] {
         let rows = try #require(try fixture.store.identities(of: account, after: revision))
         return Dictionary(
-            uniqueKeysWithValues: rows.changed.map {
+            uniqueKeysWithValues: rows.changedRows.map {
                 (String(decoding: $0.key, as: UTF8.self), String(decoding: $0.content, as: UTF8.self))
             })
     }
@@ -67,15 +67,15 @@ struct IdentityTests {
         let other = try revision(fixture, of: StoreFixture.otherAccount)
         #expect(try change(fixture, ["user/ann": "1"]) == .done)
         let rows = try #require(try fixture.store.identities(of: StoreFixture.otherAccount, after: 0))
-        #expect(rows.revision == other && rows.changed.isEmpty)
+        #expect(rows.revision == other && rows.changedRows.isEmpty)
         #expect(try fixture.store.identities(of: .nobody, after: 0) == nil)
     }
 
     /// Returns a permit for writing `db`, based on the current state.
     private func permit(_ fixture: StoreFixture) throws -> Permit {
         Permit(
-            accounts: [AccessBasis(account: account, revision: try revision(fixture))],
-            resourceFingerprint: try fixture.store.protection(of: .of("db"))?.fingerprint)
+            accountRevisions: [AuthorizationRevision(account: account, revision: try revision(fixture))],
+            resourceFingerprint: try fixture.store.accessAttributes(of: .of("db"))?.fingerprint)
     }
 
     private func put(_ token: String, by permit: Permit, in fixture: StoreFixture) throws -> Outcome {
@@ -152,12 +152,16 @@ struct IdentityTests {
     @Test("mutations round-trip with their permits")
     func codec() throws {
         let change = ChangeIdentities(
-            basis: AccessBasis(account: account, revision: 7),
+            basis: AuthorizationRevision(account: account, revision: 7),
             rows: [.init(key: [1, 2], content: [3]), .init(key: [1], content: nil)])
         let accounts = [
-            AccessBasis(account: account, revision: 5), AccessBasis(account: StoreFixture.otherAccount, revision: 6),
+            AuthorizationRevision(account: account, revision: 5),
+            AuthorizationRevision(account: StoreFixture.otherAccount, revision: 6),
         ]
-        for permit in [nil, Permit(accounts: accounts), Permit(accounts: accounts, resourceFingerprint: .of("abc"))] {
+        for permit in [
+            nil, Permit(accountRevisions: accounts),
+            Permit(accountRevisions: accounts, resourceFingerprint: .of("abc")),
+        ] {
             let mutation = Mutation(
                 account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, permit: permit,
                 command: .changeIdentities(change))
@@ -169,13 +173,13 @@ struct IdentityTests {
         "earlier levels omit the permit fields that they do not support",
         arguments: [FeatureLevel.v0_1, .v0_2, .v0_3, .v0_4])
     func earlierLevels(level: FeatureLevel) throws {
-        let accounts = [AccessBasis(account: account, revision: 5)]
+        let accounts = [AuthorizationRevision(account: account, revision: 5)]
         var mutation = Mutation(
             account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, level: level,
-            permit: Permit(accounts: accounts, resourceFingerprint: .of("abc")),
+            permit: Permit(accountRevisions: accounts, resourceFingerprint: .of("abc")),
             command: .createAccount)
         let written = mutation.encode()
-        mutation.permit = level < .v0_4 ? nil : Permit(accounts: accounts)
+        mutation.permit = level < .v0_4 ? nil : Permit(accountRevisions: accounts)
         #expect(written == mutation.encode())
         #expect(try Mutation(decoding: written.span.bytes) == mutation)
     }

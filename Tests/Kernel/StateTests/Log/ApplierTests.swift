@@ -46,15 +46,15 @@ struct ApplierTests {
     func unrelatedReaders() throws {
         let visibility = Visibility(visibleIndex: 4)
         let mine = try key("mine").resource
-        visibility.applied(5, touching: mine)
+        visibility.recordApplied(5, touching: mine)
         #expect(!visibility.isVisible(mine))
         #expect(visibility.isVisible(try key("other").resource))
         #expect(!visibility.isVisible(nil))
         let woken = Counter()
         let wait = visibility.wait(for: mine) { woken.increment() }
-        #expect(wait == .registered && visibility.isCommitWanted && woken.value == 0)
-        visibility.committed()
-        #expect(woken.value == 1 && visibility.isVisible(mine) && visibility.isVisible(nil) && !visibility.isCommitWanted)
+        #expect(wait == .registered && visibility.isCommitRequested && woken.value == 0)
+        visibility.recordCommit()
+        #expect(woken.value == 1 && visibility.isVisible(mine) && visibility.isVisible(nil) && !visibility.isCommitRequested)
         #expect(visibility.visibleIndex == 5)
     }
 
@@ -63,9 +63,9 @@ struct ApplierTests {
         let visibility = Visibility(visibleIndex: 0)
         let keys = try (0..<8_000).map { try key("secret-\($0)").resource }
         // So many that some share a slot, also with those of the transaction before.
-        for (index, key) in zip(UInt64(1)..., keys[..<2_000]) { visibility.applied(index, touching: key) }
-        visibility.committed()
-        for (index, key) in zip(UInt64(2_001)..., keys[2_000..<4_000]) { visibility.applied(index, touching: nil, [key]) }
+        for (index, key) in zip(UInt64(1)..., keys[..<2_000]) { visibility.recordApplied(index, touching: key) }
+        visibility.recordCommit()
+        for (index, key) in zip(UInt64(2_001)..., keys[2_000..<4_000]) { visibility.recordApplied(index, touching: nil, [key]) }
         #expect(keys.indices.filter { !visibility.isVisible(keys[$0]) } == Array(2_000..<4_000))
     }
 
@@ -73,28 +73,28 @@ struct ApplierTests {
     func stalledReaders() throws {
         let visibility = Visibility(visibleIndex: 4)
         let mine = try key("mine").resource
-        visibility.applied(5, touching: mine)
+        visibility.recordApplied(5, touching: mine)
         let (shown, told) = (Counter(), Counter())
         #expect(visibility.wait(for: mine) { shown.increment() } == .registered)
         #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .registered)
-        visibility.stalled()
-        #expect(told.value == 1 && shown.value == 0 && visibility.isCommitWanted)
+        visibility.recordStall()
+        #expect(told.value == 1 && shown.value == 0 && visibility.isCommitRequested)
         #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .stalled)
         #expect(visibility.wait(for: try key("other").resource, { shown.increment() }, onStall: { told.increment() }) == .notNeeded)
-        visibility.committed()
+        visibility.recordCommit()
         #expect(told.value == 1 && shown.value == 1)
-        visibility.applied(6, touching: mine)
+        visibility.recordApplied(6, touching: mine)
         #expect(visibility.wait(for: mine, { shown.increment() }, onStall: { told.increment() }) == .registered)
-        visibility.committed()
+        visibility.recordCommit()
         #expect(told.value == 1 && shown.value == 2)
     }
 
     @Test("housekeeping without a secret still delays readers of lists until it is committed")
     func lists() throws {
         let visibility = Visibility(visibleIndex: 0)
-        visibility.applied(1, touching: nil)
+        visibility.recordApplied(1, touching: nil)
         #expect(!visibility.isVisible(nil))
-        visibility.committed()
+        visibility.recordCommit()
         #expect(visibility.isVisible(nil))
     }
 
@@ -177,9 +177,9 @@ struct ApplierTests {
             harness.machine.fullDiskFailures.store(1, ordering: .relaxed)
             #expect(await harness.propose(LogHarness.mutation(number, name: name)) == .failure(.outcomeUnknown))
             while applier.appliedIndex < number || applier.isStalled { await Task.yield() }
-            #expect(applier.accessIndex == number)
+            #expect(applier.permissionChangeIndex == number)
         }
-        #expect(applier.policyIndex == 1)
+        #expect(applier.policyChangeIndex == 1)
         harness.log.close()
     }
 
@@ -213,7 +213,7 @@ struct ApplierTests {
         let told = Mutex<[ProposalID]>([])
         let applier = Applier(
             stateMachine: machine, appliedIndex: 0, logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
-            listener: Applier.Listener(applied: { id, _ in told.withLock { $0.append(id) } }), fatal: { Issue.record("\($0)") })
+            listener: Applier.Listener(onApplied: { id, _ in told.withLock { $0.append(id) } }), fatal: { Issue.record("\($0)") })
         let ids = (1...40).map { ProposalID(high: 0, low: $0) }
         for (index, id) in zip(UInt64(1)..., ids) {
             let mutation = Mutation(id: id, account: StoreFixture.account, at: StoreFixture.start, keyTerm: 1, command: .createAccount)

@@ -10,10 +10,10 @@ struct ReserveAllowanceTests {
         var taken: [Int] = []
         for number in 1...6 {
             let account = try #require(AccountID("00000000000\(number)"))
-            taken.append((0..<100).count { _ in allowance.take(entryByteCount: entry, for: .policy, of: account) })
+            taken.append((0..<100).count { _ in allowance.tryCharge(entryByteCount: entry, for: .policy, of: account) })
         }
         #expect(taken == [32, 32, 32, 32, 0, 0])
-        let isCredentialAllowed = allowance.take(entryByteCount: entry, for: .credential, of: StoreFixture.account)
+        let isCredentialAllowed = allowance.tryCharge(entryByteCount: entry, for: .credential, of: StoreFixture.account)
         #expect(isCredentialAllowed)
     }
 }

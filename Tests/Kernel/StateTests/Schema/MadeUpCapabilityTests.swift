@@ -112,7 +112,7 @@ struct MadeUpCapabilityTests {
         }
         guard let row else { return nil }
         let secret = try store.keyring.unwrapCredential(row.span.bytes, accessKeyID: "locker", account: "")
-        return secret.revealed
+        return secret.unwipedString
     }
 
     @Test("its command round-trips and is applied, and its refusal is remembered")
@@ -154,9 +154,9 @@ struct MadeUpCapabilityTests {
         let keyFile = directory.path + "/keyring"
         try fixture.createClusterWithSealedKey()
         try fixture.apply(fill(1, with: "early"))
-        try fixture.rekey(keyFile: keyFile) { $0.phase == .rewrapping && $0.sweep == nil }
+        try fixture.rekey(keyFile: keyFile) { $0.phase == .rewrapping && $0.sweepCursor == nil }
         #expect(try fixture.apply(fill(2, with: "late")) == .done)
-        #expect(try fixture.store.rekeying().sweep == SweepCursor(table: .lockers, key: [2]))
+        #expect(try fixture.store.rekeying().sweepCursor == SweepCursor(table: .lockers, key: [2]))
         try fixture.rekey(keyFile: keyFile) { $0.phase == .idle }
         #expect(keyring.terms == 2...2)
         #expect(try [locker(1, in: fixture.store), locker(2, in: fixture.store)] == ["early", "late"])

@@ -22,7 +22,7 @@ struct ShippedSchemaTests {
     private func expect<Value>(_ families: [(type: any TaggedValue.Type, tags: [Int])], in decoders: TagDecoders<Value>)
     {
         for (type, tags) in families { #expect(type.tags.sorted() == tags, "\(type)") }
-        #expect((0...0xFFFF).filter(decoders.has) == families.flatMap { $0.tags }.sorted())
+        #expect((0...0xFFFF).filter(decoders.contains) == families.flatMap { $0.tags }.sorted())
     }
 
     @Test("command tags are fixed")
@@ -33,10 +33,10 @@ struct ShippedSchemaTests {
                 (ClusterCommand.self, [15]),
                 (MigrationStep.self, [16]), (BackupCommand.self, [18]), (PodsCommand.self, [19]),
                 (RegionCommand.self, [20]),
-                (SecretRotationCommand.self, [21]), (FunctionCommand.self, [22]), (AnchorTrail.self, [23, 29]),
+                (SecretRotationCommand.self, [21]), (FunctionCommand.self, [22]), (AnchorTrailCommand.self, [23, 29]),
                 (ChangeKeys.self, [24]),
                 (RekeyCommand.self, [26]), (SealCommand.self, [27]), (AccountReplicaCommand.self, [28]),
-                (SwitchAudit.self, [30]), (ClusterAccountCommand.self, [33]), (SignInCommand.self, [34]),
+                (SetAuditSwitch.self, [30]), (ClusterAccountCommand.self, [33]), (SignInCommand.self, [34]),
                 (ProviderCommand.self, [35]),
                 (ParameterCommand.self, [36]),
             ], in: schema.commandDecoders)
@@ -47,7 +47,7 @@ struct ShippedSchemaTests {
         expect(
             [(SecretAnswer.self, [1, 2, 3]), (RegionAnswer.self, [20, 21]), (ParameterAnswer.self, [40])],
             in: schema.answerDecoders)
-        #expect(Outcome.ownTags == [4, 5, 6])
+        #expect(Outcome.kernelTags == [4, 5, 6])
         #expect([Outcome.session(1, history: 2), .deliveries([])].map { $0.encode()[1] } == [20, 21])
     }
 
@@ -64,7 +64,7 @@ struct ShippedSchemaTests {
             .accessChanged,
         ]
         #expect(own.map { Outcome.failed($0).encode()[2] } == [17, 18, 19, 20, 21, 23])
-        #expect(StoreFailure.ownTags.filter { $0 < 256 } == [17, 18, 19, 20, 21, 23])
+        #expect(StoreFailure.kernelTags.filter { $0 < 256 } == [17, 18, 19, 20, 21, 23])
         #expect(ClusterFailure.tags == Array(1...15))
     }
 

@@ -77,7 +77,7 @@ struct BackupTests {
         _ = try source.apply(.deleteSecret(.of("s"), .immediately))
         _ = try save()
         let names = try directory.names
-        #expect(try Backup(path: directory.image, seal: seal).drill(in: directory.path, sparing: 0, schema: .shipped) == DrillResult(secrets: 1, values: 2))
+        #expect(try Backup(path: directory.image, seal: seal).drill(in: directory.path, keepingFree: 0, schema: .shipped) == DrillResult(secretCount: 1, valueCount: 2))
         #expect(try directory.names == names)
     }
 
@@ -85,7 +85,7 @@ struct BackupTests {
     func drillOfUselessValue() throws {
         _ = try save()
         let backup = try Backup(path: directory.image, seal: seal)
-        let failure = #expect(throws: DrillFailure.self) { try backup.drill(in: directory.path, sparing: 0, schema: .shipped) }
+        let failure = #expect(throws: DrillFailure.self) { try backup.drill(in: directory.path, keepingFree: 0, schema: .shipped) }
         #expect(failure?.description.contains("secret:s-") == true)
     }
 

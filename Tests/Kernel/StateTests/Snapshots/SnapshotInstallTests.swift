@@ -61,7 +61,7 @@ struct SnapshotInstallTests {
         #expect(throws: Refused.self) { try source.store.writeSnapshot(to: directory.image) { _ in throw Refused() } }
         #expect(try directory.names == [])
         let path = directory.path + "/none/image"
-        #expect(throws: SnapshotError.file(FileFailure(operation: .createBeside, path: path, errno: ENOENT))) {
+        #expect(throws: SnapshotError.file(FileFailure(operation: .createTemporaryFile, path: path, errno: ENOENT))) {
             try source.store.writeSnapshot(to: path, attachment: [])
         }
     }

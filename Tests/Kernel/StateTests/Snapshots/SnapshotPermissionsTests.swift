@@ -58,14 +58,14 @@ struct SnapshotPermissionsTests {
             stateMachine: state, appliedIndex: try target.store.committedIndex(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
             fatal: { Issue.record("\($0)") })
-        #expect(applier.accountIndex < index)
+        #expect(applier.accountChangeIndex < index)
 
         let seen: (indexes: [UInt64], isVisible: Bool) = await withCheckedContinuation { continuation in
             state.didReplace.withLock {
                 $0 = {
                     continuation.resume(
                         returning: (
-                            [applier.accountIndex, applier.accessIndex, applier.policyIndex],
+                            [applier.accountChangeIndex, applier.permissionChangeIndex, applier.policyChangeIndex],
                             applier.isEverythingVisible
                         ))
                 }

@@ -51,34 +51,36 @@ struct ChangeFeedTests {
         feed.recordChange(key("a"), at: 7)
         let subscription = feed.subscribe(to: filter(names: ["a"]), appliedIndex: 6)
         #expect(
-            feed.wait(subscription, after: 6) { _ in } == ChangeFeed.ChangeNotice(unchangedThrough: 6, index: 7),
+            feed.wait(subscription, after: 6) { _ in } == ChangeFeed.ChangeNotice(unchangedUpToIndex: 6, index: 7),
             "from before the subscription")
         feed.recordChange(key("b"), at: 8)
         feed.recordChange(key("a"), at: 9)
-        #expect(feed.wait(subscription, after: 7) { _ in } == ChangeFeed.ChangeNotice(unchangedThrough: 8, index: 9))
+        #expect(feed.wait(subscription, after: 7) { _ in } == ChangeFeed.ChangeNotice(unchangedUpToIndex: 8, index: 9))
         #expect(feed.wait(subscription, after: 9) { _ in } == nil)
     }
 
     @Test func `the feed returns nil for changes that it no longer retains`() throws {
         let all = filter(prefixes: [""])
-        #expect(feed.changed(all, after: 0) == nil, "without a watcher")
+        #expect(feed.changedResources(all, after: 0) == nil, "without a watcher")
         let subscription = feed.subscribe(to: all, appliedIndex: 0)
         let half = UInt64(ChangeFeed.changesMin)
         let last = UInt64(2 * ChangeFeed.changesMin + 1)
         for index in 1...last { feed.recordChange(key("s\(index)"), at: index) }
-        #expect(feed.changed(all, after: half - 1) == nil && feed.changed(all, after: half)?.count == Int(last - half))
+        #expect(
+            feed.changedResources(all, after: half - 1) == nil
+                && feed.changedResources(all, after: half)?.count == Int(last - half))
         feed.unsubscribe(subscription)
         for _ in 1..<ChangeFeed.idleTicksMax { feed.tick() }
-        #expect(feed.changed(all, after: last - 1) == [key("s\(last)")])
+        #expect(feed.changedResources(all, after: last - 1) == [key("s\(last)")])
         feed.tick()
-        #expect(feed.changed(all, after: last) == nil)
+        #expect(feed.changedResources(all, after: last) == nil)
     }
 
     @Test func `a snapshot wakes all watchers and leaves the changes that it covers unknown`() throws {
         let watcher = try wait(for: filter(names: ["a"]))
         feed.invalidateAll(at: 100)
-        #expect(watcher.heard.notices.withLock { $0 } == [ChangeFeed.ChangeNotice(unchangedThrough: 0, index: 100)])
-        #expect(feed.changed(filter(names: ["a"]), after: 99) == nil)
+        #expect(watcher.heard.notices.withLock { $0 } == [ChangeFeed.ChangeNotice(unchangedUpToIndex: 0, index: 100)])
+        #expect(feed.changedResources(filter(names: ["a"]), after: 99) == nil)
     }
 
     @Test func `a repeated name is stored once`() {

@@ -177,10 +177,10 @@ struct DeterminismTests {
         #expect(try apply(other(0), at: 1) == .done)
         #expect(try apply(repeated, at: 2) == .done)
         // Positions without a mutation (as Raft has them) count as well. This one forgets the first entry only.
-        #expect(try apply(other(1), at: StateLimits.proposalsRemembered + 1) == .done)
-        #expect(try apply(repeated, at: StateLimits.proposalsRemembered + 2) == .done, "remembered")
-        #expect(try apply(other(2), at: StateLimits.proposalsRemembered + 3) == .done)
-        #expect(try apply(repeated, at: StateLimits.proposalsRemembered + 4) == .failed(.accountAlreadyExists), "forgotten, and executed again")
+        #expect(try apply(other(1), at: StateLimits.deduplicationEntryCount + 1) == .done)
+        #expect(try apply(repeated, at: StateLimits.deduplicationEntryCount + 2) == .done, "remembered")
+        #expect(try apply(other(2), at: StateLimits.deduplicationEntryCount + 3) == .done)
+        #expect(try apply(repeated, at: StateLimits.deduplicationEntryCount + 4) == .failed(.accountAlreadyExists), "forgotten, and executed again")
         #expect(try fixture.rowCount("proposals") == 3)
         #expect(try fixture.rowCount("proposalOrder") == 3)
     }
@@ -194,9 +194,9 @@ struct DeterminismTests {
             _ = try fixture.store.environment.write { txn in try fixture.store.apply(mutation, at: index, in: &txn) }
         }
         for number in 1...100 as ClosedRange<UInt64> { try apply(number, at: number) }
-        try apply(101, at: StateLimits.proposalsRemembered + 63)
+        try apply(101, at: StateLimits.deduplicationEntryCount + 63)
         #expect(try fixture.rowCount("proposals") == 101)
-        try apply(102, at: StateLimits.proposalsRemembered + 64)
+        try apply(102, at: StateLimits.deduplicationEntryCount + 64)
         #expect(try fixture.rowCount("proposals") == 102 - 64 && fixture.rowCount("proposalOrder") == 102 - 64)
     }
 

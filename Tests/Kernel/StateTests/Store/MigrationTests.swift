@@ -142,13 +142,13 @@ struct MigrationTests {
     @Test("a release supports the levels up to its own")
     func releases() {
         #expect(
-            FeatureLevel.v0_1.isKnown(to: "0.1.0") && !FeatureLevel.v0_2.isKnown(to: "0.1.0")
-                && !FeatureLevel.v0_2.isKnown(to: "0.1.9"))
+            FeatureLevel.v0_1.isSupported(to: "0.1.0") && !FeatureLevel.v0_2.isSupported(to: "0.1.0")
+                && !FeatureLevel.v0_2.isSupported(to: "0.1.9"))
         #expect(
-            FeatureLevel.v0_2.isKnown(to: "0.2.0") && FeatureLevel.v0_2.isKnown(to: "0.10.0")
-                && FeatureLevel.v0_2.isKnown(to: "1.0.0"))
+            FeatureLevel.v0_2.isSupported(to: "0.2.0") && FeatureLevel.v0_2.isSupported(to: "0.10.0")
+                && FeatureLevel.v0_2.isSupported(to: "1.0.0"))
         #expect(FeatureLevel.newest.release != nil)
         let unknown = FeatureLevel(rawValue: FeatureLevel.newest.rawValue + 1)
-        #expect(unknown.release == nil && !unknown.isKnown(to: "9.0.0"))
+        #expect(unknown.release == nil && !unknown.isSupported(to: "9.0.0"))
     }
 }

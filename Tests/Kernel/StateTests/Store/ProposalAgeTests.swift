@@ -26,7 +26,7 @@ struct ProposalAgeTests {
 
     @Test("the last position at which it is executed is that far behind its basis")
     func bound() throws {
-        let last = 10 + StateLimits.proposalsRemembered
+        let last = 10 + StateLimits.deduplicationEntryCount
         #expect(try apply(mutation(basis: 10), at: last) == .done)
         #expect(try apply(mutation(basis: 10), at: last + 1) == .failed(.expired))
         #expect(try apply(mutation(basis: 12), at: last + 2) == .failed(.accountAlreadyExists))
@@ -43,14 +43,14 @@ struct ProposalAgeTests {
     func hash() throws {
         let before = try fixture.dump().filter { $0.table == "accounts" }
         let hash = try fixture.store.committedStateHash()
-        #expect(try apply(mutation(basis: 1), at: 2 + StateLimits.proposalsRemembered) == .failed(.expired))
+        #expect(try apply(mutation(basis: 1), at: 2 + StateLimits.deduplicationEntryCount) == .failed(.expired))
         #expect(try fixture.dump().filter { $0.table == "accounts" } == before)
         #expect(try fixture.store.committedStateHash() != hash)
     }
 
     @Test("a proposal without a basis has no bound")
     func noBasis() throws {
-        #expect(try apply(mutation(basis: 0), at: 3 * StateLimits.proposalsRemembered) == .done)
+        #expect(try apply(mutation(basis: 0), at: 3 * StateLimits.deduplicationEntryCount) == .done)
     }
 
     @Test("ids are unique, and neighbours of one time are neighbours in the table")
@@ -74,13 +74,13 @@ struct ProposalAgeTests {
         var expired = 0
         for number in 0..<400 {
             // From the next position to twice the memory away.
-            index += generator.chance(70) ? UInt64.random(in: 1...8, using: &generator) : .random(in: 1...StateLimits.proposalsRemembered / 4, using: &generator)
+            index += generator.chance(70) ? UInt64.random(in: 1...8, using: &generator) : .random(in: 1...StateLimits.deduplicationEntryCount / 4, using: &generator)
             let which: Int
             if !sent.isEmpty, generator.chance(60) {
                 which = generator.chance(50) ? sent.count - 1 : Int.random(in: sent.indices, using: &generator)
             } else {
                 which = sent.count
-                let lag = generator.chance(80) ? UInt64.random(in: 1...100, using: &generator) : .random(in: 1...2 * StateLimits.proposalsRemembered, using: &generator)
+                let lag = generator.chance(80) ? UInt64.random(in: 1...100, using: &generator) : .random(in: 1...2 * StateLimits.deduplicationEntryCount, using: &generator)
                 sent.append(mutation(basis: index > lag ? index - lag : index - 1, .createSecret(CreateSecret(secret: .of("n\(number)")))))
                 executed.append(0)
             }

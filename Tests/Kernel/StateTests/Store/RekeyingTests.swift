@@ -56,7 +56,7 @@ final class RekeyingTests {
         try fixture.rekey(keyFile: path, until: isReached)
     }
 
-    private func sweepAll() throws { try rotate { $0.phase == .rewrapping && $0.sweep == nil } }
+    private func sweepAll() throws { try rotate { $0.phase == .rewrapping && $0.sweepCursor == nil } }
 
     @Test func everyTableIsSweptOrHasNothingEncrypted() {
         let plain = [
@@ -104,11 +104,12 @@ final class RekeyingTests {
         let revision = try #require(try fixture.store.identities(of: StoreFixture.account, after: 0)).revision
         try fixture.apply(
             .changeIdentities(
-                ChangeIdentities(basis: AccessBasis(account: StoreFixture.account, revision: revision), rows: [row])))
+                ChangeIdentities(
+                    basis: AuthorizationRevision(account: StoreFixture.account, revision: revision), rows: [row])))
         let written = fixture.index
         try rotate()
         let changed = try #require(
-            try fixture.store.identities(of: StoreFixture.account, after: written)?.changed.first)
+            try fixture.store.identities(of: StoreFixture.account, after: written)?.changedRows.first)
         let renewed = try #require(
             ChangeIdentities.Row(key: changed.key, content: changed.content).wrappedSecrets.first)
         let secret = try keyring.unwrapCredential(renewed.span.bytes, accessKeyID: "K", account: account)
@@ -141,11 +142,11 @@ final class RekeyingTests {
 
     @Test func anUndecryptableValueBlocksTheRotation() throws {
         try fixture.apply(createMutation("damaged", encryptedFor: "other"))
-        try rotate { $0.obstacle != nil }
-        #expect(try state.obstacle == "a value of \(SecretReference.of("damaged").arn)")
+        try rotate { $0.undecryptableRow != nil }
+        #expect(try state.undecryptableRow == "a value of \(SecretReference.of("damaged").arn)")
         #expect(try advance() == .failed(.expired))
         try fixture.apply(.deleteSecret(.of("damaged"), .immediately))
-        try fixture.apply(.rekey(.request))
+        try fixture.apply(.rekey(.requestRotation))
         try rotate()
         #expect(keyring.terms == 3...3, "a request during a rotation causes another rotation")
     }
@@ -153,7 +154,8 @@ final class RekeyingTests {
     @Test func outdatedCommandsAreRefused() throws {
         try rotate { $0.phase == .spreading }
         for command in [
-            RekeyCommand.reserve(term: 2), .sweep(.regions), .advance(from: try state.since - 1, nextNode: NodeID(2)),
+            RekeyCommand.reserveKeyTerm(term: 2), .sweep(.regions),
+            .advancePhase(from: try state.phaseStartIndex - 1, nextNode: NodeID(2)),
         ] {
             #expect(try fixture.apply(.rekey(command)) == .failed(.expired))
         }
@@ -252,18 +254,19 @@ final class RekeyingTests {
         func long(_ last: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, last] }
         var commands: [UInt8] = []
         for command in [
-            RekeyCommand.request, .reserve(term: 7), .sweep(.secrets), .advance(from: 8, nextNode: NodeID(9)),
+            RekeyCommand.requestRotation, .reserveKeyTerm(term: 7), .sweep(.secrets),
+            .advancePhase(from: 8, nextNode: NodeID(9)),
         ] { commands.write(command) }
         #expect(commands == Array([[1], [2, 0, 0, 0, 7], [3, 16], [4], long(8), long(9)].joined()))
 
         var state = Rekeying()
         state.phase = .rewrapping
-        state.since = 9
+        state.phaseStartIndex = 9
         state.newestTerm = 3
         state.oldestTerm = 2
         state.logCompactionIndex = 5
-        state.sweep = SweepCursor(table: .accounts, key: [7], rowCount: 4)
-        state.obstacle = "x"
+        state.sweepCursor = SweepCursor(table: .accounts, key: [7], rowCount: 4)
+        state.undecryptableRow = "x"
         state.finishedAt = Timestamp(millisecondsSince1970: 6)
         var row: [UInt8] = []
         state.encode(to: &row)

@@ -18,8 +18,8 @@ import Testing
             for (index, event) in events.enumerated() {
                 switch event {
                 case .applied(let reply, let isRepeated):
-                    try tracker.applied(id, at: LogIndex(UInt64(index + 1)), reply, isRepeated: isRepeated)
-                case .answered(let answer): try tracker.answered(id, answer)
+                    try tracker.recordApplied(id, at: LogIndex(UInt64(index + 1)), reply, isRepeated: isRepeated)
+                case .answered(let answer): try tracker.recordAnswer(id, answer)
                 }
             }
             return nil

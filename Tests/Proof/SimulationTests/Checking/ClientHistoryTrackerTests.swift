@@ -25,7 +25,7 @@ import Testing
         to tracker: inout ClientHistoryTracker
     ) throws(BrokenRule) {
         let command = RegisterCommand(id: id(number), basis: 1, key: Self.key, action: action)
-        try tracker.applied(command, at: LogIndex(index), .command(id(number), reply, isRepeated: false))
+        try tracker.recordApplied(command, at: LogIndex(index), .command(id(number), reply, isRepeated: false))
     }
 
     private func put(_ value: UInt64) -> RegisterCommand.Action { .put(value, token: value) }
@@ -44,9 +44,9 @@ import Testing
     /// Like `brokenRule`, but runs after operation 1 has written 10 at index 13 and been acknowledged.
     private func brokenRuleAfterWrite(_ body: (inout ClientHistoryTracker) throws(BrokenRule) -> Void) -> String? {
         brokenRule { tracker throws(BrokenRule) in
-            tracker.invoked(operation(1, .put(10)))
+            tracker.recordInvocation(operation(1, .put(10)))
             try apply(put(10), by: 1, at: 13, to: &tracker)
-            try tracker.finished(operation(1, .put(10), .written, at: 100))
+            try tracker.recordCompletion(operation(1, .put(10), .written, at: 100))
             try body(&tracker)
         }
     }
@@ -54,9 +54,9 @@ import Testing
     private func read(_ tracker: inout ClientHistoryTracker, at index: UInt64, value: UInt64, returned: UInt64)
         throws(BrokenRule)
     {
-        tracker.invoked(operation(2, .get))
-        try tracker.readServed(operation(2, .get), applied: LogIndex(index)) { _ in value }
-        try tracker.finished(operation(2, .get, .read(returned)))
+        tracker.recordInvocation(operation(2, .get))
+        try tracker.recordServedRead(operation(2, .get), applied: LogIndex(index)) { _ in value }
+        try tracker.recordCompletion(operation(2, .get, .read(returned)))
     }
 
     @Test func acknowledgedIsApplied() {
@@ -67,7 +67,8 @@ import Testing
                 ])
             } == nil)
         #expect(
-            brokenRule { tracker throws(BrokenRule) in try tracker.finished(operation(1, .put(10), .written)) } == "V11"
+            brokenRule { tracker throws(BrokenRule) in try tracker.recordCompletion(operation(1, .put(10), .written)) }
+                == "V11"
         )
         #expect(
             brokenRule { tracker throws(BrokenRule) in try tracker.checkFinalHistory([operation(1, .put(10), .written)])
@@ -178,12 +179,12 @@ import Testing
         // A write that starts after another was acknowledged must not take effect before it.
         #expect(
             brokenRule { tracker throws(BrokenRule) in
-                tracker.invoked(operation(1, .put(10)))
+                tracker.recordInvocation(operation(1, .put(10)))
                 try apply(put(11), by: 3, at: 12, to: &tracker)
                 try apply(put(10), by: 1, at: 13, to: &tracker)
-                try tracker.finished(operation(1, .put(10), .written))
-                tracker.invoked(operation(3, .put(11)))
-                try tracker.finished(operation(3, .put(11), .written))
+                try tracker.recordCompletion(operation(1, .put(10), .written))
+                tracker.recordInvocation(operation(3, .put(11)))
+                try tracker.recordCompletion(operation(3, .put(11), .written))
             } == "V13")
     }
 }

@@ -9,23 +9,23 @@ import Testing
     private let id = ProposalID(high: 1, low: 1)
     private var tracker = ProposalRetryTracker()
 
-    init() { tracker.proposed(id) }
+    init() { tracker.recordProposal(id) }
 
     private mutating func propose(_ ticket: UInt64) {
         let payload = RegisterCommand(id: id, basis: 1, key: 1, action: .put(1, token: 1)).encoded(padding: 0)
-        tracker.stepped(.propose([Proposal(ticket: Ticket(ticket), command: Command(payload))]), Effects())
+        tracker.recordStep(.propose([Proposal(ticket: Ticket(ticket), command: Command(payload))]), Effects())
     }
 
     private mutating func conclude(_ ticket: UInt64, _ outcome: ProposalResult.Outcome) {
         var effects = Effects()
         effects.proposals = [ProposalResult(ticket: Ticket(ticket), outcome: outcome)]
-        tracker.stepped(.tick, effects)
+        tracker.recordStep(.tick, effects)
     }
 
     /// Returns whether the node can sweep its requests `sweeps` times without breaking the progress rule.
     private mutating func canIdle(sweeps: Int, hasLeader: Bool = true, applied: UInt64 = 0) -> Bool {
         do throws(BrokenRule) {
-            for _ in 0..<sweeps { try tracker.swept(hasLeader: hasLeader, applied: LogIndex(applied)) }
+            for _ in 0..<sweeps { try tracker.recordSweep(hasLeader: hasLeader, applied: LogIndex(applied)) }
             return true
         } catch {
             #expect(error.rule == "V23 progress")
@@ -63,7 +63,7 @@ import Testing
 
     @Test func answeredProposalNeedsNoRetry() {
         var copy = tracker
-        copy.answered(id)
-        #expect(throws: Never.self) { for _ in 0..<50 { try copy.swept(hasLeader: true, applied: .zero) } }
+        copy.recordAnswer(id)
+        #expect(throws: Never.self) { for _ in 0..<50 { try copy.recordSweep(hasLeader: true, applied: .zero) } }
     }
 }

@@ -93,15 +93,15 @@ import WriteAheadLog
     }
 
     /// What a client makes of an answer while another attempt of the same operation may still be executed, or not.
-    private func outcome(of answer: Answer.Content, hasOtherAttempt: Bool) throws -> ClientOperation.Outcome? {
+    private func outcome(of answer: Answer.AttemptOutcome, hasOtherAttempt: Bool) throws -> ClientOperation.Outcome? {
         let world = try world(seed: 4, nodes: 3, clients: 1)
         (world.mix.clientDropPerMille, world.mix.duplicatePerMille) = (0, 0)
-        try world.begin(0, .compareAndSet(expected: 7, new: 8), on: 0)
-        if hasOtherAttempt { world.clients[0].openAttempts += 1 }
+        try world.beginOperation(0, .compareAndSet(expected: 7, new: 8), on: 0)
+        if hasOtherAttempt { world.clients[0].openAttemptCount += 1 }
         let attempt = Attempt(
-            number: 9, client: 0, operation: 0, key: 0, request: .write(.compareAndSet(expected: 7, new: 8)), generation: world.clients[0].generation,
+            number: 9, client: 0, operationIndex: 0, key: 0, request: .write(.compareAndSet(expected: 7, new: 8)), generation: world.clients[0].generation,
             node: 0)
-        try world.answerArrives(world.replies.put(Answer(attempt: attempt, content: answer)))
+        try world.answerArrives(world.replies.put(Answer(attempt: attempt, outcome: answer)))
         return world.history[0].outcome
     }
 

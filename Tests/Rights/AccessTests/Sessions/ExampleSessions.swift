@@ -18,7 +18,7 @@ enum ExampleSessions {
         _ number: UInt32 = 7, earlier: [UInt32] = [], cluster: String = "0123456789abcdef0123456789abcdef",
         region: String = "us-east-1"
     ) -> SessionTokens {
-        SessionTokens(masterKey: masterKey(number), others: earlier.map(masterKey), cluster: cluster, region: region)
+        SessionTokens(masterKey: masterKey(number), otherKeys: earlier.map(masterKey), cluster: cluster, region: region)
     }
 
     static let accessKeyID = "ASIAEXAMPLEEXAMPLE22"
@@ -31,7 +31,7 @@ enum ExampleSessions {
     static let full: Session = {
         var session = ExampleSessions.session(.role(id: "AROAEXAMPLEEXAMPLE222", name: "App"), name: "deploy@example")
         session.policy = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}"#
-        session.managedPolicies = ["arn:aws:iam::123456789012:policy/a", "arn:aws:iam::123456789012:policy/b"]
+        session.managedPolicyARNs = ["arn:aws:iam::123456789012:policy/a", "arn:aws:iam::123456789012:policy/b"]
         session.tags = [SessionTag(key: "Team", value: "Blaue Gruppe"), SessionTag(key: "empty", value: "")]
         session.transitiveTagKeys = ["Team"]
         session.sourceIdentity = "alice"
@@ -46,7 +46,7 @@ enum ExampleSessions {
     /// Like ``full``, but opened with an access key.
     static let withAccessKey: Session = {
         var session = full
-        session.key = .init(id: "AKIAEXAMPLEEXAMPLE22", account: "210987654321")
+        session.longTermKey = .init(id: "AKIAEXAMPLEEXAMPLE22", account: "210987654321")
         return session
     }()
 

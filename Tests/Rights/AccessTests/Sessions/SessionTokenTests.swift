@@ -174,7 +174,7 @@ struct SessionTokenTests {
                 .utf8.count
         }
         // A session policy may have 2,048 characters, and ten ARNs still fit beside it.
-        session.managedPolicies = (0..<10).map { "arn:aws:iam::123456789012:policy/SomePolicyName\($0)" }
+        session.managedPolicyARNs = (0..<10).map { "arn:aws:iam::123456789012:policy/SomePolicyName\($0)" }
         #expect(try count(2_048) <= 4_096)
         let room = (4_096 - (try count(2_048))) * 3 / 4
         #expect(try count(2_048 + room) <= 4_096)

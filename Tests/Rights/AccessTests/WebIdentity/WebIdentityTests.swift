@@ -80,7 +80,7 @@ struct WebIdentityTests {
         maker.header["alg"] = #""ES256""#
         maker.header["kid"] = #""two""#
         let token = maker.token.utf8Array
-        let keys = try JSONWebKeySet(TokenMaker.keys)
+        let keys = try JSONWebKeySet(TokenMaker.defaultKeySet)
         for i in token.indices {
             for bit in 0..<8 {
                 var other = token
@@ -265,9 +265,9 @@ struct WebIdentityTests {
     @Test func `only the public parts of a key set are kept`() throws {
         let others = ["d": #""secret""#, "x5c": #"["certificate"]"#, "y": #""\"""#, "use": #""sig""#]
         let set = try JSONWebKeySet(TokenMaker.keySet([("two", .rsa), ("one", .rsa)], adding: others))
-        #expect(set.keyIDs == ["one", "two"] && !set.text.contains("secret") && !set.text.contains("x5c"))
-        #expect(try WebIdentityVerdict(TokenMaker().token, keys: set.text).identity != nil)
-        #expect(try JSONWebKeySet(set.text).text == set.text)
+        #expect(set.keyIDs == ["one", "two"] && !set.json.contains("secret") && !set.json.contains("x5c"))
+        #expect(try WebIdentityVerdict(TokenMaker().token, keys: set.json).identity != nil)
+        #expect(try JSONWebKeySet(set.json).json == set.json)
         #expect(throws: JSONWebKeySetError.self) { try JSONWebKeySet(TokenMaker.keySet([(#"a\""#, .rsa)])) }
     }
 
@@ -285,7 +285,7 @@ struct WebIdentityTests {
                 && nested?.transitiveTagKeys == ["Team"])
         #expect(
             nested?.sourceIdentity == "alice" && nested?.claims["amr"] == .list(["authenticated", "mfa"])
-                && nested?.roles == nil)
+                && nested?.allowedRoleARNs == nil)
         let flat = try verdict {
             $0.claims["https://aws.amazon.com/tags/principal_tags/Team"] = #""a""#
             $0.claims["https://aws.amazon.com/tags/transitive_tag_keys"] = #"["Team"]"#
@@ -302,7 +302,9 @@ struct WebIdentityTests {
                 "pod": #"{"a":"b"}"#,
             ]) { $1 }
         }.identity?.claims
-        #expect(claims?["ref"] == .one("main") && claims?["run"] == .one("1.50") && claims?["safe"] == .one("true"))
+        #expect(
+            claims?["ref"] == .single("main") && claims?["run"] == .single("1.50") && claims?["safe"] == .single("true")
+        )
         #expect(claims?["teams"] == .list(["a", "2"]) && claims?["none"] == .list([]) && claims?["pod"] == nil)
         #expect(try verdict { $0.claims["SUB"] = "{}" }.message == WebIdentityFailure.ambiguousClaims.message)
     }

@@ -11,7 +11,7 @@ enum WebIdentityVerdict: Equatable {
     var message: String? { if case .refused(_, let message) = self { message } else { nil } }
 
     init(
-        _ token: String, keys: String = TokenMaker.keys, audiences: [String] = ["other", "sts.amazonaws.com"],
+        _ token: String, keys: String = TokenMaker.defaultKeySet, audiences: [String] = ["other", "sts.amazonaws.com"],
         now: Int64 = TokenMaker.now
     ) throws {
         let keys = try JSONWebKeySet(keys)

@@ -54,7 +54,7 @@ struct AccountFixture {
     private var ids = IDSource()
 
     init(in account: String = Example.account, others: (any OtherAccounts)? = nil) {
-        iam = AccountIdentities(account: account, partition: "aws", others: others)
+        iam = AccountIdentities(account: account, partition: "aws", otherAccounts: others)
     }
 
     @discardableResult
@@ -129,7 +129,7 @@ func paginate<Element>(by count: Int, _ list: (PageRequest) throws -> Page<Eleme
         let page = try list(.page(of: count, after: marker))
         all += page.elements
         counts.append(page.elements.count)
-        marker = page.marker
+        marker = page.nextMarker
     } while marker != nil
     return (all, counts)
 }

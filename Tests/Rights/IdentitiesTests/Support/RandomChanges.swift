@@ -93,7 +93,8 @@ struct RandomChanges {
         case 2: try fixture.iam.deleteRole(name())
         case 3: try fixture.iam.deletePolicy(policy())
         case 4: try fixture.iam.deleteInstanceProfile(name())
-        default: try fixture.iam.deleteOpenIDProvider(Example.arn("oidc-provider/\(name().foldingCase).example.com"))
+        default:
+            try fixture.iam.deleteOpenIDProvider(Example.arn("oidc-provider/\(name().asciiLowercased).example.com"))
         }
     }
 }

@@ -25,7 +25,7 @@ extension AccountIdentities {
         func describe<Record: IdentityRecord>(_ table: Table<Record>) -> [String] {
             table.all.map { "\(Record.kind) \(String(decoding: RowCoding.encode($0), as: UTF8.self))" }
         }
-        return describe(accounts) + describe(users) + describe(groups) + describe(roles) + describe(policies)
+        return describe(accountSettings) + describe(users) + describe(groups) + describe(roles) + describe(policies)
             + describe(instanceProfiles) + describe(openIDProviders)
             + describe(lastUses)
     }
@@ -39,11 +39,11 @@ extension AccountIdentities {
                 if let previous, previous >= record.sortKey { flaws.append("\(record.sortKey) is out of order") }
                 previous = record.sortKey
                 if table[record.sortKey] != record { flaws.append("\(record.sortKey) is not found") }
-                for id in record.ids where table[id: id] != record { flaws.append("\(id) is not found") }
+                for id in record.lookupIDs where table[id: id] != record { flaws.append("\(id) is not found") }
                 for reference in record.references { references[reference, default: 0] += 1 }
             }
         }
-        check(accounts)
+        check(accountSettings)
         check(users)
         check(groups)
         check(roles)
@@ -52,14 +52,14 @@ extension AccountIdentities {
         check(openIDProviders)
         check(lastUses)
         for (reference, expected) in references {
-            if count(reference) != expected {
-                flaws.append("\(reference) is counted \(count(reference)) times, not \(expected)")
+            if referenceCount(reference) != expected {
+                flaws.append("\(reference) is counted \(referenceCount(reference)) times, not \(expected)")
             }
             let exists =
                 switch reference {
-                case .attachment(let id), .boundary(let id): record(policyID: id) != nil
+                case .attachment(let id), .boundary(let id): policyRecord(policyID: id) != nil
                 case .membership(let id): groups[id: id] != nil
-                case .profile(let id): roles[id: id] != nil
+                case .instanceProfile(let id): roles[id: id] != nil
                 }
             if !exists { flaws.append("\(reference) is dangling") }
         }

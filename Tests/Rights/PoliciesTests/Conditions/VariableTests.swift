@@ -91,7 +91,7 @@ struct VariableTests {
     func `values that an operator cannot parse are refused in new documents`(_ condition: String) throws {
         let document = Example.document(Example.statement(condition: condition))
         let error = #expect(throws: PolicyError.self) { try Policy(document, for: .identity) }
-        #expect(error?.rule == .conditionValue)
+        #expect(error?.rule == .invalidConditionValue)
         // In an already stored document, such values match nothing.
         let policy = try Policy(stored: document, for: .identity)
         let values = context([

@@ -26,7 +26,7 @@ struct ExplanationTests {
         #expect(
             explanation.statements.map(\.applicability)
                 == [
-                    .otherAction, .otherResource, .failedCondition(1), .applies(.caller), .otherPrincipal,
+                    .actionMismatch, .resourceMismatch, .failedCondition(1), .applies(.caller), .principalMismatch,
                     .applies(.account),
                 ])
         #expect(
@@ -37,7 +37,7 @@ struct ExplanationTests {
             explanation.statements.map(\.reference.kind) == [
                 .identity, .identity, .identity, .identity, .resource, .resource,
             ])
-        #expect(explanation.statements.map(\.reference.position.statement) == [0, 1, 2, 3, 0, 1])
+        #expect(explanation.statements.map(\.reference.position.statementIndex) == [0, 1, 2, 3, 0, 1])
         #expect(explanation.statements.map(\.isAllow) == [true, true, true, true, false, true])
         let last = explanation.statements[3].reference
         #expect(last.sid == "Last" && last.policyARN == Self.managed)

@@ -174,7 +174,7 @@ struct MetamorphicTests {
         ] as [([String: ContextValue], Verdict, Int)] {
             let decision = policies.decide(Example.request(), context: context(values))
             #expect(Verdict(decision) == verdict)
-            #expect(decision.statement?.position.policy == policy)
+            #expect(decision.statement?.position.policyIndex == policy)
         }
     }
 }

@@ -35,15 +35,15 @@ struct TagChoicesTests {
             ("Allow", #"{"Null":{"aws:ResourceTag/k":"false"}}"#),
             ("Deny", #"{"StringEquals":{"aws:ResourceTag/k":"b","aws:RequestTag/l":"c"}}"#),
         ])
-        let explanation = policies.explain(Self.request) { _ in .spellings(["a", "b", "c"]) }
+        let explanation = policies.explain(Self.request) { _ in .tagCaseVariants(["a", "b", "c"]) }
         #expect(!explanation.decision.isAllowed && explanation.statements.allSatisfy { $0.failedCondition == nil })
-        #expect(policies.decide(Self.request) { _ in .spellings(["a", "b"]) }.isAllowed)
+        #expect(policies.decide(Self.request) { _ in .tagCaseVariants(["a", "b"]) }.isAllowed)
     }
 
     @Test func `a request with too many combinations is refused`() throws {
         let policies = try Self.policies([("Allow", #"{"StringLike":{"aws:RequestTag/k":"*"}}"#)])
         func isAllowed(_ count: Int) -> Bool {
-            policies.decide(Self.request) { _ in .spellings((0..<count).map { "\($0)" }) }.isAllowed
+            policies.decide(Self.request) { _ in .tagCaseVariants((0..<count).map { "\($0)" }) }.isAllowed
         }
         #expect(isAllowed(TagChoices.countMax) && !isAllowed(TagChoices.countMax + 1) && !isAllowed(4_000))
     }

@@ -33,13 +33,13 @@ struct ActionAndResourceTests {
         let resource = #""Resource":"*""#
         #expect(
             try Self.applicability(#""Action":"\#(pattern)",\#(resource)"#, action)
-                == (isMatch ? .applies(.caller) : .otherAction))
+                == (isMatch ? .applies(.caller) : .actionMismatch))
         #expect(
             try Self.applicability(#""NotAction":["\#(pattern)"],\#(resource)"#, action)
-                == (isMatch ? .otherAction : .applies(.caller)))
+                == (isMatch ? .actionMismatch : .applies(.caller)))
         #expect(
             try Self.applicability(#""Action":["x:y","\#(pattern)"],\#(resource)"#, action)
-                == (isMatch ? .applies(.caller) : .otherAction))
+                == (isMatch ? .applies(.caller) : .actionMismatch))
     }
 
     @Test(arguments: [
@@ -60,10 +60,10 @@ struct ActionAndResourceTests {
     func `ARN fields are matched separately`(pattern: String, isMatch: Bool) throws {
         #expect(
             try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b")
-                == (isMatch ? .applies(.caller) : .otherResource))
+                == (isMatch ? .applies(.caller) : .resourceMismatch))
         #expect(
             try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b")
-                == (isMatch ? .otherResource : .applies(.caller)))
+                == (isMatch ? .resourceMismatch : .applies(.caller)))
     }
 
     @Test func `a request ARN's partition, service and region are case-insensitive`() throws {
@@ -91,7 +91,8 @@ struct ActionAndResourceTests {
             (.key, isResourceMatch),
         ] as [(PolicyUse, Bool)] {
             let result = try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b", use: use)
-            #expect(result == (isMatch ? .applies(use.hasPrincipals ? .everyone : .caller) : .otherResource), "\(use)")
+            #expect(
+                result == (isMatch ? .applies(use.hasPrincipals ? .everyone : .caller) : .resourceMismatch), "\(use)")
         }
         _ = try Policy(Example.document(Example.statement(resource: "\"\(pattern)\"")), for: .identity)
     }
@@ -106,7 +107,7 @@ struct ActionAndResourceTests {
             (#""NotResource":["arn:aws:s3:::b","*"]"#, false),
         ] {
             let result = try Self.applicability(#""Action":"*",\#(members)"#, "secretsmanager:ListSecrets", on: any)
-            #expect(result == (isMatch ? .applies(.caller) : .otherResource), "\(members)")
+            #expect(result == (isMatch ? .applies(.caller) : .resourceMismatch), "\(members)")
         }
     }
 
@@ -115,22 +116,23 @@ struct ActionAndResourceTests {
         let pattern = "arn:aws:secretsmanager:*:*:secret:${aws:PrincipalTag/team}/*"
         let values: [String: ContextValue] = ["aws:PrincipalTag/team": "prod"]
         #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b", values) == .applies(.caller))
-        #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b") == .otherResource)
+        #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b") == .resourceMismatch)
         #expect(
             try Self.applicability(
                 #""Action":"*","NotResource":"\#(pattern)""#, "a:b", ["aws:PrincipalTag/team": "test"])
                 == .applies(.caller))
-        #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b", values) == .otherResource)
-        #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b") == .otherResource)
+        #expect(
+            try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b", values) == .resourceMismatch)
+        #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b") == .resourceMismatch)
         #expect(
             try Self.applicability(#""Action":"*","NotResource":["arn:aws:s3:::b","\#(pattern)"]"#, "a:b")
-                == .otherResource)
+                == .resourceMismatch)
         // Variables are substituted only in the last field.
         let account = "arn:aws:secretsmanager:*:${aws:PrincipalAccount}:secret:*"
         #expect(
             try Self.applicability(
                 #""Action":"*","Resource":"\#(account)""#, "a:b", ["aws:PrincipalAccount": "123456789012"])
-                == .otherResource)
+                == .resourceMismatch)
     }
 
     @Test(.timeLimit(.minutes(5)))

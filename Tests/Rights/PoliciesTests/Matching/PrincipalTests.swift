@@ -40,12 +40,12 @@ struct PrincipalTests {
         (#"{"AWS":"arn:aws:iam::123456789012:user/team/ann"}"#, Example.user, .caller),
         (#"{"AWS":"arn:aws:iam::123456789012:user/team/Ann"}"#, Example.user, nil),
         (#"{"AWS":"arn:aws:iam::123456789012:user/ann"}"#, Example.user, nil),
-        (#"{"AWS":"arn:aws:iam::123456789012:user/team/ann"}"#, federated, .session),
+        (#"{"AWS":"arn:aws:iam::123456789012:user/team/ann"}"#, federated, .sessionIssuer),
         (#"{"AWS":"arn:aws:sts::123456789012:federated-user/x"}"#, federated, .caller),
         (#"{"AWS":"arn:aws:sts::123456789012:federated-user/y"}"#, federated, nil),
         // Roles: session ARNs have no path, and role names are case-insensitive.
-        (#"{"AWS":"arn:aws:iam::123456789012:role/Reader"}"#, Example.session, .session),
-        (#"{"AWS":"arn:aws:iam::123456789012:role/some/path/reader"}"#, Example.session, .session),
+        (#"{"AWS":"arn:aws:iam::123456789012:role/Reader"}"#, Example.session, .sessionIssuer),
+        (#"{"AWS":"arn:aws:iam::123456789012:role/some/path/reader"}"#, Example.session, .sessionIssuer),
         (#"{"AWS":"arn:aws:iam::999988887777:role/Reader"}"#, Example.session, nil),
         (#"{"AWS":"arn:aws-cn:iam::123456789012:role/Reader"}"#, Example.session, nil),
         (#"{"AWS":"arn:aws:iam::123456789012:role/Writer"}"#, Example.session, nil),
@@ -61,8 +61,8 @@ struct PrincipalTests {
         (#"{"AWS":"arn:aws:iam::123456789012:role/*"}"#, Example.session, nil),
         // Unique ids, as stored.
         (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, Example.user, .caller),
-        (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, federated, .session),
-        (#"{"AWS":"AROAREADERREADERREADE"}"#, Example.session, .session),
+        (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, federated, .sessionIssuer),
+        (#"{"AWS":"AROAREADERREADERREADE"}"#, Example.session, .sessionIssuer),
         (#"{"AWS":"AROAGONEGONEGONEGONEG"}"#, Example.session, nil),
         (
             #"{"AWS":"AIDAANNANNANNANNANNAN"}"#,

@@ -111,7 +111,7 @@ struct GrammarTests {
             ),
             (
                 Example.document(Self.statement(use, ["Sid": #""A""#]), Self.statement(use, ["Sid": #""A""#])),
-                .repeatedSid
+                .duplicateSid
             ),
             (Self.document(use, ["Action": nil]), .missing(.action)),
         ] as [(String, PolicyError.Rule)] {

@@ -59,6 +59,6 @@ struct PolicyTextTests {
     }
 
     @Test func `quotas exclude whitespace`() {
-        #expect(PolicyText.countedCharacters(of: " {\t\"a b\":\r\n\"é\"} ") == 10)
+        #expect(PolicyText.quotaCharacterCount(of: " {\t\"a b\":\r\n\"é\"} ") == 10)
     }
 }

@@ -57,7 +57,7 @@ enum Verdict: Equatable, CustomStringConvertible {
             switch decision {
             case .allowed(.statement(let statement)): .allowed(statement.kind)
             case .allowed(.root): .allowedToRoot
-            case .allowed(.everybody): .allowedToAll
+            case .allowed(.noPermissionRequired): .allowedToAll
             case .implicitlyDenied(let kind): .noAllow(kind)
             case .explicitlyDenied(let statement): .denied(statement.kind)
             case .tooCostly: .tooCostly

@@ -18,33 +18,33 @@ struct GrantIndex: Sendable {
     /// Keyed by ``lookupName(of:)``, then by grantee.
     private var entries: [String: [String: Entry]] = [:]
     /// Maps each grant ID to its grantee.
-    private var grantees: [String: String] = [:]
+    private var granteeByGrantID: [String: String] = [:]
 
-    var count: Int { grantees.count }
+    var count: Int { granteeByGrantID.count }
 
     mutating func insert(_ grant: KeyGrant) {
         remove(grant.id)
-        grantees[grant.id] = grant.grantee
+        granteeByGrantID[grant.id] = grant.grantee
         update(grant.grantee) { grants in
             grants.insert(grant, at: grants.firstIndex { $0.id > grant.id } ?? grants.count)
         }
     }
 
     mutating func remove(_ id: String) {
-        guard let grantee = grantees.removeValue(forKey: id) else { return }
+        guard let grantee = granteeByGrantID.removeValue(forKey: id) else { return }
         update(grantee) { grants in grants.removeAll { $0.id == id } }
     }
 
     mutating func grantees(for caller: Caller) throws -> [Grantee] {
-        var found: [Grantee] = []
+        var matches: [Grantee] = []
         for name in [caller.identityID, caller.arn, caller.account].compactMap({ $0 }) {
             for (grantee, entry) in (entries[name] ?? [:]).sorted(by: { $0.key < $1.key }) {
                 let policy = try entry.policy ?? Policy(allowing: grantee)
                 if entry.policy == nil { entries[name]?[grantee]?.policy = policy }
-                found.append(Grantee(policy: policy, grants: entry.grants))
+                matches.append(Grantee(policy: policy, grants: entry.grants))
             }
         }
-        return found
+        return matches
     }
 
     private mutating func update(_ grantee: String, _ change: (inout [KeyGrant]) -> Void) {

@@ -7,7 +7,7 @@ internal import Threads
 
 /// Caches the KMS keys in use on this node, with their policies compiled and their material unwrapped.
 ///
-/// Every key change advances its account's revision, which invalidates the whole cache. After ``Call/current()``, a
+/// Every key change advances its account's revision, which invalidates the whole cache. After ``Call/whenCurrent()``, a
 /// lookup therefore reflects every acknowledged write. Thread-safe.
 package final class KMSKeyCache: Component {
     /// Maximum number of cached entries; the cache is cleared when it is full.
@@ -16,22 +16,22 @@ package final class KMSKeyCache: Component {
     /// Cache key for a caller that writes secrets of account `owner` with a given `KmsKeyId`.
     package struct Writer: Hashable, Sendable {
         /// Compared by identity: a caller gets a new object when its permissions change.
-        let rights: CallerRights
+        let permissions: CallerPermissions
         let keyID: String
         let owner: AccountID
 
-        package init(rights: CallerRights, keyID: String, owner: AccountID) {
-            self.rights = rights
+        package init(permissions: CallerPermissions, keyID: String, owner: AccountID) {
+            self.permissions = permissions
             self.keyID = keyID
             self.owner = owner
         }
 
         package static func == (a: Writer, b: Writer) -> Bool {
-            a.rights === b.rights && a.keyID == b.keyID && a.owner == b.owner
+            a.permissions === b.permissions && a.keyID == b.keyID && a.owner == b.owner
         }
 
         package func hash(into hasher: inout Hasher) {
-            hasher.combine(ObjectIdentifier(rights))
+            hasher.combine(ObjectIdentifier(permissions))
             hasher.combine(keyID)
         }
     }
@@ -40,9 +40,9 @@ package final class KMSKeyCache: Component {
     private let store: StateStore
     private let applier: Applier
     private let keys = SharedCache<KeyName, LoadedKey>(countMax: countMax)
-    private let writers = Mutex<[Writer: LoadedKey]>([:])
-    /// The value of ``Applier/accountIndex`` at the last ``everySecond()``.
-    private let sweptIndex = Atomic<UInt64>(0)
+    private let keysByWriter = Mutex<[Writer: LoadedKey]>([:])
+    /// The value of ``Applier/accountChangeIndex`` at the last ``everySecond()``.
+    private let lastEvictionIndex = Atomic<UInt64>(0)
 
     init(store: StateStore, applier: Applier) {
         self.store = store
@@ -51,23 +51,27 @@ package final class KMSKeyCache: Component {
     }
 
     package func key(_ name: KeyName) throws(APIError) -> LoadedKey? {
-        if let known = keys.value(for: name, where: { $0.appliedIndex >= applier.accountIndex }) { return known }
-        guard let found = try store.runQuery({ try $0.key(name) }) else { return nil }
-        let key = try LoadedKey(found, in: inventory)
+        if let cachedKey = keys.value(for: name, where: { $0.appliedIndex >= applier.accountChangeIndex }) {
+            return cachedKey
+        }
+        guard let storedKey = try store.runQuery({ try $0.key(name) }) else { return nil }
+        let key = try LoadedKey(storedKey, in: inventory)
         keys.insert(key, for: name)
         return key
     }
 
     /// Returns the key if the writer is cached as authorized to use it for any secret.
     package func key(allowedTo writer: Writer) -> LoadedKey? {
-        guard let known = writers.withLock({ $0[writer] }), known.appliedIndex >= applier.accountIndex else {
+        guard let cachedKey = keysByWriter.withLock({ $0[writer] }),
+            cachedKey.appliedIndex >= applier.accountChangeIndex
+        else {
             return nil
         }
-        return known
+        return cachedKey
     }
 
-    package func remember(_ key: LoadedKey, allowedTo writer: Writer) {
-        writers.withLock { writers in
+    package func cache(_ key: LoadedKey, allowedTo writer: Writer) {
+        keysByWriter.withLock { writers in
             if writers.count >= Self.countMax { writers.removeAll() }
             writers[writer] = key
         }
@@ -75,10 +79,10 @@ package final class KMSKeyCache: Component {
 
     /// Evicts stale entries, which zeroes the material of a key that was disabled.
     package func everySecond() {
-        let index = applier.accountIndex
+        let index = applier.accountChangeIndex
         keys.removeAll { $0.appliedIndex < index }
-        writers.withLock { $0.removeAll() }
-        if sweptIndex.exchange(index, ordering: .relaxed) != index { inventory.clearCachedResults() }
+        keysByWriter.withLock { $0.removeAll() }
+        if lastEvictionIndex.exchange(index, ordering: .relaxed) != index { inventory.clearCachedResults() }
     }
 }
 
@@ -90,7 +94,7 @@ extension Services {
 package final class LoadedKey: Sendable {
     package let record: KeyRecord
     /// The account revision at which the key was read. A write that depends on this key includes it as a precondition.
-    package let basis: AccessBasis
+    package let basis: AuthorizationRevision
     package let name: ResourceName
     package let policy: Policy
     fileprivate let appliedIndex: UInt64
@@ -103,7 +107,8 @@ package final class LoadedKey: Sendable {
     }
 
     /// - Parameter record: The key's current record, or a proposed one that is not stored yet.
-    init(_ record: KeyRecord, basis: AccessBasis, appliedIndex: UInt64 = 0, in inventory: KeyInventory) throws(APIError)
+    init(_ record: KeyRecord, basis: AuthorizationRevision, appliedIndex: UInt64 = 0, in inventory: KeyInventory)
+        throws(APIError)
     {
         guard let name = ResourceName(arn: record.id.arn(in: inventory.store.scope)),
             let policy = try? Policy(stored: record.policy, for: .key)
@@ -114,11 +119,11 @@ package final class LoadedKey: Sendable {
         self.inventory = inventory
         self.name = name
         self.policy = policy
-        materials = (0...record.newest.number).map { _ in LazyMaterial() }
+        materials = (0...record.newestGeneration.number).map { _ in LazyMaterial() }
     }
 
-    fileprivate convenience init(_ found: FoundKey, in inventory: KeyInventory) throws(APIError) {
-        try self.init(found.record, basis: found.basis, appliedIndex: found.appliedIndex, in: inventory)
+    fileprivate convenience init(_ storedKey: KeyReadResult, in inventory: KeyInventory) throws(APIError) {
+        try self.init(storedKey.record, basis: storedKey.basis, appliedIndex: storedKey.appliedIndex, in: inventory)
     }
 
     private var store: StateStore { inventory.store }
@@ -135,9 +140,9 @@ package final class LoadedKey: Sendable {
     /// - Throws: If the key is not enabled.
     package func material(_ generation: KeyGeneration? = nil) throws(APIError) -> KeyMaterial {
         try requireEnabled()
-        let generation = generation ?? record.newest
+        let generation = generation ?? record.newestGeneration
         let slot = materials.indices.contains(generation.number) ? materials[generation.number] : nil
-        if let known = slot?.material.load() { return known }
+        if let cachedMaterial = slot?.material.load() { return cachedMaterial }
         guard let material = try store.runQuery({ try $0.material(generation) }) else { throw .invalidCiphertext }
         return slot?.material.storeIfNil(material) ?? material
     }

@@ -30,66 +30,68 @@ package struct KeyCheck<Origin: RequestOrigin> {
         package var isAllowed: Bool { decision.isAllowed }
     }
 
-    private let facts: RequestFacts<Origin>
+    private let requestAttributes: RequestAttributes<Origin>
     private let key: LoadedKey
     private let use: KeyUse
     /// Condition values that override the request's own, such as those of an operator's what-if query.
     package var conditionOverrides: [ConditionKey: ContextValue] = [:]
 
-    package init(_ origin: Origin, _ rights: CallerRights, _ key: LoadedKey, _ use: KeyUse) {
-        facts = RequestFacts(call: origin, rights: rights, resource: nil) { _ in nil }
+    package init(_ origin: Origin, _ permissions: CallerPermissions, _ key: LoadedKey, _ use: KeyUse) {
+        requestAttributes = RequestAttributes(call: origin, permissions: permissions, resource: nil) { _ in nil }
         self.key = key
         self.use = use
     }
 
     package func decide(_ action: Action) throws(APIError) -> Verdict {
-        guard facts.rights.basis.account == key.id.account || action.isAllowedCrossAccount else {
+        guard requestAttributes.permissions.basis.account == key.id.account || action.isAllowedCrossAccount else {
             return Verdict(decision: .implicitlyDenied(lacking: .resource))
         }
         let verdict = try decide(action, on: key.name, by: key.policy)
         guard case .implicitlyDenied = verdict.decision else { return verdict }
-        let granted = try firstGrant(covering: action) { grant, policy throws(APIError) -> Verdict? in
-            let granted = try decide(action, by: policy, of: grant.issuer)
-            return granted.isAllowed ? Verdict(decision: granted.decision, grant: grant) : nil
+        let grantVerdict = try firstGrant(covering: action) { grant, policy throws(APIError) -> Verdict? in
+            let grantVerdict = try decide(action, by: policy, of: grant.issuer)
+            return grantVerdict.isAllowed ? Verdict(decision: grantVerdict.decision, grant: grant) : nil
         }
-        return granted ?? verdict
+        return grantVerdict ?? verdict
     }
 
-    /// Like ``decide(_:)``, but for all requests that differ only in the condition keys for which `isUnknown` is true.
+    /// Like ``decide(_:)``, but for all requests that differ only in the condition keys for which `isUnknownPlugin` is true.
     ///
     /// - Parameter action: An action that can be allowed across accounts.
     package func conditionalAccess(of action: Action, isUnknown: (ConditionKey) -> Bool) throws(APIError) -> (
         prospect: ConditionalAccess, grant: KeyGrant?
     ) {
-        func prospect(on name: ResourceName, by policy: Policy) -> ConditionalAccess {
-            let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
-            return facts.rights.policies.conditionalAccess(of: request, resourcePolicy: policy, isUnknown: isUnknown) {
+        func evaluate(on name: ResourceName, by policy: Policy) -> ConditionalAccess {
+            let request = AccessRequest(caller: requestAttributes.permissions.caller, action: action, resource: name)
+            return requestAttributes.permissions.policies.conditionalAccess(
+                of: request, resourcePolicy: policy, isUnknown: isUnknown
+            ) {
                 try? value($0)
             }
         }
-        let byPolicy = prospect(on: key.name, by: key.policy)
-        guard !byPolicy.isForbidden, !byPolicy.isPossible || !byPolicy.requiredAllows.isEmpty else {
-            return (byPolicy, nil)
+        let policyAccess = evaluate(on: key.name, by: key.policy)
+        guard !policyAccess.isAlwaysDenied, !policyAccess.isPossible || !policyAccess.requiredAllows.isEmpty else {
+            return (policyAccess, nil)
         }
-        let granted = try firstGrant(covering: action) { grant, policy -> (ConditionalAccess, KeyGrant?)? in
-            var granted = prospect(on: name(for: grant.issuer), by: policy)
-            granted.denials = byPolicy.denials
-            return granted.isPossible && (granted.requiredAllows.isEmpty || !byPolicy.isPossible)
-                ? (granted, grant) : nil
+        let grantAccess = try firstGrant(covering: action) { grant, policy -> (ConditionalAccess, KeyGrant?)? in
+            var grantAccess = evaluate(on: resourceName(for: grant.issuer), by: policy)
+            grantAccess.denials = policyAccess.denials
+            return grantAccess.isPossible && (grantAccess.requiredAllows.isEmpty || !policyAccess.isPossible)
+                ? (grantAccess, grant) : nil
         }
-        return granted ?? (byPolicy, nil)
+        return grantAccess ?? (policyAccess, nil)
     }
 
     /// Returns the first non-nil result of `body` over the caller's grants that cover `action`.
-    private func firstGrant<Found>(covering action: Action, _ body: (KeyGrant, Policy) throws(APIError) -> Found?)
-        throws(APIError) -> Found?
+    private func firstGrant<Value>(covering action: Action, _ body: (KeyGrant, Policy) throws(APIError) -> Value?)
+        throws(APIError) -> Value?
     {
-        for grantee in try key.grants(for: facts.rights.caller) {
+        for grantee in try key.grants(for: requestAttributes.permissions.caller) {
             // All grants of one issuer lead to the same decision, and there may be thousands.
-            var tried: Set<AccountID> = []
-            for grant in grantee.grants where isCovered(action, by: grant.scope) && tried.insert(grant.issuer).inserted
-            {
-                if let found = try body(grant, grantee.policy) { return found }
+            var checkedIssuers: Set<AccountID> = []
+            for grant in grantee.grants
+            where isCovered(action, by: grant.scope) && checkedIssuers.insert(grant.issuer).inserted {
+                if let result = try body(grant, grantee.policy) { return result }
             }
         }
         return nil
@@ -98,16 +100,17 @@ package struct KeyCheck<Origin: RequestOrigin> {
     /// Evaluates a grant as if the issuing account owned the key: callers in that account need nothing else, and
     /// callers in other accounts also need their own account's permission.
     func decide(_ action: Action, by policy: Policy, of account: AccountID) throws(APIError) -> Verdict {
-        try decide(action, on: name(for: account), by: policy)
+        try decide(action, on: resourceName(for: account), by: policy)
     }
 
-    private func name(for issuer: AccountID) -> ResourceName {
+    /// Returns the key's resource name as if `issuer` owned the key.
+    private func resourceName(for issuer: AccountID) -> ResourceName {
         ResourceName(arn: key.arn, owner: issuer.description) ?? key.name
     }
 
     private func isCovered(_ action: Action, by grant: KeyGrant.Scope) -> Bool {
         guard grant.operations.contains(action.operation) else { return false }
-        if let new = use.grant { return grant.covers(new) }
+        if let newGrant = use.grant { return grant.covers(newGrant) }
         return action.operation == "DescribeKey" || grant.constraint?.isSatisfied(use.context) ?? true
     }
 
@@ -115,9 +118,9 @@ package struct KeyCheck<Origin: RequestOrigin> {
         var isSameForAllCalls = true
         var usesEncryptionContext = false
         var failure: APIError?
-        let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
-        let decision = facts.rights.policies.decide(request, resourcePolicy: policy) { conditionKey in
-            if !conditionKey.isSameForAllCalls, !conditionKey.isKMSCondition { isSameForAllCalls = false }
+        let request = AccessRequest(caller: requestAttributes.permissions.caller, action: action, resource: name)
+        let decision = requestAttributes.permissions.policies.decide(request, resourcePolicy: policy) { conditionKey in
+            if !conditionKey.isCacheable, !conditionKey.isKMSCondition { isSameForAllCalls = false }
             if case .other(let name) = conditionKey, name.hasPrefix(KeyUse.contextPrefix) {
                 usesEncryptionContext = true
             }
@@ -136,7 +139,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
         case .known(.resourceAccount): return .text(key.name.account)
         case .resourceTag(let name):
             return ContextValue(tagValues: key.record.tags.filter { $0.key.rawValue.lowercased() == name }.map(\.value))
-        case .other("kms:calleraccount"): return .text(facts.call.principal.account)
+        case .other("kms:calleraccount"): return .text(requestAttributes.call.principal.account)
         case .other("kms:resourcealiases"): return .texts(try key.aliases())
         case .other(let name) where name.hasPrefix(KeyUse.contextPrefix):
             // Condition keys are case-insensitive, so a second spelling of a name must not be able to bypass a Deny.
@@ -144,7 +147,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
             throw APIError(
                 .accessDenied,
                 "A policy asks for a name that the encryption context has twice, in different letter case.")
-        default: return use.value(conditionKey) ?? facts.value(conditionKey)
+        default: return use.value(conditionKey) ?? requestAttributes.value(conditionKey)
         }
     }
 }

@@ -8,13 +8,13 @@ internal import Threads
 /// In-memory indexes for what the state cannot look up directly: an account's key and alias counts, a key's aliases,
 /// and a key's grants by grantee.
 ///
-/// Each index is loaded on first use and then updated incrementally. A result is at least as new as the ``AccessBasis``
+/// Each index is loaded on first use and then updated incrementally. A result is at least as new as the ``AuthorizationRevision``
 /// passed in; if it is newer, a change based on it is rejected when applied. Thread-safe.
 ///
 /// Results that authorization needs are cached per revision, so that reads find them without taking a shared lock.
 final class KeyInventory: Sendable {
     /// Maximum number of keys per account whose grants are cached; all are evicted when the limit is reached.
-    private static let grantedKeyCountMax = 1_024
+    private static let grantIndexCountMax = 1_024
     /// Maximum number of entries in each result cache; a cache is cleared when it is full.
     private static let cachedResultCountMax = 4_096
 
@@ -32,7 +32,7 @@ final class KeyInventory: Sendable {
         }
     }
 
-    private struct Contents {
+    private struct AccountIndexes {
         /// All loaded data is at least as new as this revision.
         var revision: UInt64
         var keyUUIDs: Set<String>?
@@ -56,9 +56,9 @@ final class KeyInventory: Sendable {
 
     /// Each account has its own lock, so that loading one account does not block the others.
     private final class Account: Sendable {
-        let contents: Mutex<Contents>
+        let indexes: Mutex<AccountIndexes>
 
-        init(revision: UInt64) { contents = Mutex(Contents(revision: revision)) }
+        init(revision: UInt64) { indexes = Mutex(AccountIndexes(revision: revision)) }
     }
 
     private struct GrantCacheKey: Hashable {
@@ -68,14 +68,15 @@ final class KeyInventory: Sendable {
 
     let store: StateStore
     private let accounts = Mutex<[AccountID: Account]>([:])
-    private let aliasCache = SharedCache<KeyID, (basis: AccessBasis, names: [String])>(countMax: cachedResultCountMax)
-    private let grantCache = SharedCache<GrantCacheKey, (basis: AccessBasis, grantees: [GrantIndex.Grantee])>(
+    private let aliasCache = SharedCache<KeyID, (basis: AuthorizationRevision, names: [String])>(
+        countMax: cachedResultCountMax)
+    private let grantCache = SharedCache<GrantCacheKey, (basis: AuthorizationRevision, grantees: [GrantIndex.Grantee])>(
         countMax: cachedResultCountMax)
 
     init(store: StateStore) { self.store = store }
 
     /// The number of keys in the account, including the two default keys.
-    func keyCount(_ basis: AccessBasis) throws(APIError) -> Int {
+    func keyCount(_ basis: AuthorizationRevision) throws(APIError) -> Int {
         try read(basis) { contents in
             if contents.keyUUIDs == nil { contents.keyUUIDs = Set(try store.keyUUIDs(of: basis.account)) }
             return contents.keyUUIDs?.count ?? 0
@@ -83,19 +84,19 @@ final class KeyInventory: Sendable {
     }
 
     /// The number of aliases in the account, including those of the default keys.
-    func aliasCount(_ basis: AccessBasis) throws(APIError) -> Int {
+    func aliasCount(_ basis: AuthorizationRevision) throws(APIError) -> Int {
         try read(basis) { contents in try aliases(of: basis.account, &contents).targets.count }
     }
 
     /// Returns the key's alias names, sorted.
-    func aliases(of key: KeyID, _ basis: AccessBasis) throws(APIError) -> [String] {
-        if let known = aliasCache.value(for: key, where: { $0.basis == basis }) { return known.names }
+    func aliases(of key: KeyID, _ basis: AuthorizationRevision) throws(APIError) -> [String] {
+        if let cached = aliasCache.value(for: key, where: { $0.basis == basis }) { return cached.names }
         let names = try read(basis) { contents in try aliases(of: basis.account, &contents).byKey[key]?.sorted() ?? [] }
         aliasCache.insert((basis, names), for: key)
         return names
     }
 
-    func grantCount(on key: KeyID, _ basis: AccessBasis) throws(APIError) -> Int {
+    func grantCount(on key: KeyID, _ basis: AuthorizationRevision) throws(APIError) -> Int {
         try read(basis) { contents in
             try loadGrants(on: key, &contents)
             return contents.grants[key]?.count ?? 0
@@ -103,9 +104,11 @@ final class KeyInventory: Sendable {
     }
 
     /// Returns the grants that may apply to a caller, grouped by grantee.
-    func grants(on key: KeyID, for caller: Caller, _ basis: AccessBasis) throws(APIError) -> [GrantIndex.Grantee] {
+    func grants(on key: KeyID, for caller: Caller, _ basis: AuthorizationRevision) throws(APIError) -> [GrantIndex
+        .Grantee]
+    {
         let cacheKey = GrantCacheKey(key: key, caller: caller)
-        if let known = grantCache.value(for: cacheKey, where: { $0.basis == basis }) { return known.grantees }
+        if let cached = grantCache.value(for: cacheKey, where: { $0.basis == basis }) { return cached.grantees }
         let grantees = try read(basis) { contents in
             try loadGrants(on: key, &contents)
             return try contents.grants[key]?.grantees(for: caller) ?? []
@@ -122,7 +125,8 @@ final class KeyInventory: Sendable {
 
     // MARK: Loading
 
-    private func read<Value: Sendable>(_ basis: AccessBasis, _ query: (inout Contents) throws -> Value) throws(APIError)
+    private func read<Value: Sendable>(_ basis: AuthorizationRevision, _ query: (inout AccountIndexes) throws -> Value)
+        throws(APIError)
         -> Value
     {
         let account = accounts.withLock { accounts in
@@ -135,7 +139,7 @@ final class KeyInventory: Sendable {
             // transactions. The lock holder must therefore be inside a read transaction too, so that its own reads do
             // not wait for the growth and deadlock.
             try store.environment.read { _ in
-                try account.contents.withLock { contents -> Value in
+                try account.indexes.withLock { contents -> Value in
                     if contents.revision < basis.revision { try update(&contents, to: basis) }
                     return try query(&contents)
                 }
@@ -143,28 +147,28 @@ final class KeyInventory: Sendable {
         }
     }
 
-    private func update(_ contents: inout Contents, to basis: AccessBasis) throws {
+    private func update(_ contents: inout AccountIndexes, to basis: AuthorizationRevision) throws {
         if let delta = try store.keyChanges(of: basis.account, after: contents.revision) {
             for change in delta.changes { contents.apply(change) }
             contents.revision = delta.revision
         } else {
-            contents = Contents(revision: basis.revision)
+            contents = AccountIndexes(revision: basis.revision)
         }
     }
 
-    private func aliases(of account: AccountID, _ contents: inout Contents) throws -> Aliases {
-        if let known = contents.aliases { return known }
+    private func aliases(of account: AccountID, _ contents: inout AccountIndexes) throws -> Aliases {
+        if let loadedAliases = contents.aliases { return loadedAliases }
         var aliases = Aliases()
         for alias in try store.aliases(of: account) { aliases.set(alias.name, to: alias.key) }
         contents.aliases = aliases
         return aliases
     }
 
-    private func loadGrants(on key: KeyID, _ contents: inout Contents) throws {
+    private func loadGrants(on key: KeyID, _ contents: inout AccountIndexes) throws {
         guard contents.grants[key] == nil else { return }
         var index = GrantIndex()
         for grant in try store.grants(on: key) { index.insert(grant) }
-        if contents.grants.count >= Self.grantedKeyCountMax { contents.grants.removeAll() }
+        if contents.grants.count >= Self.grantIndexCountMax { contents.grants.removeAll() }
         contents.grants[key] = index
     }
 }

@@ -16,14 +16,20 @@ final class KeyResource: CapabilityResource {
 
     func canRestrictRoot(_ call: Call) -> Bool { true }
 
-    func authorize(_ claim: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call> {
-        try claim.require(of: rights, call)
+    func authorize(_ requirement: AccessRequirement, _ permissions: CallerPermissions, _ call: Call) throws(APIError)
+        -> Reply<Call>
+    {
+        try requirement.require(of: permissions, call)
         return .now(call)
     }
 
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) -> ResourceDescription {
-        let check = KeyCheck(call, rights, key, use)
-        return ResourceDescription(name: key.name, displayName: key.arn, policy: key.policy, conditions: input) {
+    func describe(_ call: Call, _ permissions: CallerPermissions, inputConditions: @escaping ConditionValues)
+        -> ResourceDescription
+    {
+        let check = KeyCheck(call, permissions, key, use)
+        return ResourceDescription(
+            name: key.name, displayName: key.arn, policy: key.policy, conditions: inputConditions
+        ) {
             action throws(APIError) in
             try check.decide(action).decision
         }
@@ -34,7 +40,7 @@ final class KeyResource: CapabilityResource {
     }
 
     func isOutdated(by error: APIError) -> Bool { false }
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
+    func addToAuditRecord(in fields: inout AuditFields, scope: ARNScope, resolvingIn store: StateStore?) {
         fields.add(key: .key(key.id), in: scope)
     }
 }

@@ -21,7 +21,7 @@ package struct KeyUse: Sendable {
 
     /// The encryption context of a direct KMS call.
     var directContext: EncryptionContext?
-    var via: ViaService?
+    var viaService: ViaService?
     /// The alias that the request used to name the key, if any.
     var alias: String?
     /// The scope of the grant being created, for CreateGrant.
@@ -31,7 +31,7 @@ package struct KeyUse: Sendable {
     /// The tags in the request.
     var tags: [TagInput]?
 
-    var context: EncryptionContext { via?.context() ?? directContext ?? EncryptionContext() }
+    var context: EncryptionContext { viaService?.context() ?? directContext ?? EncryptionContext() }
 
     package static let contextPrefix = "kms:encryptioncontext:"
 
@@ -39,16 +39,17 @@ package struct KeyUse: Sendable {
     /// and origin.
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
-        case .known(.viaAWSService): return .flag(via != nil)
-        case .known(.calledVia): return via.map { .texts(["\($0.service).amazonaws.com"]) }
-        case .known(.calledViaFirst), .known(.calledViaLast): return via.map { .text("\($0.service).amazonaws.com") }
-        case .other("kms:viaservice"): return via.map { .text("\($0.service).\($0.region).amazonaws.com") }
+        case .known(.viaAWSService): return .flag(viaService != nil)
+        case .known(.calledVia): return viaService.map { .texts(["\($0.service).amazonaws.com"]) }
+        case .known(.calledViaFirst), .known(.calledViaLast):
+            return viaService.map { .text("\($0.service).amazonaws.com") }
+        case .other("kms:viaservice"): return viaService.map { .text("\($0.service).\($0.region).amazonaws.com") }
         case .other("kms:requestalias"): return alias.map { .text($0) }
         case .other("kms:encryptioncontextkeys"):
             return context.pairs.isEmpty ? nil : .texts(context.pairs.map(\.key.rawValue))
         case .other("kms:encryptionalgorithm"):
-            return directContext == nil && via == nil ? nil : .text(KMSShapes.symmetric)
-        case .other("kms:keyspec"), .other("kms:customermasterkeyspec"): return .text(KMSShapes.symmetric)
+            return directContext == nil && viaService == nil ? nil : .text(KMSShapes.symmetricDefault)
+        case .other("kms:keyspec"), .other("kms:customermasterkeyspec"): return .text(KMSShapes.symmetricDefault)
         case .other("kms:keyusage"), .other("kms:customermasterkeyusage"): return .text("ENCRYPT_DECRYPT")
         case .other("kms:keyorigin"): return .text("AWS_KMS")
         case .other("kms:multiregion"): return .flag(false)
@@ -65,5 +66,5 @@ extension KeyUse {
     /// - Parameter context: Nil for a call that neither encrypts nor decrypts.
     package init(context: EncryptionContext?, alias: String? = nil) { self.init(directContext: context, alias: alias) }
 
-    package init(through service: ViaService, alias: String?) { self.init(via: service, alias: alias) }
+    package init(through service: ViaService, alias: String?) { self.init(viaService: service, alias: alias) }
 }

@@ -6,32 +6,35 @@ internal import JSON
 extension KMS {
     enum GenerateDataKey: KMSQuery {
         struct Input: InputStructure {
-            let cipher: CipherInput
-            /// The key length in bytes, once for each of `KeySpec` and `NumberOfBytes` that is present. Exactly one is
-            /// valid.
-            let lengths: [Int64]
+            let cipher: CipherParameters
+            /// The data key's length in bytes, once for each of `KeySpec` and `NumberOfBytes` that is present. A valid
+            /// request has exactly one.
+            let requestedLengths: [Int64]
             let options: CipherOptions
 
             init(reading members: inout Members) {
-                cipher = CipherInput(reading: &members)
-                let bySpec: Int64? = members.optional("KeySpec", StringShape(oneOf: ["AES_256", "AES_128"])).map {
+                cipher = CipherParameters(reading: &members)
+                let lengthFromSpec: Int64? = members.optional("KeySpec", StringShape(oneOf: ["AES_256", "AES_128"])).map
+                {
                     $0 == "AES_128" ? 16 : 32
                 }
-                lengths = [bySpec, members.optional("NumberOfBytes", KMSShapes.byteCount)].compactMap { $0 }
+                requestedLengths = [lengthFromSpec, members.optional("NumberOfBytes", KMSShapes.byteCount)].compactMap {
+                    $0
+                }
                 options = CipherOptions(reading: &members)
             }
 
             fileprivate func key(_ call: Call) throws(APIError) -> NamedKey {
-                guard lengths.count == 1 else {
+                guard requestedLengths.count == 1 else {
                     throw APIError(.validation, "Please specify either number of bytes or key spec.")
                 }
                 return try cipher.encryptingKey(call)
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.key(call) }
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.key(call) }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             try KMS.dataKey(input, under: key, includesPlaintext: true, call)
         }
     }
@@ -39,21 +42,21 @@ extension KMS {
     enum GenerateDataKeyWithoutPlaintext: KMSQuery {
         typealias Input = GenerateDataKey.Input
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.key(call) }
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.key(call) }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             try KMS.dataKey(input, under: key, includesPlaintext: false, call)
         }
     }
 
     private static func dataKey(
         _ input: GenerateDataKey.Input, under key: LoadedKey, includesPlaintext: Bool, _ call: Call
-    ) throws(APIError) -> PlainOutput {
-        let plaintext = SecretBytes.random(count: Int(input.lengths[0]))
+    ) throws(APIError) -> ClosureOutput {
+        let plaintext = SecretBytes.random(count: Int(input.requestedLengths[0]))
         let blob = try input.cipher.encrypt(plaintext, under: key, call)
-        return try input.options.answer { json in
+        return try input.options.output { json in
             json.member("KeyId", key.arn)
-            json.member("KeyMaterialId", key.record.newest.materialID)
+            json.member("KeyMaterialId", key.record.newestGeneration.materialID)
             json.member("CiphertextBlob", blob)
             if includesPlaintext { json.member("Plaintext", base64: plaintext) }
         }
@@ -72,12 +75,12 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
+        static func target(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
-        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> ClosureOutput {
             guard let length = input.length else { throw APIError(.validation, "NumberOfBytes is required.") }
             guard !input.hasCustomKeyStore else { throw .unsupportedByKMS("custom key stores") }
-            return try input.options.answer { $0.member("Plaintext", base64: .random(count: Int(length))) }
+            return try input.options.output { $0.member("Plaintext", base64: .random(count: Int(length))) }
         }
     }
 }

@@ -19,19 +19,19 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.list.keyID, call)
         }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             let grantee = try input.grantee.map { name throws(APIError) in try call.grantPrincipal(name) }
-            func isWanted(_ grant: KeyGrant) -> Bool { grantee == nil || grant.grantee == grantee }
+            func matchesGrantee(_ grant: KeyGrant) -> Bool { grantee == nil || grant.grantee == grantee }
             let window = try input.list.paging.window(of: key.arn, defaultLimit: KMSPaging.defaultGrantLimit, call)
             let grants = try call.store.runQuery { store -> [KeyGrant] in
                 guard let id = input.grantID else {
-                    return try store.grants(on: key.id, after: window.after, limit: window.limit, where: isWanted)
+                    return try store.grants(on: key.id, after: window.after, limit: window.limit, where: matchesGrantee)
                 }
-                return [try store.grant(id, on: key.id)].compactMap { $0 }.filter(isWanted)
+                return [try store.grant(id, on: key.id)].compactMap { $0 }.filter(matchesGrantee)
             }
             return try input.list.paging.page(of: grants, about: key.arn, call)
         }
@@ -48,9 +48,9 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
+        static func target(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
-        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> ClosureOutput {
             guard
                 ResourceName(arn: input.retiringPrincipal)?.account ?? input.retiringPrincipal == call.principal.account
             else {
@@ -58,7 +58,7 @@ extension KMS {
                     .kms(.invalidARN), "The retiring principal must be one of your account: \(input.retiringPrincipal)")
             }
             let principal = try call.grantPrincipal(input.retiringPrincipal)
-            let grants = try call.store.runQuery { try $0.grants(retiredBy: principal) }
+            let grants = try call.store.runQuery { try $0.grants(retirableBy: principal) }
             return try input.paging.page(of: grants.sorted { $0.id < $1.id }, about: principal, call)
         }
     }
@@ -67,19 +67,19 @@ extension KMS {
 extension KMSPaging {
     fileprivate static let defaultGrantLimit = 50
 
-    fileprivate func page(of grants: [KeyGrant], about subject: String, _ call: Call) throws(APIError) -> PlainOutput {
+    fileprivate func page(of grants: [KeyGrant], about listID: String, _ call: Call) throws(APIError) -> ClosureOutput {
         /// Returns the principal's ARN, or its unique ID if the principal was deleted.
         @Sendable func displayName(_ principal: String) -> String {
             (try? call.services.identities.arn(ofPrincipal: principal)) ?? principal
         }
-        return try page("Grants", grants, of: subject, defaultLimit: Self.defaultGrantLimit, call, sortKey: \.id) {
+        return try page("Grants", grants, of: listID, defaultLimit: Self.defaultGrantLimit, call, sortKey: \.id) {
             json, grant in
             json.member("KeyId", grant.key.arn(in: call.services.scope))
             json.member("GrantId", grant.id)
             json.member("Name", grant.name ?? "")
             json.member("CreationDate", grant.createdAt)
             json.member("GranteePrincipal", displayName(grant.grantee))
-            json.member("RetiringPrincipal", ifAny: grant.retiringPrincipal.map(displayName))
+            json.member("RetiringPrincipal", ifPresent: grant.retiringPrincipal.map(displayName))
             json.member("IssuingAccount", call.rootARN(of: grant.issuer))
             json.array("Operations", grant.scope.operations) { $0.string($1) }
             guard let constraint = grant.scope.constraint else { return }

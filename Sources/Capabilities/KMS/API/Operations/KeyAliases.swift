@@ -10,25 +10,25 @@ extension KMS {
     enum CreateAlias: KMSOperation {
         struct Input: InputStructure {
             let name: String
-            let target: String
+            let targetKeyID: String
 
             init(reading members: inout Members) {
                 name = members.required("AliasName", KMSShapes.name)
-                target = members.required("TargetKeyId", KMSShapes.keyID)
+                targetKeyID = members.required("TargetKeyId", KMSShapes.keyID)
             }
 
             /// The key that the alias will point to.
             fileprivate func targetKey(_ call: Call) throws(APIError) -> NamedKey {
-                guard try call.keyName(target).aliasName == nil else {
+                guard try call.keyName(targetKeyID).aliasName == nil else {
                     throw APIError(.validation, "Aliases must refer to keys. Not aliases")
                 }
-                return try NamedKey(target, call)
+                return try NamedKey(targetKeyID, call)
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.targetKey(call) }
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.targetKey(call) }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             try key.requireRoom(forAlias: input.name)
             guard try call.authorize(on: try NamedAlias(input.name)) == nil else {
                 throw APIError(
@@ -46,15 +46,21 @@ extension KMS {
     enum UpdateAlias: KMSOperation {
         typealias Input = CreateAlias.Input
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedAlias { try NamedAlias(input.name) }
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedAlias { try NamedAlias(input.name) }
 
-        static func perform(_ input: Input, on alias: KeyAlias?, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            guard let old = alias else { throw call.aliasNotFound(input.name) }
-            _ = try call.authorize(on: try NamedKey(old.key.uuid, call))
+        static func perform(_ input: Input, on alias: KeyAlias?, _ call: Call) throws(APIError) -> Reply<ClosureOutput>
+        {
+            guard let existingAlias = alias else { throw call.aliasNotFound(input.name) }
+            _ = try call.authorize(on: try NamedKey(existingAlias.key.uuid, call))
             let key = try call.authorize(on: try input.targetKey(call))
             try key.requireRoom(forAlias: input.name)
             return try call.propose(
-                [.alias(KeyAlias(name: old.name, key: key.id, createdAt: old.createdAt, changedAt: call.now))], of: key)
+                [
+                    .alias(
+                        KeyAlias(
+                            name: existingAlias.name, key: key.id, createdAt: existingAlias.createdAt,
+                            changedAt: call.now))
+                ], of: key)
         }
     }
 
@@ -65,9 +71,10 @@ extension KMS {
             init(reading members: inout Members) { name = members.required("AliasName", KMSShapes.name) }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedAlias { try NamedAlias(input.name) }
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedAlias { try NamedAlias(input.name) }
 
-        static func perform(_ input: Input, on alias: KeyAlias?, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on alias: KeyAlias?, _ call: Call) throws(APIError) -> Reply<ClosureOutput>
+        {
             guard let alias else { throw call.aliasNotFound(input.name) }
             return try call.propose(
                 [.removeAlias(input.name)], of: try call.authorize(on: try NamedKey(alias.key.uuid, call)))
@@ -85,9 +92,9 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
+        static func target(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
-        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> ClosureOutput {
             let aliases: [KeyAlias]
             if let text = input.keyID {
                 let name = try call.keyName(text)

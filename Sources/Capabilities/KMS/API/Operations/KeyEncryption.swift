@@ -9,54 +9,54 @@ internal import Policies
 extension KMS {
     enum Encrypt: KMSQuery {
         struct Input: InputStructure {
-            let cipher: CipherInput
+            let cipher: CipherParameters
             let plaintext: SecretBytes
             let options: CipherOptions
 
             init(reading members: inout Members) {
-                cipher = CipherInput(reading: &members)
+                cipher = CipherParameters(reading: &members)
                 plaintext = members.required("Plaintext", KMSShapes.plaintext)
                 options = CipherOptions(reading: &members)
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try input.cipher.encryptingKey(call)
         }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             let blob = try input.cipher.encrypt(input.plaintext, under: key, call)
-            return try input.options.answer { json in
+            return try input.options.output { json in
                 json.member("KeyId", key.arn)
                 json.member("CiphertextBlob", blob)
-                json.member("EncryptionAlgorithm", KMSShapes.symmetric)
+                json.member("EncryptionAlgorithm", KMSShapes.symmetricDefault)
             }
         }
     }
 
     enum Decrypt: KMSQuery {
         struct Input: InputStructure {
-            let cipher: CipherInput
+            let cipher: CipherParameters
             let blob: CiphertextInput
             let options: CipherOptions
 
             init(reading members: inout Members) {
-                cipher = CipherInput(reading: &members, needsKey: false)
+                cipher = CipherParameters(reading: &members, needsKey: false)
                 blob = CiphertextInput(reading: &members)
                 options = CipherOptions(reading: &members)
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try input.cipher.key(decrypting: input.blob, call)
         }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             let (generation, plaintext) = try input.cipher.decrypt(input.blob, under: key, call)
-            return try input.options.answer { json in
+            return try input.options.output { json in
                 json.member("KeyId", generation.key.arn(in: call.services.scope))
                 json.member("Plaintext", base64: plaintext)
-                json.member("EncryptionAlgorithm", KMSShapes.symmetric)
+                json.member("EncryptionAlgorithm", KMSShapes.symmetricDefault)
                 json.member("KeyMaterialId", generation.materialID)
             }
         }
@@ -64,14 +64,14 @@ extension KMS {
 
     enum ReEncrypt: KMSQuery {
         struct Input: InputStructure {
-            let source: CipherInput
-            let destination: CipherInput
+            let source: CipherParameters
+            let destination: CipherParameters
             let blob: CiphertextInput
             let options: CipherOptions
 
             init(reading members: inout Members) {
-                source = CipherInput(reading: &members, prefix: "Source", needsKey: false)
-                destination = CipherInput(reading: &members, prefix: "Destination")
+                source = CipherParameters(reading: &members, prefix: "Source", needsKey: false)
+                destination = CipherParameters(reading: &members, prefix: "Destination")
                 blob = CiphertextInput(reading: &members)
                 options = CipherOptions(reading: &members)
             }
@@ -79,15 +79,17 @@ extension KMS {
 
         /// The key that encrypted the ciphertext. The destination key is authorized after the ciphertext has been
         /// decrypted.
-        struct Source: KMSSubject {
+        struct Source: KMSTarget {
             let key: NamedKey
             /// Whether the destination is the same key. Policies see this as `kms:ReEncryptOnSameKey`.
-            let isDestination: Bool
+            let isSameKey: Bool
 
-            func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> (
-                key: LoadedKey, isDestination: Bool
-            ) {
-                (try key.resolveAndAuthorize(Action("kms:ReEncryptFrom"), call, rights), isDestination)
+            func resolveAndAuthorize(_ action: Action, _ call: Call, _ permissions: CallerPermissions) throws(APIError)
+                -> (
+                    key: LoadedKey, isDestination: Bool
+                )
+            {
+                (try key.resolveAndAuthorize(Action("kms:ReEncryptFrom"), call, permissions), isSameKey)
             }
         }
 
@@ -95,33 +97,34 @@ extension KMS {
             ["kms:reencryptonsamekey": .flag(isSame)]
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> Source {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> Source {
             let isSame =
                 try call.services.keys.key(try call.keyName(input.destination.keyID ?? ""))?.id
                 == input.blob.generation?.key
             return Source(
                 key: try input.source.key(
                     decrypting: input.blob, conditionValues: conditionValues(onSameKey: isSame), call),
-                isDestination: isSame)
+                isSameKey: isSame)
         }
 
-        static func answer(_ input: Input, on found: Source.Found, _ call: Call) throws(APIError) -> PlainOutput {
-            let (source, plaintext) = try input.source.decrypt(input.blob, under: found.key, call)
+        static func answer(_ input: Input, on resolved: Source.Resolved, _ call: Call) throws(APIError) -> ClosureOutput
+        {
+            let (sourceGeneration, plaintext) = try input.source.decrypt(input.blob, under: resolved.key, call)
             let destination = try input.destination.encryptingKey(
-                conditionValues: conditionValues(onSameKey: found.isDestination), call)
+                conditionValues: conditionValues(onSameKey: resolved.isDestination), call)
             let key = try call.authorize(Action("kms:ReEncryptTo"), on: destination)
             let blob = try input.destination.encrypt(plaintext, under: key, call)
             // An alias was repointed in the meantime, so policies were evaluated with an outdated
             // `kms:ReEncryptOnSameKey`.
-            guard (key.id == source.key) == found.isDestination else { throw .accessChanged }
-            return try input.options.answer { json in
+            guard (key.id == sourceGeneration.key) == resolved.isDestination else { throw .accessChanged }
+            return try input.options.output { json in
                 json.member("KeyId", key.arn)
                 json.member("CiphertextBlob", blob)
-                json.member("SourceKeyId", source.key.arn(in: call.services.scope))
-                json.member("SourceKeyMaterialId", source.materialID)
-                json.member("SourceEncryptionAlgorithm", KMSShapes.symmetric)
-                json.member("DestinationKeyMaterialId", key.record.newest.materialID)
-                json.member("DestinationEncryptionAlgorithm", KMSShapes.symmetric)
+                json.member("SourceKeyId", sourceGeneration.key.arn(in: call.services.scope))
+                json.member("SourceKeyMaterialId", sourceGeneration.materialID)
+                json.member("SourceEncryptionAlgorithm", KMSShapes.symmetricDefault)
+                json.member("DestinationKeyMaterialId", key.record.newestGeneration.materialID)
+                json.member("DestinationEncryptionAlgorithm", KMSShapes.symmetricDefault)
             }
         }
     }
@@ -139,7 +142,7 @@ struct CiphertextInput: InputStructure {
 }
 
 /// The key, context and algorithm of one encryption or decryption.
-struct CipherInput: Sendable {
+struct CipherParameters: Sendable {
     let keyID: String?
     private let context: EncryptionContext
     private let algorithm: String
@@ -149,11 +152,11 @@ struct CipherInput: Sendable {
             needsKey
             ? members.required(prefix + "KeyId", KMSShapes.keyID) : members.optional(prefix + "KeyId", KMSShapes.keyID)
         context = members.optional(prefix + "EncryptionContext", EncryptionContextShape()) ?? EncryptionContext()
-        algorithm = members.optional(prefix + "EncryptionAlgorithm", KMSShapes.algorithm) ?? KMSShapes.symmetric
+        algorithm = members.optional(prefix + "EncryptionAlgorithm", KMSShapes.algorithm) ?? KMSShapes.symmetricDefault
     }
 
     func encryptingKey(conditionValues: [String: ContextValue] = [:], _ call: Call) throws(APIError) -> NamedKey {
-        try context.check()
+        try context.validate()
         return try NamedKey(
             keyID ?? "", use: KeyUse(directContext: context, conditionValues: conditionValues), allowsAlias: true, call)
     }
@@ -162,8 +165,8 @@ struct CipherInput: Sendable {
     func key(decrypting blob: CiphertextInput, conditionValues: [String: ContextValue] = [:], _ call: Call)
         throws(APIError) -> NamedKey
     {
-        try context.check()
-        guard keyID != nil || algorithm == KMSShapes.symmetric else {
+        try context.validate()
+        guard keyID != nil || algorithm == KMSShapes.symmetricDefault else {
             throw APIError(.validation, "KeyId must not be null")
         }
         guard let generation = blob.generation else { throw .invalidCiphertext }
@@ -174,7 +177,9 @@ struct CipherInput: Sendable {
 
     /// - Returns: The blob in base64.
     func encrypt(_ plaintext: SecretBytes, under key: LoadedKey, _ call: Call) throws(APIError) -> String {
-        PageTokens.base64(try material(key.record.newest, of: key, call).encrypt(plaintext, context: context.texts))
+        PageTokens.base64(
+            try material(key.record.newestGeneration, of: key, call).encrypt(plaintext, context: context.flattenedPairs)
+        )
     }
 
     func decrypt(_ blob: CiphertextInput, under key: LoadedKey, _ call: Call) throws(APIError) -> (
@@ -187,7 +192,7 @@ struct CipherInput: Sendable {
                 "The key ID in the request does not identify a CMK that can perform this operation.")
         }
         let material = try material(generation, of: key, call)
-        guard let plaintext = try? material.decrypt(blob.bytes, context: context.texts) else {
+        guard let plaintext = try? material.decrypt(blob.bytes, context: context.flattenedPairs) else {
             throw .invalidCiphertext
         }
         return (generation, plaintext)
@@ -196,9 +201,10 @@ struct CipherInput: Sendable {
     private func material(_ generation: KeyGeneration, of key: LoadedKey, _ call: Call) throws(APIError) -> KeyMaterial
     {
         let material = try key.material(generation)
-        guard algorithm == KMSShapes.symmetric else {
+        guard algorithm == KMSShapes.symmetricDefault else {
             throw APIError(
-                .kms(.invalidKeyUsage), "Algorithm \(algorithm) is incompatible with key spec \(KMSShapes.symmetric).")
+                .kms(.invalidKeyUsage),
+                "Algorithm \(algorithm) is incompatible with key spec \(KMSShapes.symmetricDefault).")
         }
         call.state.audit?.add { $0.add(.key, material.reference) }
         return material
@@ -216,9 +222,10 @@ struct CipherOptions: InputStructure {
         hasRecipient = members.isPresent("Recipient")
     }
 
-    func answer(_ members: @escaping @Sendable (inout JSONWriter) -> Void) throws(APIError) -> PlainOutput {
+    /// Returns the operation's result, or throws if the request has `Recipient` or `DryRun`.
+    func output(_ members: @escaping @Sendable (inout JSONWriter) -> Void) throws(APIError) -> ClosureOutput {
         guard !hasRecipient else { throw .unsupportedByKMS("answers that are encrypted for a Recipient") }
         guard !isDryRun else { throw .dryRun }
-        return PlainOutput(members: members)
+        return ClosureOutput(writeMembers: members)
     }
 }

@@ -41,14 +41,14 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             guard !input.hasServicePrincipal, input.constraints?.hasSourceARN != true else {
                 throw .unsupportedByKMS("grants for services")
             }
-            return try NamedKey(input.keyID, use: use(input, try input.scope()), call)
+            return try NamedKey(input.keyID, use: keyUse(input, try input.scope()), call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             let scope = try input.scope()
             try key.requireEnabled()
             var grant = KeyGrant(
@@ -62,14 +62,14 @@ extension KMS {
                 throw APIError(.limitExceeded, "A key can have \(grantsPerKeyMax) grants.")
             }
             guard !input.isDryRun else { throw .dryRun }
-            let answer = PlainOutput { [id = grant.id] json in
+            let answer = ClosureOutput { [id = grant.id] json in
                 json.member("GrantId", id)
                 json.member("GrantToken", PageTokens.base64(Array("\(key.arn) \(id) \(call.requestID)".utf8)))
             }
             return isNew ? try call.propose([.grant(grant)], of: key, answer: answer) : .now(answer)
         }
 
-        private static func use(_ input: Input, _ scope: KeyGrant.Scope) -> KeyUse {
+        private static func keyUse(_ input: Input, _ scope: KeyGrant.Scope) -> KeyUse {
             var use = KeyUse(directContext: scope.constraint?.context, grant: scope)
             use.conditionValues["kms:grantoperations"] = .texts(scope.operations)
             use.conditionValues["kms:granteeprincipal"] = .text(input.grantee)
@@ -87,7 +87,9 @@ extension KMS {
                 grant.name ?? "\(RequestID.random())",
             ]
             texts += grant.scope.operations
-            if let constraint = grant.scope.constraint { texts += [constraint.memberName] + constraint.context.texts }
+            if let constraint = grant.scope.constraint {
+                texts += [constraint.memberName] + constraint.context.flattenedPairs
+            }
             let joined = texts.map { "\($0.utf8.count):\($0)" }.joined()
             return SHA256.hash(joined.utf8.span.bytes).hex
         }
@@ -106,11 +108,11 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             let grant = try key.requireGrant(input.grantID)
             guard !input.isDryRun else { throw .dryRun }
             return try call.propose([.removeGrant(key.id, id: grant.id)], of: key)
@@ -132,18 +134,20 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> GrantToRetire {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> GrantToRetire {
             let (keyID, grantID) = try keyAndGrantIDs(of: input)
             // An ARN may name another account's key, whose existence must not be revealed.
             return GrantToRetire(
                 key: try call.keyName(keyID), id: grantID, hidesAbsence: input.keyID?.hasPrefix("arn:") == true)
         }
 
-        static func perform(_ input: Input, on found: GrantToRetire.Found, _ call: Call) throws(APIError) -> Reply<
-            PlainOutput
-        > {
+        static func perform(_ input: Input, on resolved: GrantToRetire.Resolved, _ call: Call) throws(APIError)
+            -> Reply<
+                ClosureOutput
+            >
+        {
             guard !input.isDryRun else { throw .dryRun }
-            return try call.propose([.removeGrant(found.key.id, id: found.grant.id)], of: found.key)
+            return try call.propose([.removeGrant(resolved.key.id, id: resolved.grant.id)], of: resolved.key)
         }
 
         private static func keyAndGrantIDs(of input: Input) throws(APIError) -> (keyID: String, grantID: String) {
@@ -152,10 +156,10 @@ extension KMS {
                 throw APIError(.validation, "Either a GrantToken, or a KeyId and a GrantId must be specified.")
             }
             let text = Base64.decode(token.utf8.span.bytes)?.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-            guard let words = text?.split(separator: " "), words.count == 3 else {
+            guard let tokenFields = text?.split(separator: " "), tokenFields.count == 3 else {
                 throw APIError(.kms(.invalidGrantToken), nil)
             }
-            return (String(words[0]), String(words[1]))
+            return (String(tokenFields[0]), String(tokenFields[1]))
         }
     }
 }
@@ -177,7 +181,7 @@ struct GrantConstraints: InputStructure {
         let exact = subset != nil && exact?.pairs.isEmpty == true ? nil : exact
         guard subset == nil || exact == nil else { throw APIError(.validation, "More than one constraint supplied") }
         guard let context = subset ?? exact else { return nil }
-        try context.check()
+        try context.validate()
         guard context.pairs.count <= 8, context.pairs.allSatisfy({ $0.value.unicodeScalars.count <= 384 }) else {
             throw APIError(
                 .validation, "A grant constraint can have 8 encryption context pairs, with values of 384 characters.")
@@ -193,16 +197,16 @@ extension KeyGrant.Constraint {
 extension Call {
     /// Validates a grantee or retiring principal and converts it to the form that grants store.
     func grantPrincipal(_ name: String) throws(APIError) -> String {
-        let unknown = APIError(.kms(.invalidARN), "ARN does not refer to a valid principal: \(name)")
-        guard (try? Policy(allowing: name))?.principalAccounts.isEmpty == false else { throw unknown }
-        return try storedForm(principal: name, orThrow: unknown)
+        let invalidPrincipalError = APIError(.kms(.invalidARN), "ARN does not refer to a valid principal: \(name)")
+        guard (try? Policy(allowing: name))?.principalAccounts.isEmpty == false else { throw invalidPrincipalError }
+        return try storedForm(principal: name, orThrow: invalidPrincipalError)
     }
 }
 
 extension LoadedKey {
     fileprivate func requireGrant(_ id: String) throws(APIError) -> KeyGrant {
-        guard let found = try grant(id) else { throw .grantNotFound(id) }
-        return found
+        guard let existingGrant = try grant(id) else { throw .grantNotFound(id) }
+        return existingGrant
     }
 }
 

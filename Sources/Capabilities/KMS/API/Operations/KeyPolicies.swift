@@ -18,7 +18,7 @@ enum KeyPolicy {
     static func storedForm(_ document: String?, _ call: Call) throws(APIError) -> String {
         guard let document else { return defaultPolicy(root: call.rootARN(of: call.account)) }
         let count =
-            document.utf8.count > byteCountMax ? document.utf8.count : PolicyText.countedCharacters(of: document)
+            document.utf8.count > byteCountMax ? document.utf8.count : PolicyText.quotaCharacterCount(of: document)
         guard count <= characterCountMax else {
             throw APIError(
                 .limitExceeded,
@@ -74,13 +74,13 @@ extension Call {
 
     /// Converts a principal to its stored form: the unique ID for a user or role, and the root ARN for an account.
     ///
-    /// - Parameter unknown: The error to throw if the principal does not exist.
-    func storedForm(principal name: String, orThrow unknown: APIError) throws(APIError) -> String {
+    /// - Parameter notFoundError: The error to throw if the principal does not exist.
+    func storedForm(principal name: String, orThrow notFoundError: APIError) throws(APIError) -> String {
         do throws(APIError) {
             let id = try services.identities.id(ofPrincipal: name)
             return id ?? AccountID(name).map { rootARN(of: $0) } ?? name
         } catch {
-            throw error.code == .malformedPolicyDocument ? unknown : error
+            throw error.code == .malformedPolicyDocument ? notFoundError : error
         }
     }
 }
@@ -88,29 +88,31 @@ extension Call {
 extension KMS {
     enum PutKeyPolicy: KMSOperation {
         struct Input: InputStructure {
-            let target: GetKeyPolicy.Input
+            let keyAndPolicyName: GetKeyPolicy.Input
             let policy: String
             let skipsLockoutCheck: Bool
 
             init(reading members: inout Members) {
-                target = GetKeyPolicy.Input(reading: &members)
+                keyAndPolicyName = GetKeyPolicy.Input(reading: &members)
                 policy = members.required("Policy", KMSShapes.policy)
                 skipsLockoutCheck = members.flag("BypassPolicyLockoutSafetyCheck")
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
-            guard input.target.name == KeyPolicy.name else { throw APIError(.validation, "Invalid policy name") }
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            guard input.keyAndPolicyName.name == KeyPolicy.name else {
+                throw APIError(.validation, "Invalid policy name")
+            }
             return try NamedKey(
-                input.target.keyID,
+                input.keyAndPolicyName.keyID,
                 use: KeyUse(conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)]), call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             var record = key.record
             record.policy = try KeyPolicy.storedForm(input.policy, call)
-            let changed = try LoadedKey(record, basis: key.basis, in: call.services.keys.inventory)
-            if !input.skipsLockoutCheck { try KeyPolicy.checkLockout(of: changed, call) }
+            let proposedKey = try LoadedKey(record, basis: key.basis, in: call.services.keys.inventory)
+            if !input.skipsLockoutCheck { try KeyPolicy.checkLockout(of: proposedKey, call) }
             return try call.propose([.key(record)], of: key)
         }
     }
@@ -126,18 +128,18 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, call)
         }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
             guard input.name == KeyPolicy.name else { throw APIError(.kms(.notFound), "No such policy exists") }
-            let directory = call.services.identities
-            let shown = try PolicyText.replacingPrincipals(in: key.record.policy) { id throws(APIError) in
-                try directory.arn(ofPrincipal: id)
+            let identities = call.services.identities
+            let policyWithARNs = try PolicyText.replacingPrincipals(in: key.record.policy) { id throws(APIError) in
+                try identities.arn(ofPrincipal: id)
             }
-            return PlainOutput { json in
-                json.member("Policy", shown)
+            return ClosureOutput { json in
+                json.member("Policy", policyWithARNs)
                 json.member("PolicyName", KeyPolicy.name)
             }
         }
@@ -146,12 +148,12 @@ extension KMS {
     enum ListKeyPolicies: KMSQuery {
         typealias Input = KeyListInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, call)
         }
 
-        static func answer(_ input: Input, on _: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
-            PlainOutput { json in
+        static func answer(_ input: Input, on _: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
+            ClosureOutput { json in
                 json.array("PolicyNames", [KeyPolicy.name]) { $0.string($1) }
                 json.member("Truncated", false)
             }

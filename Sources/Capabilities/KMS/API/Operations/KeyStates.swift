@@ -9,80 +9,85 @@ extension KMS {
     enum EnableKey: KMSOperation {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            try KMS.set(.enabled, of: key, call)
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+            try KMS.setState(.enabled, of: key, call)
         }
     }
 
     enum DisableKey: KMSOperation {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            try KMS.set(.disabled, of: key, call)
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+            try KMS.setState(.disabled, of: key, call)
         }
     }
 
-    private static func set(_ state: KeyRecord.State, of key: LoadedKey, _ call: Call) throws(APIError) -> Reply<
-        PlainOutput
+    private static func setState(_ state: KeyRecord.State, of key: LoadedKey, _ call: Call) throws(APIError) -> Reply<
+        ClosureOutput
     > {
         try key.requireNotPendingDeletion()
-        return try call.edit(key) { $0.state = state }
+        return try call.proposeEdit(key) { $0.state = state }
     }
 
     enum ScheduleKeyDeletion: KMSOperation {
         struct Input: InputStructure {
             let keyID: String
-            let days: Int64
+            let pendingWindowDays: Int64
 
             init(reading members: inout Members) {
                 keyID = members.required("KeyId", KMSShapes.keyID)
-                days = members.optional("PendingWindowInDays", IntegerShape()) ?? 30
+                pendingWindowDays = members.optional("PendingWindowInDays", IntegerShape()) ?? 30
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
-            guard (7...30).contains(input.days) || input.days == 0 && call.services.takesShortSchedules else {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            guard
+                (7...30).contains(input.pendingWindowDays)
+                    || input.pendingWindowDays == 0 && call.services.allowsShortSchedules
+            else {
                 throw APIError(.validation, "PendingWindowInDays must be between 7 and 30")
             }
             return try NamedKey(
                 input.keyID,
-                use: KeyUse(conditionValues: ["kms:schedulekeydeletionpendingwindowindays": .text("\(input.days)")]),
+                use: KeyUse(conditionValues: [
+                    "kms:schedulekeydeletionpendingwindowindays": .text("\(input.pendingWindowDays)")
+                ]),
                 call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             try key.requireNotPendingDeletion()
-            let date = call.now.adding(days: Int(input.days))
-            let answer = PlainOutput { json in
+            let date = call.now.adding(days: Int(input.pendingWindowDays))
+            let answer = ClosureOutput { json in
                 json.member("KeyId", key.arn)
                 json.member("KeyState", "PendingDeletion")
                 json.member("DeletionDate", date)
-                json.member("PendingWindowInDays", input.days)
+                json.member("PendingWindowInDays", input.pendingWindowDays)
             }
-            return try call.edit(key, answer: answer) { $0.state = .pendingDeletion(date) }
+            return try call.proposeEdit(key, answer: answer) { $0.state = .pendingDeletion(date) }
         }
     }
 
     enum CancelKeyDeletion: KMSOperation {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             guard case .pendingDeletion = key.record.state else {
                 throw APIError(.kms(.invalidState), "\(key.arn) is not pending deletion.")
             }
-            return try call.edit(key, answer: key.keyIDOutput) { $0.state = .disabled }
+            return try call.proposeEdit(key, answer: key.keyIDOutput) { $0.state = .disabled }
         }
     }
 }

@@ -23,12 +23,12 @@ extension KMS {
                 policy = members.optional("Policy", KMSShapes.policy)
                 skipsLockoutCheck = members.flag("BypassPolicyLockoutSafetyCheck")
                 description = members.optional("Description", KMSShapes.description)
-                tags = members.optional("Tags", KeyTagInput.list)?.map(\.tag)
+                tags = members.optional("Tags", KeyTagInput.listShape)?.map(\.tag)
                 let specs = [
                     members.optional("KeySpec", KMSShapes.keySpec),
                     members.optional("CustomerMasterKeySpec", KMSShapes.keySpec),
                 ]
-                spec = specs.compactMap { $0 }.first { $0 != KMSShapes.symmetric } ?? KMSShapes.symmetric
+                spec = specs.compactMap { $0 }.first { $0 != KMSShapes.symmetricDefault } ?? KMSShapes.symmetricDefault
                 usage = members.optional("KeyUsage", KMSShapes.keyUsage)
                 let origin =
                     members.optional("Origin", KMSShapes.oneOf("AWS_KMS EXTERNAL AWS_CLOUDHSM EXTERNAL_KEY_STORE"))
@@ -39,18 +39,18 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) -> AnyResource {
+        static func target(of input: Input, _ call: Call) -> AnyResource {
             AnyResource(
                 use: KeyUse(
                     conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)], tags: input.tags))
         }
 
-        static func perform(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             if input.tags?.isEmpty == false {
-                try call.authorize(Action("kms:TagResource"), on: subject(of: input, call))
+                try call.authorize(Action("kms:TagResource"), on: target(of: input, call))
             }
             try checkKeyType(input)
-            let basis = try call.services.authorizer.rights(of: call).basis
+            let basis = try call.services.authorizer.permissions(of: call).basis
             let inventory = call.services.keys.inventory
             // The two default keys do not count against the limit.
             guard try inventory.keyCount(basis) - 2 < keysPerAccountMax else {
@@ -68,7 +68,7 @@ extension KMS {
             return try call.propose(try call.store.runQuery { try key.record.withNewMaterial($0.keyring) }, of: key).map
             { _ in
                 call.record(key: .key(key.id))
-                return key.metadata
+                return key.metadataOutput
             }
         }
 
@@ -76,7 +76,7 @@ extension KMS {
             guard !input.needsUnsupportedFeature else {
                 throw .unsupportedByKMS("multi-Region keys, imported key material or custom key stores")
             }
-            switch (input.spec == KMSShapes.symmetric, input.usage) {
+            switch (input.spec == KMSShapes.symmetricDefault, input.usage) {
             case (true, nil), (true, "ENCRYPT_DECRYPT"?): break
             case (true, let usage?):
                 throw APIError(.validation, "KeyUsage \(usage) is not compatible with KeySpec \(input.spec)")
@@ -84,7 +84,7 @@ extension KMS {
                 throw APIError(
                     .validation,
                     "You must specify a KeyUsage value for all KMS keys except for symmetric encryption keys.")
-            case (false, _?): throw .unsupportedByKMS("keys of another KeySpec than \(KMSShapes.symmetric)")
+            case (false, _?): throw .unsupportedByKMS("keys of another KeySpec than \(KMSShapes.symmetricDefault)")
             }
         }
     }
@@ -92,21 +92,21 @@ extension KMS {
     enum DescribeKey: KMSQuery {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, allowsAlias: true, call)
         }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
-            key.metadata
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> ClosureOutput {
+            key.metadataOutput
         }
     }
 
     enum ListKeys: KMSQuery {
         typealias Input = KMSPaging
 
-        static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
+        static func target(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
-        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
+        static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> ClosureOutput {
             let window = try input.window(of: "", defaultLimit: 100, call)
             let ids = try call.store.runQuery {
                 try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit)
@@ -129,23 +129,23 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+        static func target(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             try NamedKey(input.keyID, call)
         }
 
-        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
             try key.requireNotPendingDeletion()
-            return try call.edit(key) { $0.description = input.description }
+            return try call.proposeEdit(key) { $0.description = input.description }
         }
     }
 }
 
 extension LoadedKey {
     /// A response that contains only `KeyId`.
-    var keyIDOutput: PlainOutput { PlainOutput { [arn] in $0.member("KeyId", arn) } }
+    var keyIDOutput: ClosureOutput { ClosureOutput { [arn] in $0.member("KeyId", arn) } }
 
-    fileprivate var metadata: PlainOutput {
-        PlainOutput { json in json.object("KeyMetadata") { self.writeMetadata(to: &$0) } }
+    fileprivate var metadataOutput: ClosureOutput {
+        ClosureOutput { json in json.object("KeyMetadata") { self.writeMetadata(to: &$0) } }
     }
 
     private func writeMetadata(to json: inout JSONWriter) {
@@ -162,12 +162,12 @@ extension LoadedKey {
             json.member("KeyState", "PendingDeletion")
             json.member("DeletionDate", date)
         }
-        json.member("CurrentKeyMaterialId", record.newest.materialID)
+        json.member("CurrentKeyMaterialId", record.newestGeneration.materialID)
         json.member("KeyManager", id.isAWSManaged ? "AWS" : "CUSTOMER")
-        json.member("KeySpec", KMSShapes.symmetric)
-        json.member("CustomerMasterKeySpec", KMSShapes.symmetric)
+        json.member("KeySpec", KMSShapes.symmetricDefault)
+        json.member("CustomerMasterKeySpec", KMSShapes.symmetricDefault)
         json.member("KeyUsage", "ENCRYPT_DECRYPT")
-        json.array("EncryptionAlgorithms", [KMSShapes.symmetric]) { $0.string($1) }
+        json.array("EncryptionAlgorithms", [KMSShapes.symmetricDefault]) { $0.string($1) }
         json.member("Origin", "AWS_KMS")
         json.member("MultiRegion", false)
     }

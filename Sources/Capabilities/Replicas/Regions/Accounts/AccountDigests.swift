@@ -6,7 +6,7 @@ internal import State
 /// The key and hash of one row of an account. Lets two regions compare the row without sending it.
 struct RowDigest: Equatable {
     /// Maximum number of digests in one response.
-    static let pageMax = 2_000
+    static let pageSizeMax = 2_000
 
     var key: [UInt8]
     var digest: Digest
@@ -16,15 +16,15 @@ extension RowDigest {
     /// Hashes the row without the secrets of its access keys. A secret never changes, so the key ID is enough to
     /// identify it.
     init(key: [UInt8], content: [UInt8]) throws {
-        let shared = try SharedRow.replacingSecrets(key: key, content: content) { _, _ in [] }
-        self.init(key: key, digest: SHA256.hash(shared.span.bytes))
+        let rowWithoutSecrets = try SharedRow.replacingSecrets(key: key, content: content) { _, _ in [] }
+        self.init(key: key, digest: SHA256.hash(rowWithoutSecrets.span.bytes))
     }
 }
 
 extension [RowDigest] {
     /// Computes the digests of an account's shared rows, in key order.
     init(of account: AccountID, in store: StateStore, after key: [UInt8] = [], max: Int = .max) throws {
-        let rows = try store.identities(of: account, after: 0)?.changed ?? []
+        let rows = try store.identities(of: account, after: 0)?.changedRows ?? []
         self = try rows.filter { ChangeIdentities.isShared($0.key) && key.lexicographicallyPrecedes($0.key) }.prefix(
             max
         ).map {
@@ -40,7 +40,7 @@ extension [RowDigest] {
     }
 }
 
-/// A follower region's summary of one replicated account.
+/// The summary of one shared account in a region that replicates it from the home region.
 struct AccountSummary: Equatable {
     /// Maximum accounts per response, and maximum root keys per account. Omitted accounts are compared row by row;
     /// omitted keys are sent again.
@@ -49,8 +49,8 @@ struct AccountSummary: Equatable {
 
     var account: AccountID
     var digest: Digest
-    /// Maps each root key ID to whether the key is active.
-    var rootKeys: [String: Bool]
+    /// Whether each root key is active, by key ID.
+    var isActiveByRootKey: [String: Bool]
 }
 
 extension ByteWriter {
@@ -66,7 +66,7 @@ extension ByteWriter {
             $0.write(list: $1) {
                 $0.write($1.account.description)
                 $0.write(raw: $1.digest.bytes)
-                $0.write(list: $1.rootKeys.sorted { $0.key < $1.key }) {
+                $0.write(list: $1.isActiveByRootKey.sorted { $0.key < $1.key }) {
                     $0.write($1.key)
                     $0.write($1.value)
                 }
@@ -77,7 +77,7 @@ extension ByteWriter {
 
 extension ByteReader {
     mutating func rowDigests() throws(DecodingFailure) -> [RowDigest] {
-        try list(max: RowDigest.pageMax) { reader throws(DecodingFailure) in
+        try list(max: RowDigest.pageSizeMax) { reader throws(DecodingFailure) in
             RowDigest(key: try reader.field(max: StateLimits.identityKeyBytesMax), digest: try reader.digest())
         }
     }
@@ -85,12 +85,13 @@ extension ByteReader {
     mutating func accountSummaries() throws(DecodingFailure) -> [AccountSummary]? {
         guard try flag() else { return nil }
         return try list(max: AccountSummary.countMax) { reader throws(DecodingFailure) in
-            let account = try reader.accountNumber()
+            let account = try reader.accountID()
             let digest = try reader.digest()
             let keys = try reader.list(max: AccountSummary.rootKeysMax) { reader throws(DecodingFailure) in
                 (try reader.accessKeyID(), try reader.flag())
             }
-            return AccountSummary(account: account, digest: digest, rootKeys: Dictionary(keys) { first, _ in first })
+            return AccountSummary(
+                account: account, digest: digest, isActiveByRootKey: Dictionary(keys) { first, _ in first })
         }
     }
 }

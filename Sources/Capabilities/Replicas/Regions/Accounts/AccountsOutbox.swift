@@ -5,7 +5,8 @@ internal import NIOCore
 internal import Secrets
 internal import State
 
-/// Replicates the shared accounts to one follower region, one request at a time, for the length of one session.
+/// Replicates the shared accounts to one region that follows this one, one request at a time, for the length of one
+/// session. A round is one pass over all accounts.
 ///
 /// Each session starts by comparing digests instead of relying on a stored record of what was sent. The same logic
 /// therefore works after a network partition, a restore or a promotion.
@@ -18,12 +19,13 @@ struct AccountsOutbox: Sendable {
     private var announcedHome: AccountsHome?
     /// The remote region's accounts; nil if that region does not follow this one.
     private var remoteAccounts: [AccountID: RemoteAccount]?
-    /// Accounts that are contested in the remote region. They are skipped until the next session.
+    /// Accounts that have their own identities in the remote region and are not replicated. They are skipped until the
+    /// next session.
     private var contestedAccounts: Set<AccountID> = []
     /// The accounts still to compare in this round, each with its root keys.
     private var remainingAccounts: ArraySlice<(account: AccountID, rootKeys: [StoredAccessKey])> = []
-    /// `Applier.accountIndex` at the start of the round.
-    private var roundIndex: UInt64?
+    /// `Applier.accountChangeIndex` at the start of the round.
+    private var roundStartIndex: UInt64?
     /// The changes that were pending at the start of the round. They are confirmed when the round ends.
     private var pendingAccounts: [PendingAccount] = []
     private var lastRequestAt = ContinuousClock.now
@@ -31,8 +33,8 @@ struct AccountsOutbox: Sendable {
 
     private enum ExpectedResponse {
         case nothing, summaries
-        case page(AccountID)
-        case result(AccountID, isLast: Bool)
+        case digestPage(AccountID)
+        case storeResult(AccountID, isLast: Bool)
     }
 
     init(to region: String, of cluster: LocalClusterContext) {
@@ -42,45 +44,46 @@ struct AccountsOutbox: Sendable {
 
     var isAwaitingResponse: Bool { expectedResponse != nil }
     /// Whether the remote region follows this one and has not received the latest account change.
-    var isBehind: Bool { remoteAccounts != nil && roundIndex != cluster.state.applier.accountIndex }
+    var isBehind: Bool { remoteAccounts != nil && roundStartIndex != cluster.state.applier.accountChangeIndex }
 
     /// Returns the next request, or nil if there is nothing to send.
     ///
     /// - Parameter canStartRound: Whether a new round may start. Secrets are replicated between two rounds.
-    mutating func next(canStartRound: Bool) async throws -> AccountsRequest? {
+    mutating func nextRequest(canStartRound: Bool) async throws -> AccountsRequest? {
         guard let request = try await makeRequest(canStartRound: canStartRound) else { return nil }
         lastRequestAt = .now
         expectedResponse =
             switch request {
-            case .check: .nothing
-            case .announce: .summaries
-            case .list(let account, _): .page(account)
-            case .store(let account, let part): .result(account, isLast: part.isLast)
+            case .heartbeat: .nothing
+            case .announceHome: .summaries
+            case .listRowDigests(let account, _): .digestPage(account)
+            case .storePart(let account, let part): .storeResult(account, isLast: part.isLast)
             }
         return request
     }
 
     private mutating func makeRequest(canStartRound: Bool) async throws -> AccountsRequest? {
         let store = cluster.store
-        guard let home = try store.accountsHome(), home.region == store.scope.region, home.followers.contains(region),
+        guard let home = try store.accountsHome(), home.region == store.scope.region,
+            home.sharedWithRegions.contains(region),
             try store.region(region)?.isPaused == false
         else { return nil }
-        let isDue = canStartRound && ContinuousClock.now - lastRequestAt > Self.heartbeatInterval
-        if home != announcedHome || remoteAccounts == nil && isDue {
+        let isHeartbeatDue = canStartRound && ContinuousClock.now - lastRequestAt > Self.heartbeatInterval
+        if home != announcedHome || remoteAccounts == nil && isHeartbeatDue {
             self = AccountsOutbox(to: region, of: cluster)
             announcedHome = home
-            return .announce(home)
+            return .announceHome(home)
         }
         guard remoteAccounts != nil else {
             // A region that does not follow has no pending changes, so clear them.
-            try await confirm(try store.pendingAccounts(for: region))
+            try await confirmDelivered(try store.pendingAccounts(for: region))
             return nil
         }
         if remainingAccounts.isEmpty { try await endRound() }
-        if remainingAccounts.isEmpty, canStartRound || roundIndex == nil { try await beginRound() }
+        if remainingAccounts.isEmpty, canStartRound || roundStartIndex == nil { try await beginRound() }
         while let (account, rootKeys) = remainingAccounts.first {
             do {
-                if let request = try remoteAccounts?[account, default: RemoteAccount(account)].next(
+                if let request = try remoteAccounts?[account, default: RemoteAccount(account)].nextRequest(
                     in: store, rootKeys: rootKeys)
                 {
                     return request
@@ -95,16 +98,16 @@ struct AccountsOutbox: Sendable {
             }
             remainingAccounts.removeFirst()
         }
-        return isDue ? .check : nil
+        return isHeartbeatDue ? .heartbeat : nil
     }
 
     private mutating func beginRound() async throws {
-        let index = cluster.state.applier.accountIndex
-        guard index != roundIndex else { return }
+        let index = cluster.state.applier.accountChangeIndex
+        guard index != roundStartIndex else { return }
         await cluster.handle.waitUntilVisible()
-        // `accountIndex` rises just before its change is committed. Taking the minimum triggers another round in that
+        // `accountChangeIndex` rises just before its change is committed. Taking the minimum triggers another round in that
         // case.
-        roundIndex = min(index, try cluster.store.committedIndex())
+        roundStartIndex = min(index, try cluster.store.committedIndex())
         pendingAccounts = try cluster.store.pendingAccounts(for: region)
         let keys = Dictionary(grouping: try cluster.store.accessKeys(), by: \.account)
         remainingAccounts = ArraySlice(
@@ -112,14 +115,14 @@ struct AccountsOutbox: Sendable {
     }
 
     private mutating func endRound() async throws {
-        try await confirm(pendingAccounts)
+        try await confirmDelivered(pendingAccounts)
         pendingAccounts = []
     }
 
-    private func confirm(_ accounts: [PendingAccount]) async throws {
+    private func confirmDelivered(_ accounts: [PendingAccount]) async throws {
         for start in stride(from: 0, to: accounts.count, by: StateLimits.deliveriesPerBatchMax) {
-            let part = Array(accounts[start...].prefix(StateLimits.deliveriesPerBatchMax))
-            if let refusal = RegionRefusal(try await cluster.change(.settleAccounts(region: region, part))) {
+            let batch = Array(accounts[start...].prefix(StateLimits.deliveriesPerBatchMax))
+            if let refusal = RegionRefusal(try await cluster.proposeAndWait(.settleAccounts(region: region, batch))) {
                 throw refusal
             }
         }
@@ -133,13 +136,13 @@ struct AccountsOutbox: Sendable {
             case .summaries?:
                 let accounts = try reader.accountSummaries()?.map { ($0.account, RemoteAccount($0.account, $0)) }
                 remoteAccounts = accounts.map { Dictionary($0) { first, _ in first } }
-            case .page(let account)?:
+            case .digestPage(let account)?:
                 let page = try reader.rowDigests()
                 try remoteAccounts?[account]?.add(page: page)
-            case .result(let account, let isLast)?:
-                let follows = try reader.flag()
-                if isLast || !follows { remainingAccounts.removeFirst() }
-                guard !follows else { break }
+            case .storeResult(let account, let isLast)?:
+                let isReplicated = try reader.flag()
+                if isLast || !isReplicated { remainingAccounts.removeFirst() }
+                guard !isReplicated else { break }
                 contestedAccounts.insert(account)
                 remoteAccounts?[account] = nil
                 cluster.logger.warning(

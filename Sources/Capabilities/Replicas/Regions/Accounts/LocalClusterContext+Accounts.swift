@@ -12,17 +12,17 @@ extension LocalClusterContext {
         guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
         var answer = ByteBuffer()
         switch request {
-        case .check: break
-        case .announce(let home):
+        case .heartbeat: break
+        case .announceHome(let home):
             guard home.region == region else { throw RegionRefusal.malformed }
-            answer.write(summaries: try await acceptAnnouncement(home, session: session) ? try summaries() : nil)
-        case .list(let account, let key):
+            answer.write(summaries: try await applyAnnouncement(home, session: session) ? try summaries() : nil)
+        case .listRowDigests(let account, let key):
             guard try store.accountsHome()?.region == region else { throw RegionRefusal.sessionEnded }
-            answer.write(try [RowDigest](of: account, in: store, after: key, max: RowDigest.pageMax))
-        case .store(let account, let part):
-            let command = AccountsCommand.store(
+            answer.write(try [RowDigest](of: account, in: store, after: key, max: RowDigest.pageSizeMax))
+        case .storePart(let account, let part):
+            let command = AccountsCommand.storePart(
                 try part.wrapped(for: account, store.keyring), from: region, session: session)
-            let outcome = try await change(.accounts(command), in: account)
+            let outcome = try await proposeAndWait(.accounts(command), in: account)
             if let refusal = RegionRefusal(outcome) { throw refusal }
             if outcome == .deliveries([.incomplete]) {
                 logger.error(
@@ -34,15 +34,20 @@ extension LocalClusterContext {
         return answer
     }
 
-    private func acceptAnnouncement(_ home: AccountsHome, session: UInt64) async throws -> Bool {
-        guard let known = try store.accountsHome(), known.yields(to: home) else { return false }
-        if known != home, let refusal = RegionRefusal(try await change(.accounts(.announce(home, session: session)))) {
+    /// Stores the announced home region if it may replace the stored one.
+    ///
+    /// - Returns: Whether this region now follows the announcing region.
+    private func applyAnnouncement(_ home: AccountsHome, session: UInt64) async throws -> Bool {
+        guard let storedHome = try store.accountsHome(), storedHome.canBeReplaced(by: home) else { return false }
+        if storedHome != home,
+            let refusal = RegionRefusal(try await proposeAndWait(.accounts(.announceHome(home, session: session))))
+        {
             throw refusal
         }
-        if known.region != home.region {
+        if storedHome.region != home.region {
             logger.notice(
                 "another region is home to the accounts",
-                metadata: ["region": "\(home.region)", "promotion": "\(home.promotion)"])
+                metadata: ["region": "\(home.region)", "promotion": "\(home.promotionEpoch)"])
         }
         return try store.accountsHome()?.region == home.region
     }
@@ -54,7 +59,7 @@ extension LocalClusterContext {
             let rootKeys = (keys[account] ?? []).prefix(AccountSummary.rootKeysMax).map { ($0.id, $0.isActive) }
             return AccountSummary(
                 account: account, digest: try [RowDigest](of: account, in: store).digest,
-                rootKeys: Dictionary(uniqueKeysWithValues: rootKeys))
+                isActiveByRootKey: Dictionary(uniqueKeysWithValues: rootKeys))
         }
     }
 }

@@ -14,38 +14,41 @@ extension RegionHandler {
     package func accounts() async throws -> SharedAccounts {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
-        let known = try store.accountsHome()
-        let ties = Dictionary(uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.tie) })
-        return SharedAccounts(home: known, accounts: try store.accounts().map { ($0, ties[$0]) })
+        let home = try store.accountsHome()
+        let syncStates = Dictionary(uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.tie) })
+        return SharedAccounts(home: home, accounts: try store.accounts().map { ($0, syncStates[$0]) })
     }
 
     package func shareAccounts(with region: String) async throws {
-        try checkName(region)
-        try await checkPolicies(areKnownTo: region)
-        try check(try await localCluster.change(.accounts(.share(with: region))), "the accounts are not shared")
+        try validateName(region)
+        try await requirePolicies(areKnownTo: region)
+        try requireSuccess(
+            try await localCluster.proposeAndWait(.accounts(.share(with: region))), "the accounts are not shared")
         localCluster.logger.notice("an operator shares the accounts with a region", metadata: ["region": "\(region)"])
     }
 
     package func followAccounts(of region: String) async throws {
-        try checkName(region)
-        try check(
-            try await localCluster.change(.accounts(.follow(region))), "the accounts do not follow region '\(region)'")
+        try validateName(region)
+        try requireSuccess(
+            try await localCluster.proposeAndWait(.accounts(.follow(region))),
+            "the accounts do not follow region '\(region)'")
         localCluster.logger.notice("an operator set the accounts to follow a region", metadata: ["region": "\(region)"])
     }
 
     /// Discards the account's local users, roles and policies in favour of the home region's.
-    package func replaceAccount(_ number: String) async throws {
-        guard let account = AccountID(number) else {
+    package func replaceAccount(_ accountID: String) async throws {
+        guard let account = AccountID(accountID) else {
             throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
         }
-        try check(
-            try await localCluster.change(.accounts(.replace), in: account), "the account \(account) stays as it is")
+        try requireSuccess(
+            try await localCluster.proposeAndWait(.accounts(.replaceAccount), in: account),
+            "the account \(account) stays as it is")
         localCluster.logger.notice(
             "an operator replaced an account with the home region's copy", metadata: ["account": "\(account)"])
     }
 
     package func leaveAccounts() async throws {
-        try check(try await localCluster.change(.accounts(.leave)), "the accounts stay as they are")
+        try requireSuccess(try await localCluster.proposeAndWait(.accounts(.leave)), "the accounts stay as they are")
         localCluster.logger.notice("an operator stopped sharing accounts with other regions")
     }
 }

@@ -2,45 +2,47 @@ internal import ByteCodec
 internal import Crypto
 internal import State
 
-/// Tracks, for one session, what a follower region has of an account and what must still be sent to it.
+/// Tracks, for one session, what a region that follows this one has of an account, and what must still be sent to it.
 struct RemoteAccount: Sendable {
     /// Maximum total size of the rows in one part, in bytes. A larger row is sent in a part of its own.
     private static let partBytesMax = 200 << 10
 
     private let account: AccountID
     /// The remote digest of all rows; nil once it has been compared.
-    private var digest: Digest?
+    private var uncomparedDigest: Digest?
     private var rowDigests: [[UInt8]: Digest] = [:]
     /// Cursor for listing the remote rows: rows after this key are still unknown. Nil once all rows are known.
     private var listCursor: [UInt8]? = []
-    private var rootKeys: [String: Bool]
+    private var isActiveByRootKey: [String: Bool]
     /// Whether the account exists in the remote region and follows this one.
     private var existsRemotely: Bool
-    /// The local revision of the account, which the remote region reaches once ``parts`` are sent.
+    /// The local revision of the account, which the remote region reaches once ``queuedParts`` are sent.
     private var revision: UInt64 = 0
-    private var parts: ArraySlice<AccountPart> = []
+    private var queuedParts: ArraySlice<AccountPart> = []
 
     init(_ account: AccountID, _ summary: AccountSummary? = nil) {
         self.account = account
-        digest = summary?.digest
-        rootKeys = summary?.rootKeys ?? [:]
+        uncomparedDigest = summary?.digest
+        isActiveByRootKey = summary?.isActiveByRootKey ?? [:]
         existsRemotely = summary != nil
     }
 
     /// Returns the next request, or nil if nothing differs. Sent data is assumed to arrive, because a failed request
     /// ends the session.
-    mutating func next(in store: StateStore, rootKeys own: [StoredAccessKey]) throws -> AccountsRequest? {
-        if let digest = digest.take() {
+    mutating func nextRequest(in store: StateStore, rootKeys own: [StoredAccessKey]) throws -> AccountsRequest? {
+        if let digest = uncomparedDigest.take() {
             let own = try [RowDigest](of: account, in: store)
             if own.digest == digest { addDigests(own, isLast: true) }
         }
-        if let listCursor { return .list(account, after: listCursor) }
-        if parts.isEmpty { try queueDifferences(store, own) }
-        return try parts.popFirst().map { .store(account, try PlaintextAccountPart($0, of: account, store.keyring)) }
+        if let listCursor { return .listRowDigests(account, after: listCursor) }
+        if queuedParts.isEmpty { try queueDifferences(store, own) }
+        return try queuedParts.popFirst().map {
+            .storePart(account, try PlaintextAccountPart($0, of: account, store.keyring))
+        }
     }
 
     mutating func add(page: [RowDigest]) throws(DecodingFailure) {
-        addDigests(page, isLast: page.count < RowDigest.pageMax)
+        addDigests(page, isLast: page.count < RowDigest.pageSizeMax)
         guard rowDigests.count <= StateLimits.stagedRowsMax else { throw .limitExceeded }
     }
 
@@ -50,36 +52,36 @@ struct RemoteAccount: Sendable {
     }
 
     private mutating func queueDifferences(_ store: StateStore, _ localRootKeys: [StoredAccessKey]) throws {
-        let changed = try changedRows(store)
-        // An earlier release may have written a slightly oversized row. Resending it forever would also block the
-        // replication of secrets.
-        guard changed.allSatisfy(\.fitsEntry) else { throw DecodingFailure.limitExceeded }
-        let keys = localRootKeys.filter { key in rootKeys[key.id].map { $0 && !key.isActive } ?? true }
-        guard !existsRemotely || !changed.isEmpty || !keys.isEmpty else { return }
+        let rowsToSend = try changedRows(store)
+        // An earlier release may have written a slightly oversized row. Fail here, so that the account is skipped:
+        // resending the row forever would also block the replication of secrets.
+        guard rowsToSend.allSatisfy(\.fitsInLogEntry) else { throw DecodingFailure.limitExceeded }
+        let keysToSend = localRootKeys.filter { key in isActiveByRootKey[key.id].map { $0 && !key.isActive } ?? true }
+        guard !existsRemotely || !rowsToSend.isEmpty || !keysToSend.isEmpty else { return }
         existsRemotely = true
-        for key in keys { rootKeys[key.id] = key.isActive }
+        for key in keysToSend { isActiveByRootKey[key.id] = key.isActive }
 
         var part = AccountPart(isFirst: true, isLast: false, rows: [], rootKeys: [])
         var byteCount = 0
         func makeRoom(for size: Int) {
             let count = part.rows.count + part.rootKeys.count
             if count == StateLimits.identityRowsPerChangeMax || count > 0 && byteCount + size > Self.partBytesMax {
-                parts.append(part)
+                queuedParts.append(part)
                 part = AccountPart(isFirst: false, isLast: false, rows: [], rootKeys: [])
                 byteCount = 0
             }
             byteCount += size
         }
-        for row in changed {
+        for row in rowsToSend {
             makeRoom(for: row.key.count + (row.content?.count ?? 0))
             part.rows.append(row)
         }
-        for key in keys {
+        for key in keysToSend {
             makeRoom(for: key.wrappedSecret.count)
             part.rootKeys.append(PutAccessKey(id: key.id, wrappedSecret: key.wrappedSecret, isActive: key.isActive))
         }
         part.isLast = true
-        parts.append(part)
+        queuedParts.append(part)
     }
 
     private mutating func changedRows(_ store: StateStore) throws -> [ChangeIdentities.Row] {
@@ -91,18 +93,20 @@ struct RemoteAccount: Sendable {
                 return exchange(&rowDigests[row.key], with: digest) != digest
             }
         }
-        guard let own = try store.identities(of: account, after: revision), own.revision != revision else { return [] }
-        revision = own.revision
-        var changed = rowDigests.keys.filter { !own.keys.contains($0) }.map {
+        guard let localRows = try store.identities(of: account, after: revision), localRows.revision != revision else {
+            return []
+        }
+        revision = localRows.revision
+        var rows = rowDigests.keys.filter { !localRows.keys.contains($0) }.map {
             ChangeIdentities.Row(key: $0, content: nil)
         }
-        for row in changed { rowDigests[row.key] = nil }
-        for (key, content) in own.changed where ChangeIdentities.isShared(key) {
+        for row in rows { rowDigests[row.key] = nil }
+        for (key, content) in localRows.changedRows where ChangeIdentities.isShared(key) {
             let digest = try RowDigest(key: key, content: content).digest
             if rowDigests.updateValue(digest, forKey: key) != digest {
-                changed.append(ChangeIdentities.Row(key: key, content: content))
+                rows.append(ChangeIdentities.Row(key: key, content: content))
             }
         }
-        return changed
+        return rows
     }
 }

@@ -14,7 +14,7 @@ package final class RegionListener: Sendable {
 
     private let store: StateStore
     private let localCluster = Mutex<LocalClusterContext?>(nil)
-    private let throttle = JoinThrottle()
+    private let pairingThrottle = JoinThrottle()
 
     private let group: any EventLoopGroup
 
@@ -33,7 +33,7 @@ package final class RegionListener: Sendable {
     /// The link protocol and the CAs trusted for it: those of the regions that are paired at the time of the handshake.
     package var linkProtocol: ExternalPeerProtocol {
         ExternalPeerProtocol(name: RegionProtocol.link) { [store] in
-            (try? store.regions())?.flatMap(\.region.authorities) ?? []
+            (try? store.regions())?.flatMap(\.region.caCertificates) ?? []
         }
     }
 
@@ -41,12 +41,12 @@ package final class RegionListener: Sendable {
     package var channelInitializers: [String: @Sendable (any Channel) -> EventLoopFuture<Void>] {
         [
             RegionProtocol.pairing: { [self] channel in
-                serve(channel) { home, session in
+                serve(channel) { cluster, session in
                     // A completed handshake implies that this node presented a certificate.
                     guard let listenerKey = session.ownCertificate?.publicKeySHA256 else {
                         throw RegionLinkFailure.closed
                     }
-                    let service = PairingService(localCluster: home, throttle: throttle)
+                    let service = PairingService(localCluster: cluster, throttle: pairingThrottle)
                     let source = channel.remoteAddress?.ipAddress ?? "unknown"
                     return RegionServerHandler(
                         frameBytesMax: PairingService.frameBytesMax, idleTimeout: Self.pairingTimeout
@@ -56,9 +56,9 @@ package final class RegionListener: Sendable {
                 }
             },
             RegionProtocol.link: { [self] channel in
-                serve(channel) { home, session in
+                serve(channel) { cluster, session in
                     guard let certificate = session.peerCertificate else { throw RegionLinkFailure.closed }
-                    let connection = InboundRegionConnection(certificate, of: home)
+                    let connection = InboundRegionConnection(certificate, of: cluster)
                     return RegionServerHandler(
                         frameBytesMax: InboundRegionConnection.frameBytesMax,
                         idleTimeout: InboundRegionConnection.idleTimeout
@@ -68,13 +68,15 @@ package final class RegionListener: Sendable {
         ]
     }
 
-    private func serve(_ channel: any Channel, _ make: (LocalClusterContext, TLSSession) throws -> RegionServerHandler)
+    private func serve(
+        _ channel: any Channel, _ makeHandler: (LocalClusterContext, TLSSession) throws -> RegionServerHandler
+    )
         -> EventLoopFuture<Void>
     {
         channel.eventLoop.makeCompletedFuture {
-            guard let home = localCluster.withLock({ $0 }) else { throw RegionLinkFailure.closed }
+            guard let cluster = localCluster.withLock({ $0 }) else { throw RegionLinkFailure.closed }
             let pipeline = channel.pipeline.syncOperations
-            try pipeline.addHandler(try make(home, try pipeline.handler(type: TLSHandler.self).session))
+            try pipeline.addHandler(try makeHandler(cluster, try pipeline.handler(type: TLSHandler.self).session))
         }
     }
 }

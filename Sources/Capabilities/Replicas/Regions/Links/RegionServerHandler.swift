@@ -14,7 +14,7 @@ final class RegionServerHandler: ChannelInboundHandler {
     private let respond: RequestCallback
     private let idleTimeout: TimeAmount
     private var assembler: RegionFrameAssembler
-    private var deadline: Scheduled<Void>?
+    private var idleTimer: Scheduled<Void>?
     private var responseTask: Task<Void, Never>?
 
     /// - Parameter idleTimeout: How long to wait for the next request.
@@ -37,12 +37,12 @@ final class RegionServerHandler: ChannelInboundHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
     private func startIdleTimer(_ context: ChannelHandlerContext) {
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: idleTimeout) { context.close(promise: nil) }
+        idleTimer = context.eventLoop.assumeIsolated().scheduleTask(in: idleTimeout) { context.close(promise: nil) }
     }
 
     private func cancelPendingWork() {
-        deadline?.cancel()
-        deadline = nil
+        idleTimer?.cancel()
+        idleTimer = nil
         responseTask?.cancel()
     }
 
@@ -55,11 +55,11 @@ final class RegionServerHandler: ChannelInboundHandler {
         }
         do throws(DecodingFailure) {
             guard let request = try assembler.append(part) else { return }
-            deadline?.cancel()
-            let bound = NIOLoopBound((handler: self, context: context), eventLoop: context.eventLoop)
+            idleTimer?.cancel()
+            let loopBound = NIOLoopBound((handler: self, context: context), eventLoop: context.eventLoop)
             responseTask = Task { [respond, eventLoop = context.eventLoop] in
                 let frame = await respond(request)
-                eventLoop.execute { bound.value.handler.send(frame, bound.value.context) }
+                eventLoop.execute { loopBound.value.handler.send(frame, loopBound.value.context) }
             }
         } catch {
             context.close(promise: nil)

@@ -14,15 +14,15 @@ package struct RegionAdminFailure: Error, Equatable, CustomStringConvertible {
 /// The client side of the pairing protocol.
 struct PairingClient: Sendable {
     /// Longer than the remote cluster may take to decide on the request.
-    private static let answerTimeout = TimeAmount.seconds(40)
+    private static let responseTimeout = TimeAmount.seconds(40)
 
     /// The region that the other cluster serves.
     let region: String
     /// The shared secret that both sides prove they know: `RegionToken.key`.
-    let token: Digest
+    let tokenKey: Digest
     /// The SHA-256 hash of the remote cluster's CA certificate.
-    let authority: Digest
-    let caller: Region
+    let caDigest: Digest
+    let localRegion: Region
     let group: any EventLoopGroup
 
     /// Tries each endpoint until a node accepts the pairing or refuses it definitively. Safe to retry with the same
@@ -52,27 +52,29 @@ struct PairingClient: Sendable {
 
     private func sendRequest(_ endpoint: NodeAddress) async throws(RegionLinkFailure) -> Result<Region, RegionRefusal> {
         let link = try await RegionLink.open(to: endpoint, frameBytesMax: PairingService.frameBytesMax, on: group) {
-            [authority] () throws(TLSError) in
+            [caDigest] () throws(TLSError) in
             // Accept any node certificate from that CA, but not a certificate of the API listener.
-            try TLSContext.joinClient(authorities: [authority], applicationProtocol: RegionProtocol.pairing) {
+            try TLSContext.joinClient(authorities: [caDigest], applicationProtocol: RegionProtocol.pairing) {
                 PeerIdentity(certificate: $0) != nil
             }
             .makeJoinSession()
         }
-        let proofs = PairingProof(token: token)
-        let request = PairingRequest(to: region, from: caller).encode()
-        let proof = proofs.proof(of: request, to: link.certificate.publicKeySHA256)
-        let message = PairingMessage(tokenID: proofs.tokenID, proof: proof, content: request)
-        let answer = try await link.send(RegionFrame(kind: .pair, body: message.encode()), within: Self.answerTimeout)
+        let prover = PairingProof(tokenKey: tokenKey)
+        let request = PairingRequest(to: region, from: localRegion).encode()
+        let proof = prover.requestProof(of: request, to: link.certificate.publicKeySHA256)
+        let message = PairingMessage(tokenID: prover.tokenID, proof: proof, payload: request)
+        let answer = try await link.send(RegionFrame(kind: .pair, body: message.encode()), within: Self.responseTimeout)
         do throws(DecodingFailure) {
             if answer.kind == .refusal { return .failure(try RegionRefusal(decoding: answer.body)) }
             guard answer.kind == .paired else { throw .unknownValue }
-            let proven = try PairingMessage(decoding: answer.body, isRequest: false)
-            guard proven.proof == proofs.proof(of: proven.content, forRequestProof: proof) else { throw .unknownValue }
-            let remote = try ByteReader.decode(proven.content.span.bytes) { reader throws(DecodingFailure) in
+            let response = try PairingMessage(decoding: answer.body, isRequest: false)
+            guard response.proof == prover.responseProof(of: response.payload, forRequestProof: proof) else {
+                throw .unknownValue
+            }
+            let remote = try ByteReader.decode(response.payload.span.bytes) { reader throws(DecodingFailure) in
                 try reader.regionInfo()
             }
-            guard remote.isValid, remote.name == region, remote.authorities.map(\.sha256).contains(authority) else {
+            guard remote.isValid, remote.name == region, remote.caCertificates.map(\.sha256).contains(caDigest) else {
                 throw .unknownValue
             }
             return .success(remote)

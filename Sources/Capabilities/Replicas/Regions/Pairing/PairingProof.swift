@@ -11,23 +11,23 @@ struct PairingProof {
     private static let requestLabel = Array("conclave-pair-question-1".utf8)
     private static let responseLabel = Array("conclave-pair-answer-1".utf8)
 
-    /// `RegionToken.key`.
-    let token: Digest
+    /// The key derived from the token (`RegionToken.key`).
+    let tokenKey: Digest
 
     /// Identifies the token to anyone who knows it. Reveals nothing to others, since the token has 256 random bits.
     var tokenID: Digest { authenticate(Self.tokenIDLabel, []) }
 
     /// - Parameter listenerKey: SHA-256 of the public key in the listener's certificate.
-    func proof(of request: [UInt8], to listenerKey: Digest) -> Digest {
+    func requestProof(of request: [UInt8], to listenerKey: Digest) -> Digest {
         authenticate(Self.requestLabel + listenerKey.bytes, request)
     }
 
-    func proof(of answer: [UInt8], forRequestProof requestProof: Digest) -> Digest {
+    func responseProof(of answer: [UInt8], forRequestProof requestProof: Digest) -> Digest {
         authenticate(Self.responseLabel + requestProof.bytes, answer)
     }
 
     private func authenticate(_ label: [UInt8], _ content: [UInt8]) -> Digest {
-        let key = token.bytes
+        let key = tokenKey.bytes
         return HMACKey(key.span.bytes).authenticate(label.span.bytes, content.span.bytes)
     }
 }

@@ -36,33 +36,34 @@ struct PairingService: Sendable {
         let request: PairingRequest
         do throws(DecodingFailure) {
             message = try PairingMessage(decoding: body, isRequest: true)
-            request = try PairingRequest(decoding: message.content)
+            request = try PairingRequest(decoding: message.payload)
         } catch { throw .malformed }
-        let proof = PairingProof(token: try await token(named: message.tokenID))
-        guard proof.proof(of: message.content, to: listenerKey) == message.proof else { throw .tokenUnknown }
-        guard let local = try? localCluster.regionInfo() else { throw .unavailable }
-        let caller = request.caller
+        let prover = PairingProof(tokenKey: try await findTokenKey(withID: message.tokenID))
+        guard prover.requestProof(of: message.payload, to: listenerKey) == message.proof else { throw .tokenUnknown }
+        guard let localRegion = try? localCluster.regionInfo() else { throw .unavailable }
+        let caller = request.callerRegion
         guard caller.isValid else { throw .malformed }
-        guard request.region == local.name else { throw .wrongRegion }
-        guard caller.name != local.name, caller.clusterID != local.clusterID else { throw .sameRegion }
+        guard request.region == localRegion.name else { throw .wrongRegion }
+        guard caller.name != localRegion.name, caller.clusterID != localRegion.clusterID else { throw .sameRegion }
         let outcome: Outcome
-        do { outcome = try await localCluster.change(.pair(caller, token: proof.token)) } catch {
+        do { outcome = try await localCluster.proposeAndWait(.pair(caller, token: prover.tokenKey)) } catch {
             throw RegionRefusal(error)
         }
         if let refusal = RegionRefusal(outcome) { throw refusal }
         localCluster.logger.notice(
             "paired with a region", metadata: ["region": "\(caller.name)", "cluster": "\(caller.clusterID)"])
-        var content: [UInt8] = []
-        content.write(regionInfo: local)
-        let answer = PairingMessage(proof: proof.proof(of: content, forRequestProof: message.proof), content: content)
+        var payload: [UInt8] = []
+        payload.write(regionInfo: localRegion)
+        let answer = PairingMessage(
+            proof: prover.responseProof(of: payload, forRequestProof: message.proof), payload: payload)
         return RegionFrame(kind: .paired, body: answer.encode())
     }
 
-    private func token(named name: Digest?) async throws(RegionRefusal) -> Digest {
+    private func findTokenKey(withID tokenID: Digest?) async throws(RegionRefusal) -> Digest {
         do {
             for isFirstAttempt in [true, false] {
                 if let token = try localCluster.store.regionTokenKeys().first(where: {
-                    PairingProof(token: $0).tokenID == name
+                    PairingProof(tokenKey: $0).tokenID == tokenID
                 }) {
                     return token
                 }
@@ -77,6 +78,6 @@ struct PairingService: Sendable {
 extension Region {
     /// Whether this is a well-formed description of a cluster: valid cluster ID, region name and CA bundle.
     var isValid: Bool {
-        PeerIdentity(cluster: clusterID, node: NodeID(1)) != nil && Self.isValidName(name) && !authorities.isEmpty
+        PeerIdentity(cluster: clusterID, node: NodeID(1)) != nil && Self.isValidName(name) && !caCertificates.isEmpty
     }
 }

@@ -53,11 +53,11 @@ final class InboundRegionConnection: Sendable {
     /// certificate.
     private func authenticatedRegion() -> RegionRecord? {
         do {
-            guard let record = try localCluster.store.regions().first(where: { $0.admits(certificate) }) else {
+            guard let record = try localCluster.store.regions().first(where: { $0.isCurrentNode(certificate) }) else {
                 return nil
             }
             try certificate.verify(
-                against: record.region.authorities, for: .clientAuthentication,
+                against: record.region.caCertificates, for: .clientAuthentication,
                 now: localCluster.clock().millisecondsSince1970 / 1_000)
             return record
         } catch {
@@ -69,18 +69,18 @@ final class InboundRegionConnection: Sendable {
         let region = caller.region.name
         switch request.kind {
         case .greet:
-            let received = try GreetingRequest(decoding: request.body)
-            remoteLevel.withLock { $0 = received.level }
+            let callerGreeting = try GreetingRequest(decoding: request.body)
+            remoteLevel.withLock { $0 = callerGreeting.level }
             // Respond even if this cluster cannot write, so that the caller sees it is alive. The next greeting repeats
             // the information.
-            try? await localCluster.updateMembers(received.members, of: caller)
-            try? await localCluster.updateLevel(received.level, ofRegion: region)
-            try? await localCluster.updateAuthorities(received.authorities, of: caller.region, from: certificate)
+            try? await localCluster.updateMembership(callerGreeting.members, of: caller)
+            try? await localCluster.updateLevel(callerGreeting.level, ofRegion: region)
+            try? await localCluster.applyCAUpdate(callerGreeting.caUpdate, of: caller.region, from: certificate)
             let greeting = GreetingResponse(
                 dialsCaller: !caller.region.endpoints.isEmpty,
-                endpoints: try caller.isPaused ? [] : caller.given.local ?? localCluster.endpoints(),
-                members: try localCluster.members(for: caller), level: try localCluster.store.level(),
-                authorities: try localCluster.store.region(region).map(localCluster.authorityUpdate))
+                endpoints: try caller.isPaused ? [] : caller.configuredEndpoints.local ?? localCluster.endpoints(),
+                members: try localCluster.membership(for: caller), level: try localCluster.store.level(),
+                caUpdate: try localCluster.store.region(region).map(localCluster.caUpdate))
             return RegionFrame(kind: .greeted, body: greeting.body)
         case .beginSession:
             return RegionFrame(kind: .sessionBegun, body: try await localCluster.beginSession(from: region).body)
@@ -92,16 +92,17 @@ final class InboundRegionConnection: Sendable {
             // Least privilege: a region that can be dialled has no need to fetch, so it may not.
             guard caller.region.endpoints.isEmpty else { throw RegionRefusal.malformed }
             if request.kind == .fetch { return try await fetch(after: request.body, for: region) }
-            let opened = try await Outbox(
+            let newOutbox = try await Outbox(
                 try SessionStart(decoding: request.body), to: region, at: remoteLevel.withLock { $0 }, of: localCluster)
-            outbox.withLock { $0 = opened }
+            outbox.withLock { $0 = newOutbox }
             return RegionFrame(kind: .sessionOpened, body: ByteBuffer())
         case .refusal, .pair, .paired, .greeted, .sessionBegun, .delivered, .sessionOpened, .fetched:
             throw RegionRefusal.malformed
         }
     }
 
-    /// Settles the previous batch and waits for the next one. The response is empty on timeout.
+    /// Processes the caller's response to the previous batch, and long-polls for the next batch. The response is empty
+    /// on timeout.
     private func fetch(after answer: ByteBuffer, for region: String) async throws -> RegionFrame {
         // Requests are serialized, so nothing else modifies the outbox meanwhile.
         guard var outbox = outbox.withLock({ $0 }) else { throw RegionRefusal.sessionEnded }
@@ -114,7 +115,7 @@ final class InboundRegionConnection: Sendable {
             if record.isPaused {
                 try await Task.sleep(for: Outbox.pollInterval)
             } else {
-                batch = try await outbox.next()
+                batch = try await outbox.nextDelivery()
             }
         }
         // The caller's CA may have been dropped during the wait.

@@ -1,24 +1,28 @@
 internal import Secrets
 internal import State
 
-/// Decides what forced replicas of this cluster's secrets may overwrite. See `OverwriteAuthorizer`.
+/// Decides which existing secrets a replica with `ForceOverwriteReplicaSecret` may overwrite in its region.
+/// `OverwriteAuthorizer` evaluates the policies.
 extension LocalClusterContext {
-    /// - Parameter occupant: The secret that has the same name in the replica's region; nil if the name is free.
-    func authorizeOverwrite(_ forced: PendingDelivery, by occupant: SecretProtection?) throws -> PendingDelivery {
-        var delivery = forced
-        if let occupant, let requester = forced.requester,
-            try overwriteAuthorizer?.allows(requester, toOverwrite: occupant) == true
+    /// - Parameter conflictingSecret: The secret that has the same name in the replica's region; nil if the name is
+    ///   free.
+    func authorizeOverwrite(_ forcedDelivery: PendingDelivery, by conflictingSecret: SecretAccessAttributes?) throws
+        -> PendingDelivery
+    {
+        var delivery = forcedDelivery
+        if let conflictingSecret, let requester = forcedDelivery.requester,
+            try overwriteAuthorizer?.allows(requester, toOverwrite: conflictingSecret) == true
         {
-            delivery.allowOverwrite(of: occupant)
+            delivery.allowOverwrite(of: conflictingSecret)
         } else {
-            delivery.cancelOverwrite(occupant == nil ? nil : .overwriteDenied)
+            delivery.cancelOverwrite(conflictingSecret == nil ? nil : .overwriteDenied)
         }
         return delivery
     }
 
-    /// Decides for a region whose release cannot report the secret that has the name. Only the account's root may
-    /// overwrite, since any other caller could be denied by a policy there.
-    func authorizeBlindOverwrite(_ pending: PendingDelivery) -> PendingDelivery {
+    /// Authorizes an overwrite in a region whose release cannot report the conflicting secret. Only the account's root
+    /// may overwrite, since any other caller could be denied by a policy there.
+    func authorizeOverwriteIfRoot(_ pending: PendingDelivery) -> PendingDelivery {
         guard let requester = pending.requester else { return pending }
         var delivery = pending
         if overwriteAuthorizer?.isRoot(requester, of: pending.copy.account) == true {

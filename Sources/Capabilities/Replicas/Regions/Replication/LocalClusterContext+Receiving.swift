@@ -8,7 +8,7 @@ internal import State
 extension LocalClusterContext {
     /// Starts a delivery session for `region`, which ends the previous one.
     func beginSession(from region: String) async throws -> SessionStart {
-        let outcome = try await change(.beginSession(from: region))
+        let outcome = try await proposeAndWait(.beginSession(from: region))
         guard case .session(let number, let history) = outcome.regionAnswer else {
             throw RegionRefusal(outcome) ?? .unavailable
         }
@@ -19,14 +19,16 @@ extension LocalClusterContext {
     /// - Returns: The response body.
     func receive(_ delivery: Delivery, from region: String, at level: FeatureLevel = .newest) async throws -> ByteBuffer
     {
-        switch delivery.subject {
+        switch delivery.kind {
         case .secrets:
             try await receive(delivery.batch, from: region, session: delivery.session).map {
                 $0.compatibleResult(at: level)
             }.body
         case .digests:
-            try await compare(try CopyDigest.decode(delivery.batch.bytes), from: region, session: delivery.session).body
-        case .occupants: try await occupants(delivery.batch, for: region, session: delivery.session)
+            try await compareDigests(
+                try CopyDigest.decode(delivery.batch.bytes), from: region, session: delivery.session
+            ).body
+        case .nameConflicts: try await findNameConflicts(delivery.batch, for: region, session: delivery.session)
         case .accounts:
             try await answer(
                 try AccountsRequest(decoding: delivery.batch.bytes), from: region, session: delivery.session)
@@ -34,28 +36,31 @@ extension LocalClusterContext {
     }
 
     /// Compares the digests with the local replicas. Writes nothing to the log.
-    private func compare(_ digests: [CopyDigest], from region: String, session: UInt64) async throws -> [DeliveryResult]
+    private func compareDigests(_ digests: [CopyDigest], from region: String, session: UInt64) async throws
+        -> [DeliveryResult]
     {
         try await handle.catchUp()
         guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
         return try digests.map { try store.compare($0, from: region) }
     }
 
-    private func occupants(_ request: SecretBytes, for region: String, session: UInt64) async throws -> ByteBuffer {
+    private func findNameConflicts(_ request: SecretBytes, for region: String, session: UInt64) async throws
+        -> ByteBuffer
+    {
         try await handle.catchUp()
         guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
-        return ByteBuffer(bytes: try store.occupants(request.bytes, for: region))
+        return ByteBuffer(bytes: try store.answerNameConflictQuery(request.bytes, for: region))
     }
 
     /// Cancels forced overwrites of secrets whose policy has any Deny statement. A region on an earlier release does
     /// not check whether its caller may overwrite a secret here, so any Deny might apply to that caller.
-    private func protectOccupants(from copies: inout [SecretCopy<SecretBytes>], of region: String) async throws {
-        let forced = copies.indices.filter { copies[$0].isUncheckedOverwrite }
-        guard !forced.isEmpty else { return }
+    private func cancelUnsafeOverwrites(from copies: inout [SecretCopy<SecretBytes>], of region: String) async throws {
+        let forcedIndices = copies.indices.filter { copies[$0].isUncheckedOverwrite }
+        guard !forcedIndices.isEmpty else { return }
         try await handle.catchUp()
-        for index in forced {
+        for index in forcedIndices {
             let key = SecretKey(account: copies[index].account, name: copies[index].secret.name)
-            guard let policy = try store.occupant(of: key, for: region)?.policy,
+            guard let policy = try store.conflictingSecret(of: key, for: region)?.policy,
                 overwriteAuthorizer?.hasDeny(policy) ?? true
             else { continue }
             copies[index].cancelOverwrite()
@@ -65,7 +70,7 @@ extension LocalClusterContext {
     /// Encrypts the values of a batch for this region and proposes the batch.
     func receive(_ batch: SecretBytes, from region: String, session: UInt64) async throws -> [DeliveryResult] {
         var copies = try [SecretCopy<SecretBytes>](decoding: batch.bytes)
-        try await protectOccupants(from: &copies, of: region)
+        try await cancelUnsafeOverwrites(from: &copies, of: region)
         let replicas = try copies.map { try store.encryptedReplica(of: $0) }
         let outcome: Outcome
         do throws(ProposalFailure) {
@@ -73,14 +78,14 @@ extension LocalClusterContext {
         } catch {
             // Low disk space blocks values, but must not block policies and tags. For the blocked copies, the sender
             // follows up with their policies and tags alone.
-            let revocations = replicas.filter { $0.canRevoke }
-            guard error == .diskFull, revocations.count < replicas.count else { throw error }
+            let revokingReplicas = replicas.filter { $0.canRevokeAccess }
+            guard error == .diskFull, revokingReplicas.count < replicas.count else { throw error }
             var results: ArraySlice<DeliveryResult> = []
-            if !revocations.isEmpty {
+            if !revokingReplicas.isEmpty {
                 results = try Self.results(
-                    in: try await propose(.deliver(from: region, session: session, revocations)))[...]
+                    in: try await propose(.deliver(from: region, session: session, revokingReplicas)))[...]
             }
-            return replicas.map { $0.canRevoke ? results.popFirst() ?? .diskLow : .diskLow }
+            return replicas.map { $0.canRevokeAccess ? results.popFirst() ?? .diskLow : .diskLow }
         }
         return try Self.results(in: outcome)
     }

@@ -9,10 +9,9 @@ internal import TLS
 
 /// Opens links to the nodes of another region. Thread-safe.
 struct RegionDialer: Sendable {
-    static let answerTimeout = TimeAmount.seconds(30)
+    static let responseTimeout = TimeAmount.seconds(30)
 
-    /// The local cluster.
-    let home: LocalClusterContext
+    let localCluster: LocalClusterContext
     let region: Region
     let group: any EventLoopGroup
 
@@ -20,9 +19,9 @@ struct RegionDialer: Sendable {
     ///
     /// - Throws: The failure of the last node tried.
     func connect() async throws -> (link: RegionLink, greeting: GreetingResponse) {
-        let credential = try await home.credential()
-        guard let record = try home.store.region(region.name) else { throw RegionLinkFailure.notPaired }
-        let request = try home.greetingRequest(to: record)
+        let credential = try await localCluster.credential()
+        guard let record = try localCluster.store.region(region.name) else { throw RegionLinkFailure.notPaired }
+        let request = try localCluster.greetingRequest(to: record)
         var lastFailure = RegionLinkFailure.unreachable
         for endpoint in region.endpoints.shuffled() {
             do throws(RegionLinkFailure) {
@@ -31,10 +30,10 @@ struct RegionDialer: Sendable {
                 ) {
                     () throws(TLSError) in
                     try TLSContext.peer(
-                        credential: credential, trusting: record.region.authorityPEM,
+                        credential: credential, trusting: record.region.caPEM,
                         applicationProtocol: RegionProtocol.link
                     ) {
-                        record.admits($0)
+                        record.isCurrentNode($0)
                     }.makeSessionToAnyPeer()
                 }
                 return (link, try await link.greet(with: request))
@@ -47,19 +46,20 @@ struct RegionDialer: Sendable {
 extension RegionRecord {
     /// Whether a certificate belongs to one of the region's current nodes. The caller must verify that the region's CA
     /// issued it.
-    func admits(_ certificate: Certificate) -> Bool {
+    func isCurrentNode(_ certificate: Certificate) -> Bool {
         guard let identity = PeerIdentity(certificate: certificate), identity.cluster == region.clusterID else {
             return false
         }
-        return members.admits(identity.node, issuedAt: ClusterAuthority.issueTime(of: certificate))
+        return members.isCurrentNode(identity.node, issuedAt: ClusterAuthority.issueTime(of: certificate))
     }
 }
 
 extension [NodeAddress] {
     /// Appends these self-reported addresses to the ones that the operator configured. The configured ones come first,
     /// since they may be the only ones reachable from here.
-    func merged(with configured: [NodeAddress]) -> [NodeAddress] {
-        Array((configured + filter { !configured.contains($0) }).prefix(StateLimits.regionEndpointsMax))
+    func merged(with configuredAddresses: [NodeAddress]) -> [NodeAddress] {
+        Array(
+            (configuredAddresses + filter { !configuredAddresses.contains($0) }).prefix(StateLimits.regionEndpointsMax))
     }
 }
 
@@ -74,7 +74,7 @@ extension RegionLink {
         _ kind: RegionFrameKind, _ body: ByteBuffer = ByteBuffer(), expecting expected: RegionFrameKind,
         _ read: (ByteBuffer) throws -> Answer
     ) async throws -> Answer {
-        let answer = try await send(RegionFrame(kind: kind, body: body), within: RegionDialer.answerTimeout)
+        let answer = try await send(RegionFrame(kind: kind, body: body), within: RegionDialer.responseTimeout)
         defer { answer.body.wipe() }
         if answer.kind == .refusal { throw try RegionRefusal(decoding: answer.body) }
         guard answer.kind == expected else { throw DecodingFailure.unknownValue }

@@ -9,23 +9,23 @@ extension RegionHandler {
         return try localCluster.store.replacedSecrets().map { (localCluster.store.arn(of: $0.record), $0) }
     }
 
-    package func restoreReplaced(_ text: String) async throws {
-        let unknown = RegionAdminFailure(
+    package func restoreReplaced(_ arnText: String) async throws {
+        let notFoundError = RegionAdminFailure(
             description: "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
-        guard case .arn(let arn) = SecretIdentifier(text, in: localCluster.store.scope),
+        guard case .arn(let arn) = SecretIdentifier(arnText, in: localCluster.store.scope),
             try await replacedSecrets().contains(where: { $0.arn == arn })
         else {
-            throw unknown
+            throw notFoundError
         }
-        let outcome = try await localCluster.change(.restoreReplaced(arn.reference), in: arn.account)
+        let outcome = try await localCluster.proposeAndWait(.restoreReplaced(arn.reference), in: arn.account)
         if case .failed(.refusal(SecretFailure.secretAlreadyExists)) = outcome {
             throw RegionAdminFailure(
                 description:
                     "another secret has the name '\(arn.name.rawValue)'; remove that first, a replica with RemoveRegionsFromReplication in "
                     + "the region of its primary")
         }
-        if case .failed(.secretNotFound) = outcome { throw unknown }
-        try check(outcome, "the secret is not restored")
+        if case .failed(.secretNotFound) = outcome { throw notFoundError }
+        try requireSuccess(outcome, "the secret is not restored")
         localCluster.logger.notice(
             "an operator restores a secret that another region had replaced", metadata: ["secret": "\(arn)"])
     }

@@ -14,7 +14,7 @@ package struct RegionReplicator: LeaderTask {
 
     /// How often a region is greeted, to check that it is alive and to refresh its addresses.
     var greetingInterval = Duration.seconds(15)
-    var contacts = RegionContactTracker()
+    var contactTracker = RegionContactTracker()
     private var localCluster: LocalClusterContext
     private let group: any EventLoopGroup
 
@@ -24,23 +24,24 @@ package struct RegionReplicator: LeaderTask {
     }
 
     package func run(with state: StateHandle) async {
-        var leader = self
-        leader.localCluster = localCluster.withLeaderHandle(state)
-        await leader.serveRegions()
+        var replicator = self
+        replicator.localCluster = localCluster.withLeaderHandle(state)
+        await replicator.replicateWithRegions()
     }
 
-    private func serveRegions() async {
+    private func replicateWithRegions() async {
         while !Task.isCancelled {
             do {
                 let regions = try dialableRegions()
-                let own = ownAuthorities
+                let initialCABundle = localCABundle
                 await withDiscardingTaskGroup { group in
-                    for region in regions { group.addTask { await serve(region) } }
+                    for region in regions { group.addTask { await replicate(region) } }
                     // Run until a region is paired or removed, its addresses change, or either side's CA bundle
                     // changes.
                     repeat {
                         await localCluster.handle.sleep(Self.regionsPollInterval)
-                    } while !Task.isCancelled && (try? self.dialableRegions()) == regions && ownAuthorities == own
+                    } while !Task.isCancelled && (try? self.dialableRegions()) == regions
+                        && localCABundle == initialCABundle
                     group.cancelAll()
                 }
             } catch {
@@ -50,7 +51,7 @@ package struct RegionReplicator: LeaderTask {
         }
     }
 
-    private var ownAuthorities: String? { try? localCluster.store.clusterRecord()?.trustedPEM }
+    private var localCABundle: String? { try? localCluster.store.clusterRecord()?.trustedPEM }
 
     /// The regions that this cluster dials. The others are paused, or dial this cluster and fetch.
     private func dialableRegions() throws -> [Region] {
@@ -58,15 +59,15 @@ package struct RegionReplicator: LeaderTask {
     }
 
     /// Replicates with a region until the task is cancelled, reconnecting with backoff.
-    private func serve(_ region: Region) async {
+    private func replicate(_ region: Region) async {
         var backoff = Backoff(from: .milliseconds(100), to: .seconds(5))
         var random = SecureRandom.Generator()
-        let progress = RegionProgress(region.name, contacts: contacts, logger: localCluster.logger)
-        contacts[region.name] = .init()
-        defer { contacts[region.name] = nil }
+        let progress = RegionProgressReporter(region.name, contactTracker: contactTracker, logger: localCluster.logger)
+        contactTracker[region.name] = .init()
+        defer { contactTracker[region.name] = nil }
         while !Task.isCancelled {
             do { try await runSession(with: region, progress) } catch {
-                if !Task.isCancelled { progress.recordFailure(RegionFault(error)) }
+                if !Task.isCancelled { progress.recordFailure(RegionSessionFailure(error)) }
             }
             if progress.takeSuccess() { backoff.reset() }
             // The sleep ends immediately on cancellation.
@@ -74,13 +75,13 @@ package struct RegionReplicator: LeaderTask {
         }
     }
 
-    private func runSession(with region: Region, _ progress: RegionProgress) async throws {
+    private func runSession(with region: Region, _ progress: RegionProgressReporter) async throws {
         // The region may have just been paused.
         guard try localCluster.store.region(region.name)?.isPaused == false else { return }
-        let dialer = RegionDialer(home: localCluster, region: region, group: group)
-        let ownLevel = try localCluster.store.level()
+        let dialer = RegionDialer(localCluster: localCluster, region: region, group: group)
+        let localLevel = try localCluster.store.level()
         let (link, greeting) = try await dialer.connect()
-        let levels = (ours: ownLevel, theirs: greeting.level)
+        let levels = (ours: localLevel, theirs: greeting.level)
         try await applyGreeting(greeting, of: region, over: link)
         guard !greeting.dialsCaller else { return try await deliver(to: region, at: levels, over: link, progress) }
         try await withThrowingTaskGroup { group in
@@ -94,33 +95,35 @@ package struct RegionReplicator: LeaderTask {
 
     /// Stores the members, level, CAs and addresses from a greeting. A change of addresses restarts the region's loop.
     private func applyGreeting(_ greeting: GreetingResponse, of region: Region, over link: RegionLink) async throws {
-        guard let known = try localCluster.store.region(region.name) else { return }
-        try await localCluster.updateMembers(greeting.members, of: known)
+        guard let record = try localCluster.store.region(region.name) else { return }
+        try await localCluster.updateMembership(greeting.members, of: record)
         try await localCluster.updateLevel(greeting.level, ofRegion: region.name)
-        try await localCluster.updateAuthorities(greeting.authorities, of: known.region, from: link.certificate)
+        try await localCluster.applyCAUpdate(greeting.caUpdate, of: record.region, from: link.certificate)
         guard !greeting.endpoints.isEmpty else { return }
-        let endpoints = greeting.endpoints.merged(with: known.given.remote)
-        guard endpoints != known.region.endpoints else { return }
-        _ = try await localCluster.change(.setEndpoints(endpoints, region: region.name))
+        let endpoints = greeting.endpoints.merged(with: record.configuredEndpoints.remote)
+        guard endpoints != record.region.endpoints else { return }
+        _ = try await localCluster.proposeAndWait(.setEndpoints(endpoints, region: region.name))
     }
 
     /// Whether the region is still paired and not paused, its CA bundle is unchanged, and the linked node is one of its
     /// members.
     private func isAuthorized(_ link: RegionLink, of region: Region) throws -> Bool {
         guard let record = try localCluster.store.region(region.name) else { return false }
-        return !record.isPaused && record.admits(link.certificate) && record.region.authorityPEM == region.authorityPEM
+        return !record.isPaused && record.isCurrentNode(link.certificate) && record.region.caPEM == region.caPEM
     }
 
     /// Delivers pending changes for as long as the link is authorized. A session uses the feature levels from its
     /// start, so it ends when either level rises.
-    private func deliver(to region: Region, at levels: Levels, over link: RegionLink, _ progress: RegionProgress)
+    private func deliver(
+        to region: Region, at levels: Levels, over link: RegionLink, _ progress: RegionProgressReporter
+    )
         async throws
     {
         let start = try await link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
         var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: localCluster)
         var greetedAt = ContinuousClock.now
         while try isAuthorized(link, of: region) {
-            if let delivery = try await outbox.next() {
+            if let delivery = try await outbox.nextDelivery() {
                 let answer = try await link.send(.deliver, delivery.body, expecting: .delivered) {
                     ByteBuffer(bytes: $0.readableBytesView)
                 }

@@ -4,38 +4,39 @@ internal import State
 
 /// A request from the home region of the accounts to a region that it shares them with.
 enum AccountsRequest: PlaintextMessage, Sendable {
-    /// A heartbeat that checks whether the session is still valid. The session ends when the follower's operator
-    /// changes which accounts follow. The response is empty.
-    case check
-    /// The response is a list of ``AccountSummary``, or nil if the region does not follow.
-    case announce(AccountsHome)
-    /// The response is a list of ``RowDigest``: one page of the account's rows after the given key.
-    case list(AccountID, after: [UInt8])
-    /// The response is a flag: whether the account follows the home region.
-    case store(AccountID, PlaintextAccountPart)
+    /// Checks whether the session is still valid. The session ends when the receiving region's operator changes which
+    /// accounts follow the home region. The response is empty.
+    case heartbeat
+    /// Announces the home region. The response is a list of ``AccountSummary``, or nil if the receiver does not follow
+    /// that region.
+    case announceHome(AccountsHome)
+    /// Requests one page of the account's row digests, after the given key. The response is a list of ``RowDigest``.
+    case listRowDigests(AccountID, after: [UInt8])
+    /// Sends changed rows and root keys. The response is a flag: whether the account follows the home region.
+    case storePart(AccountID, PlaintextAccountPart)
 
     /// Numbers are never reused.
     private enum Tag: UInt8 {
-        case check = 1
-        case announce = 2
-        case list = 3
-        case store = 4
+        case heartbeat = 1
+        case announceHome = 2
+        case listRowDigests = 3
+        case storePart = 4
     }
 
     func encode() -> SecretBytes { encodeAsSecretBytes() }
 
     func write(to writer: inout some ByteWriter) {
         switch self {
-        case .check: writer.write(Tag.check.rawValue)
-        case .announce(let home):
-            writer.write(Tag.announce.rawValue)
+        case .heartbeat: writer.write(Tag.heartbeat.rawValue)
+        case .announceHome(let home):
+            writer.write(Tag.announceHome.rawValue)
             writer.write(home)
-        case .list(let account, let key):
-            writer.write(Tag.list.rawValue)
+        case .listRowDigests(let account, let key):
+            writer.write(Tag.listRowDigests.rawValue)
             writer.write(account.description)
             writer.write(field: key)
-        case .store(let account, let part):
-            writer.write(Tag.store.rawValue)
+        case .storePart(let account, let part):
+            writer.write(Tag.storePart.rawValue)
             writer.write(account.description)
             writer.write(part)
         }
@@ -45,11 +46,12 @@ enum AccountsRequest: PlaintextMessage, Sendable {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             guard let tag = Tag(rawValue: try reader.number()) else { throw .unknownValue }
             switch tag {
-            case .check: return .check
-            case .announce: return .announce(try reader.accountsHome())
-            case .list:
-                return .list(try reader.accountNumber(), after: try reader.field(max: StateLimits.identityKeyBytesMax))
-            case .store: return .store(try reader.accountNumber(), try reader.plaintextAccountPart())
+            case .heartbeat: return .heartbeat
+            case .announceHome: return .announceHome(try reader.accountsHome())
+            case .listRowDigests:
+                return .listRowDigests(
+                    try reader.accountID(), after: try reader.field(max: StateLimits.identityKeyBytesMax))
+            case .storePart: return .storePart(try reader.accountID(), try reader.plaintextAccountPart())
             }
         }
     }
@@ -98,7 +100,7 @@ extension ByteReader {
     /// Maximum size of an access key ID or secret. Matches the limit of the log format.
     private static let keyBytesMax = 128
 
-    mutating func accountNumber() throws(DecodingFailure) -> AccountID {
+    mutating func accountID() throws(DecodingFailure) -> AccountID {
         guard let account = AccountID(try text()), account != .nobody else { throw .malformedText }
         return account
     }

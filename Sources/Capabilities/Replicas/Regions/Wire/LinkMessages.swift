@@ -14,19 +14,19 @@ struct GreetingResponse: Equatable {
     /// The addresses of the responder's nodes; empty if it does not report them.
     var endpoints: [NodeAddress]
     /// The responder's membership. ``GreetingRequest`` carries this and the following fields for the caller's region.
-    var members: RegionMembers
+    var members: RegionMembership
     var level: FeatureLevel
-    var authorities: AuthorityUpdate?
+    var caUpdate: CAUpdate?
 
     init(
-        dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembers, level: FeatureLevel = .v0_5,
-        authorities: AuthorityUpdate? = nil
+        dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembership, level: FeatureLevel = .v0_5,
+        caUpdate: CAUpdate? = nil
     ) {
         self.dialsCaller = dialsCaller
         self.endpoints = endpoints
         self.members = members
         self.level = level
-        self.authorities = authorities
+        self.caUpdate = caUpdate
     }
 
     var body: ByteBuffer {
@@ -35,7 +35,7 @@ struct GreetingResponse: Equatable {
         body.write(endpoints: endpoints)
         body.write(members)
         body.write(regionLevel: level)
-        body.write(authorities, at: level)
+        body.write(caUpdate, at: level)
         return body
     }
 
@@ -45,21 +45,21 @@ struct GreetingResponse: Equatable {
             defer { reader.skipRest() }
             let dialsCaller = try reader.flag()
             let endpoints = try reader.endpoints()
-            let members = try reader.regionMembers()
+            let members = try reader.regionMembership()
             let level = reader.regionLevel()
-            let update = try reader.authorityUpdate(at: level)
+            let update = try reader.caUpdate(at: level)
             return GreetingResponse(
-                dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, authorities: update)
+                dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, caUpdate: update)
         }
     }
 }
 
 /// The greeting that a caller sends after connecting, and periodically afterwards.
 struct GreetingRequest: Equatable {
-    var members: RegionMembers
+    var members: RegionMembership
     /// The feature level of the caller's cluster. The caller is sent nothing that requires a higher level.
     var level: FeatureLevel
-    var authorities: AuthorityUpdate?
+    var caUpdate: CAUpdate?
 }
 
 extension GreetingRequest {
@@ -67,16 +67,16 @@ extension GreetingRequest {
         var body = ByteBuffer()
         body.write(members)
         body.write(regionLevel: level)
-        body.write(authorities, at: level)
+        body.write(caUpdate, at: level)
         return body
     }
 
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
         self = try ByteReader.decode(body.readableBytesSpan) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
-            let members = try reader.regionMembers()
+            let members = try reader.regionMembership()
             let level = reader.regionLevel()
-            return GreetingRequest(members: members, level: level, authorities: try reader.authorityUpdate(at: level))
+            return GreetingRequest(members: members, level: level, caUpdate: try reader.caUpdate(at: level))
         }
     }
 }
@@ -95,7 +95,8 @@ extension ByteReader {
 /// Identifies a delivery session. Issued by the receiving region.
 struct SessionStart: Equatable {
     var number: UInt64
-    /// The receiver's history ID for earlier deliveries. See `RegionRecord.history`.
+    /// The receiver's history ID. It changes after a restore, which tells the sender that earlier deliveries may be
+    /// lost.
     var historyID: UInt64
 
     init(number: UInt64, historyID: UInt64) {
@@ -119,24 +120,24 @@ struct SessionStart: Equatable {
 /// A batch with plaintext secrets, and the session that it belongs to.
 struct Delivery {
     /// Numbers are never reused.
-    enum Subject: UInt8 {
+    enum Kind: UInt8 {
         /// Copies of secrets. The response has one `DeliveryResult` per copy.
         case secrets = 1
         /// An ``AccountsRequest``.
         case accounts = 2
         /// Digests of copies. The response has one `DeliveryResult` per digest. Since `FeatureLevel.v0_6`.
         case digests = 3
-        /// See `OccupantsQuery`. Since `FeatureLevel.v0_9`.
-        case occupants = 4
+        /// Asks which existing secrets have the names of forced replicas. Since `FeatureLevel.v0_9`.
+        case nameConflicts = 4
     }
 
     var session: UInt64
-    var subject: Subject
+    var kind: Kind
     var batch: SecretBytes
 
-    init(session: UInt64, subject: Subject = .secrets, batch: SecretBytes) {
+    init(session: UInt64, kind: Kind = .secrets, batch: SecretBytes) {
         self.session = session
-        self.subject = subject
+        self.kind = kind
         self.batch = batch
     }
 
@@ -144,18 +145,21 @@ struct Delivery {
     var body: ByteBuffer {
         var body = ByteBufferAllocator().buffer(capacity: MemoryLayout<UInt64>.size + 1 + batch.count)
         body.write(session)
-        body.write(subject.rawValue)
+        body.write(kind.rawValue)
         body.write(raw: batch.bytes)
         return body
     }
 
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
-        var rest = body
-        guard let session = rest.readInteger(as: UInt64.self), let byte = rest.readInteger(as: UInt8.self) else {
+        var remainingBody = body
+        guard let session = remainingBody.readInteger(as: UInt64.self),
+            let byte = remainingBody.readInteger(as: UInt8.self)
+        else {
             throw .truncated
         }
-        guard let subject = Subject(rawValue: byte) else { throw .unknownValue }
-        self.init(session: session, subject: subject, batch: rest.withUnsafeReadableBytes { SecretBytes(copying: $0) })
+        guard let subject = Kind(rawValue: byte) else { throw .unknownValue }
+        self.init(
+            session: session, kind: subject, batch: remainingBody.withUnsafeReadableBytes { SecretBytes(copying: $0) })
     }
 }
 

@@ -5,7 +5,7 @@ internal import State
 /// Encodes the description of itself that a cluster sends to another region.
 extension ByteWriter {
     mutating func write(regionInfo: Region) {
-        for text in [regionInfo.name, regionInfo.clusterID, regionInfo.authorityPEM] { write(text) }
+        for text in [regionInfo.name, regionInfo.clusterID, regionInfo.caPEM] { write(text) }
         write(endpoints: regionInfo.endpoints)
     }
 
@@ -20,7 +20,7 @@ extension ByteReader {
 
     mutating func regionInfo() throws(DecodingFailure) -> Region {
         Region(
-            name: try regionInfoText(), clusterID: try regionInfoText(), authorityPEM: try regionInfoText(),
+            name: try regionInfoText(), clusterID: try regionInfoText(), caPEM: try regionInfoText(),
             endpoints: try endpoints())
     }
 

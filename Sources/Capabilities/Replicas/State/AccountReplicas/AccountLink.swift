@@ -13,7 +13,7 @@ enum AccountLink: Equatable, Sendable {
         var replica: SecretARN
         var role: String?
         /// Copies of the primary from before this log index are stale, and are ignored.
-        var position: UInt64
+        var minimumLogIndex: UInt64
         /// The result of the last copy.
         var result = DeliveryResult.done
     }
@@ -24,9 +24,9 @@ enum AccountLink: Equatable, Sendable {
     static let queueName = ""
 
     /// The key of a secret's link in the table `regions`. These rows sort after the rows of shared accounts.
-    static func key(_ secret: UInt64) -> ShortBytes {
+    static func key(_ secretNumber: UInt64) -> ShortBytes {
         var key = keyPrefix
-        key.write(secret)
+        key.write(secretNumber)
         return key
     }
 
@@ -46,7 +46,7 @@ enum AccountLink: Equatable, Sendable {
         case .primary(let association):
             writer.write(true)
             writer.write(optional: association.role) { $0.write($1) }
-            writer.write(association.position)
+            writer.write(association.minimumLogIndex)
             writer.write(association.result)
         case .replica(_, let wasAssociated):
             writer.write(false)
@@ -57,11 +57,11 @@ enum AccountLink: Equatable, Sendable {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) -> AccountLink in
             try reader.expect(Self.format)
-            let other = try reader.arn()
-            guard try reader.flag() else { return .replica(of: other, wasAssociated: try reader.flag()) }
+            let linkedARN = try reader.arn()
+            guard try reader.flag() else { return .replica(of: linkedARN, wasAssociated: try reader.flag()) }
             return .primary(
                 Association(
-                    replica: other, role: try reader.replicationRole(), position: try reader.number(),
+                    replica: linkedARN, role: try reader.replicationRole(), minimumLogIndex: try reader.number(),
                     result: try reader.deliveryResult()))
         }
     }

@@ -23,25 +23,26 @@ extension AccountReplicaCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .create, .promote, .associate, .disassociate, .fail: .v0_6
+        case .create, .promote, .associate, .disassociate, .recordFailure: .v0_6
         case .copy(_, _, let copy): copy.hasExpiryOrAuthor ? .v0_9 : .v0_6
         }
     }
 
-    /// These commands can change access rights, since a copy can change the secret's type.
+    /// These commands can change permissions, since a copy can change the secret's type.
     package func effects(in schema: Schema) -> CommandEffects {
         let others: [ResourceKey] =
             switch self {
             case .copy(_, _, let copy): [copy.resource]
-            case .create, .promote, .associate, .disassociate, .fail: []
+            case .create, .promote, .associate, .disassociate, .recordFailure: []
             }
-        return CommandEffects(resource: secret.name.rawValue, others: others, rights: .ofResource, commit: .whenDue)
+        return CommandEffects(
+            resource: secret.name.rawValue, otherResources: others, permissions: .resourceAttributes, commit: .batched)
     }
 
     package var revocation: Revocation? {
         switch self {
         case .disassociate: .policy
-        case .create, .promote, .associate, .copy, .fail: nil
+        case .create, .promote, .associate, .copy, .recordFailure: nil
         }
     }
 
@@ -51,12 +52,12 @@ extension AccountReplicaCommand: StateCommand {
         switch self {
         case .create(let command, _): WrappedKey.dataKey(of: command.version?.value)
         case .copy(_, _, let copy): copy.wrappedKeys
-        case .promote, .associate, .disassociate, .fail: []
+        case .promote, .associate, .disassociate, .recordFailure: []
         }
     }
 
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
-        try transition.protection(ofSecret: secret.name, in: txn)
+        try transition.accessFingerprint(ofSecret: secret.name, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {

@@ -2,7 +2,7 @@ import ByteCodec
 package import Secrets
 internal import State
 
-/// Commands for a replica in another account of this region (reference, section 10).
+/// Commands for a replica in another account of this region (behaviour section 10).
 package enum AccountReplicaCommand: Equatable, Sendable {
     // Proposed in the replica's account.
     case create(CreateSecret, primary: SecretARN)
@@ -12,18 +12,18 @@ package enum AccountReplicaCommand: Equatable, Sendable {
     // Proposed in the primary's account.
     case associate(SecretReference, replica: SecretARN, role: String?)
     case disassociate(SecretReference, replica: SecretARN)
-    /// Updates the replica. The leader read the primary after its change at `position`, and encrypted the values for
-    /// the replica.
+    /// Updates the replica. The leader read the primary after its change at the log index `position`, and encrypted the
+    /// values for the replica.
     case copy(SecretReference, position: UInt64, SecretCopy<ReplicaValue>)
-    /// Records that the leader could not copy the change at `position`.
-    case fail(SecretReference, position: UInt64, DeliveryResult)
+    /// Records that the leader could not copy the primary's change at the log index `position`.
+    case recordFailure(SecretReference, position: UInt64, DeliveryResult)
 
     /// The secret in the mutation's account that the command targets.
     var secret: SecretReference {
         switch self {
         case .create(let command, _): command.secret
         case .promote(let secret), .associate(let secret, _, _), .disassociate(let secret, _), .copy(let secret, _, _),
-            .fail(let secret, _, _):
+            .recordFailure(let secret, _, _):
             secret
         }
     }
@@ -36,7 +36,7 @@ private enum AccountReplicaTag: UInt8 {
     case associate = 3
     case disassociate = 4
     case copy = 5
-    case fail = 6
+    case recordFailure = 6
 }
 
 extension ByteWriter {
@@ -63,8 +63,8 @@ extension ByteWriter {
             write(.copy, secret)
             write(position)
             write(replica: copy)
-        case .fail(let secret, let position, let result):
-            write(.fail, secret)
+        case .recordFailure(let secret, let position, let result):
+            write(.recordFailure, secret)
             write(position)
             write(result)
         }
@@ -79,7 +79,7 @@ extension ByteReader {
         case .associate: .associate(try reference(), replica: try arn(), role: try replicationRole())
         case .disassociate: .disassociate(try reference(), replica: try arn())
         case .copy: .copy(try reference(), position: try number(), try replicaCopy())
-        case .fail: .fail(try reference(), position: try number(), try deliveryResult())
+        case .recordFailure: .recordFailure(try reference(), position: try number(), try deliveryResult())
         }
     }
 

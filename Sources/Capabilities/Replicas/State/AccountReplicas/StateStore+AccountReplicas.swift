@@ -22,7 +22,7 @@ package struct PendingCopy: Sendable {
 
     /// Returns the command that records a failed copy, or nil if that result is already stored.
     package func failureCommand(_ result: DeliveryResult) -> AccountReplicaCommand? {
-        result == lastResult ? nil : .fail(primary.reference, position: delivery.position, result)
+        result == lastResult ? nil : .recordFailure(primary.reference, position: delivery.logIndex, result)
     }
 }
 
@@ -51,23 +51,23 @@ extension StateStore {
 
     package func hasAccountReplicas() throws -> Bool {
         try environment.read { txn in
-            var isFound = false
+            var hasLink = false
             try tables.regions.raw.forEach(prefix: AccountLink.keyPrefix.span.bytes, in: txn) { _, _ in
-                isFound = true
+                hasLink = true
                 return .stop
             }
-            return isFound
+            return hasLink
         }
     }
 
-    /// - Parameter number: The number of the last primary that the previous call returned; 0 to start.
+    /// - Parameter number: The secret number of the last primary that the previous call returned; 0 to start.
     package func pendingCopies(after number: UInt64, skipping backoff: DeliveryBackoff, limit: Int) throws
         -> [PendingCopy]
     {
         try environment.read { txn in
             var copies: [PendingCopy] = []
             try forEachDelivery(to: AccountLink.queueName, after: number, in: txn) { number, row in
-                if backoff.isBackingOff(number, at: row.position) { return .continue }
+                if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
                 guard let record = try record(row.key, in: txn), let pair = try accountPair(of: record, in: txn) else {
                     throw StoreError.corrupted(table: tables.deliveries.name)
                 }
@@ -76,7 +76,8 @@ extension StateStore {
                 copies.append(
                     PendingCopy(
                         primary: record, replica: pair.replica, role: pair.association.role,
-                        delivery: PendingDelivery(number: number, copy: copy, position: row.position, request: 0),
+                        delivery: PendingDelivery(
+                            secretNumber: number, copy: copy, logIndex: row.logIndex, requestIndex: 0),
                         lastResult: pair.association.result
                     ))
                 return copies.count < limit ? .continue : .stop
@@ -88,7 +89,7 @@ extension StateStore {
     /// Decrypts the values, and encrypts them for the replica.
     ///
     /// - Throws: ``DeliveryResult``, if one of the keys cannot be used.
-    package func command(for pending: PendingCopy) throws -> AccountReplicaCommand {
+    package func copyCommand(for pending: PendingCopy) throws -> AccountReplicaCommand {
         let material: KeyMaterial?
         do {
             material = try self.material(ofKeyNamed: pending.replica.kmsKeyID, for: pending.replica.account)
@@ -98,7 +99,7 @@ extension StateStore {
         guard var copy = try? decryptDelivery(pending.delivery) else { throw DeliveryResult.unreadable }
         copy.account = pending.replica.account
         copy.secret = pending.replica.reference
-        return .copy(pending.primary.reference, position: pending.delivery.position, encrypt(copy, under: material))
+        return .copy(pending.primary.reference, position: pending.delivery.logIndex, encrypt(copy, under: material))
     }
 
     // MARK: Within a transaction
@@ -106,7 +107,7 @@ extension StateStore {
     private func pendingChange(for pair: AccountPair, in txn: borrowing ReadTransaction) throws
         -> SecretCopy<EncryptedValue>.Change
     {
-        var content = try content(of: pair.primary, in: txn) { _ in true }
+        var content = try copyContent(of: pair.primary, in: txn) { _ in true }
         content.kmsKeyID = nil
         content.tags = nil
         content.policy = nil
@@ -119,8 +120,9 @@ extension StateStore {
                 content.versions[index].value = nil
             }
         }
-        let first = content.firstBatchOfValues
-        return first.count < content.versions.count(where: { $0.value != nil }) ? .values(first) : .stored(content)
+        let firstBatch = content.firstBatchOfValues
+        return firstBatch.count < content.versions.count(where: { $0.value != nil })
+            ? .values(firstBatch) : .stored(content)
     }
 
     func accountLink(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> AccountLink? {
@@ -132,14 +134,15 @@ extension StateStore {
 
     /// - Parameter secret: Either the primary or the replica.
     func accountPair(of secret: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> AccountPair? {
-        guard let link = try accountLink(of: secret, in: txn), let other = try record(of: link.linkedARN, in: txn),
-            let reverseLink = try accountLink(of: other, in: txn), reverseLink.linkedARN == arn(of: secret)
+        guard let link = try accountLink(of: secret, in: txn),
+            let linkedRecord = try record(of: link.linkedARN, in: txn),
+            let reverseLink = try accountLink(of: linkedRecord, in: txn), reverseLink.linkedARN == arn(of: secret)
         else { return nil }
         switch (link, reverseLink) {
         case (.primary(let association), .replica):
-            return AccountPair(primary: secret, replica: other, association: association)
+            return AccountPair(primary: secret, replica: linkedRecord, association: association)
         case (.replica, .primary(let association)):
-            return AccountPair(primary: other, replica: secret, association: association)
+            return AccountPair(primary: linkedRecord, replica: secret, association: association)
         case (.primary, .primary), (.replica, .replica): return nil
         }
     }

@@ -13,7 +13,8 @@ extension Transition {
         case .associate(let secret, let replica, let role): try associate(secret, with: replica, role: role, in: &txn)
         case .disassociate(let secret, let replica): try disassociate(secret, from: replica, in: &txn)
         case .copy(let secret, let position, let copy): try applyAccountCopy(copy, of: secret, at: position, in: &txn)
-        case .fail(let secret, let position, let result): try recordCopyFailure(secret, at: position, result, in: &txn)
+        case .recordFailure(let secret, let position, let result):
+            try recordCopyFailure(secret, at: position, result, in: &txn)
         }
     }
 
@@ -22,7 +23,7 @@ extension Transition {
     {
         let outcome = try createSecret(command, in: &txn)
         if let record = try find(command.secret, in: txn) {
-            try link(record, .replica(of: primary, wasAssociated: false), in: &txn)
+            try saveLink(record, .replica(of: primary, wasAssociated: false), in: &txn)
         }
         return outcome
     }
@@ -34,57 +35,63 @@ extension Transition {
         guard case .replica? = try store.accountLink(of: record, in: txn) else {
             throw RegionFailure.notReplica.asFailure
         }
-        try unlink(record, in: &txn)
+        try removeLink(record, in: &txn)
         return .secret(arn(record))
     }
 
     private mutating func associate(
-        _ secret: SecretReference, with other: SecretARN, role: String?, in txn: inout WriteTransaction
+        _ secret: SecretReference, with replicaARN: SecretARN, role: String?, in txn: inout WriteTransaction
     ) throws -> Outcome {
         let record = try requireLiveSecret(secret, in: txn)
-        guard let replica = try store.record(of: other, in: txn),
+        guard let replica = try store.record(of: replicaARN, in: txn),
             case .replica(arn(record), _)? = try store.accountLink(of: replica, in: txn)
         else {
             throw RegionFailure.notItsReplica.asFailure
         }
-        if let pair = try store.accountPair(of: record, in: txn), pair.association.replica != other {
+        if let pair = try store.accountPair(of: record, in: txn), pair.association.replica != replicaARN {
             throw RegionFailure.secondAccountReplica.asFailure
         }
-        try link(replica, .replica(of: arn(record), wasAssociated: true), in: &txn)
-        try link(record, .primary(AccountLink.Association(replica: other, role: role, position: index)), in: &txn)
+        try saveLink(replica, .replica(of: arn(record), wasAssociated: true), in: &txn)
+        try saveLink(
+            record, .primary(AccountLink.Association(replica: replicaARN, role: role, minimumLogIndex: index)), in: &txn
+        )
         try enqueueForAccountReplica(of: record, in: &txn)
-        note("AcceptCrossAccountReplication", on: other, ["primary": arn(record).description])
+        auditSecretEvent("AcceptCrossAccountReplication", on: replicaARN, ["primary": arn(record).description])
         return .secret(arn(record))
     }
 
-    private mutating func disassociate(_ secret: SecretReference, from other: SecretARN, in txn: inout WriteTransaction)
+    private mutating func disassociate(
+        _ secret: SecretReference, from replicaARN: SecretARN, in txn: inout WriteTransaction
+    )
         throws -> Outcome
     {
         guard let record = try find(secret, in: txn) else { throw StoreFailure.secretNotFound }
-        guard case .primary(let association)? = try store.accountLink(of: record, in: txn), association.replica == other
+        guard case .primary(let association)? = try store.accountLink(of: record, in: txn),
+            association.replica == replicaARN
         else {
             throw RegionFailure.notItsReplica.asFailure
         }
-        try unlink(record, in: &txn)
+        try removeLink(record, in: &txn)
         return .secret(arn(record))
     }
 
     // MARK: Copies
 
+    /// Returns the pair of the primary `secret`; nil if it has none, or if a copy read at `logIndex` is stale.
     private mutating func currentAccountPair(
-        of secret: SecretReference, at position: UInt64, in txn: borrowing WriteTransaction
+        of secret: SecretReference, at logIndex: UInt64, in txn: borrowing WriteTransaction
     ) throws -> AccountPair? {
         guard let record = try find(secret, in: txn), let pair = try store.accountPair(of: record, in: txn) else {
             return nil
         }
-        return position >= pair.association.position ? pair : nil
+        return logIndex >= pair.association.minimumLogIndex ? pair : nil
     }
 
     private mutating func applyAccountCopy(
-        _ copy: SecretCopy<ReplicaValue>, of secret: SecretReference, at position: UInt64,
+        _ copy: SecretCopy<ReplicaValue>, of secret: SecretReference, at logIndex: UInt64,
         in txn: inout WriteTransaction
     ) throws -> Outcome {
-        guard let pair = try currentAccountPair(of: secret, at: position, in: txn) else { return .done }
+        guard let pair = try currentAccountPair(of: secret, at: logIndex, in: txn) else { return .done }
         if case .values(let versions) = copy.change { _ = try addReplicaValues(versions, to: pair.replica, in: &txn) }
         // A copy that cannot be applied stays pending.
         guard case .stored(let content) = copy.change,
@@ -101,48 +108,51 @@ extension Transition {
             replica.touch(at: mutation.at)
             try save(&replica, replacing: SecretSortKeys(original), in: &txn)
         }
-        if try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.position == position {
+        if try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.logIndex == logIndex {
             try clearPendingCopy(pair, in: &txn)
         }
-        try recordCopyResult(pair, at: position, .done, in: &txn)
+        try recordCopyResult(pair, at: logIndex, .done, in: &txn)
         return .done
     }
 
     private mutating func recordCopyFailure(
-        _ secret: SecretReference, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction
+        _ secret: SecretReference, at logIndex: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction
     ) throws
         -> Outcome
     {
-        if let pair = try currentAccountPair(of: secret, at: position, in: txn),
+        if let pair = try currentAccountPair(of: secret, at: logIndex, in: txn),
             try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
         {
-            try recordCopyResult(pair, at: position, result, in: &txn)
+            try recordCopyResult(pair, at: logIndex, result, in: &txn)
         }
         return .done
     }
 
     private mutating func recordCopyResult(
-        _ pair: AccountPair, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction
+        _ pair: AccountPair, at logIndex: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction
     ) throws {
         var association = pair.association
-        association.position = position
+        association.minimumLogIndex = logIndex
         association.result = result
-        try link(pair.primary, .primary(association), in: &txn)
+        try saveLink(pair.primary, .primary(association), in: &txn)
         // The result determines the `DeliveryGroup` of the pending row, so mark the row as changed.
         let deliveryKey = StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number)
         tables.deliveries.changedRows.recordChange(deliveryKey.span.bytes, at: index)
-        let primary = arn(pair.primary)
+        let primaryARN = arn(pair.primary)
         let error = result == .done ? nil : "\(result)"
-        note(
-            "ReplicationSent", on: primary, ["replica": association.replica.description, "role": association.role],
+        auditSecretEvent(
+            "ReplicationSent", on: primaryARN, ["replica": association.replica.description, "role": association.role],
             error: error)
-        note("ReplicationReceived", on: association.replica, ["primary": primary.description], error: error)
+        auditSecretEvent(
+            "ReplicationReceived", on: association.replica, ["primary": primaryARN.description], error: error)
     }
 
-    // MARK: Other commands
+    // MARK: Hooks for other secret commands
 
     /// Refuses the mutation if the secret's link forbids it.
-    func check(_ link: AccountLink, of record: SecretRecord, in txn: borrowing WriteTransaction) throws {
+    func checkLinkAllowsMutation(_ link: AccountLink, of record: SecretRecord, in txn: borrowing WriteTransaction)
+        throws
+    {
         switch (link, mutation.command.value as? SecretCommand) {
         case (.primary, .deleteSecret?):
             if try store.accountPair(of: record, in: txn) != nil { throw RegionFailure.hasAccountReplica.asFailure }
@@ -160,12 +170,12 @@ extension Transition {
     }
 
     /// Removes the secret's link, which detaches the other secret.
-    mutating func unlink(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
+    mutating func removeLink(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
         if let pair = try store.accountPair(of: record, in: txn) { try clearPendingCopy(pair, in: &txn) }
         try delete(tables.regions, key: AccountLink.key(record.number).span.bytes, in: &txn)
     }
 
-    private mutating func link(_ record: SecretRecord, _ link: AccountLink, in txn: inout WriteTransaction) throws {
+    private mutating func saveLink(_ record: SecretRecord, _ link: AccountLink, in txn: inout WriteTransaction) throws {
         try seal(tables.regions, key: AccountLink.key(record.number).span.bytes, in: &txn) { link.encode(to: &$0) }
     }
 

@@ -1,23 +1,23 @@
 import ByteCodec
 package import State
 
-/// Commands for accounts that are shared between regions. Both operators must agree, because anyone with an account's
-/// keys can read its secrets in every region.
+/// Commands for accounts that are shared between regions. The operators of both regions must agree, because anyone with
+/// an account's keys can read its secrets in every region.
 package enum AccountsCommand: Equatable, Sendable {
     /// Makes this region the home of its accounts, and replicates them to the given region.
     case share(with: String)
     /// Makes the given region the home, and accepts its accounts. Replaces no local identities.
     case follow(String)
     /// Makes the mutation's account, which is ``AccountSyncState/contested``, follow the home region.
-    case replace
+    case replaceAccount
     /// Stops sending and receiving accounts. All accounts keep their content and become local to this region.
     case leave
     /// A region announces that it is the home. Accepted if this region follows it, or if it has taken over with a
-    /// higher promotion.
-    case announce(AccountsHome, session: UInt64)
+    /// higher promotion epoch.
+    case announceHome(AccountsHome, session: UInt64)
     /// Stores one part of a change to the mutation's account. The answer is ``RegionAnswer/deliveries(_:)`` with one
     /// result.
-    case store(AccountPart, from: String, session: UInt64)
+    case storePart(AccountPart, from: String, session: UInt64)
 }
 
 /// The changed rows of an account, or as many of them as fit into one log entry. Rows become visible only with the last
@@ -40,10 +40,10 @@ package struct AccountPart: Equatable, Sendable {
 private enum AccountsCommandTag: UInt8 {
     case share = 1
     case follow = 2
-    case replace = 3
+    case replaceAccount = 3
     case leave = 4
-    case announce = 5
-    case store = 6
+    case announceHome = 5
+    case storePart = 6
 }
 
 extension ByteWriter {
@@ -55,14 +55,14 @@ extension ByteWriter {
         case .follow(let region):
             write(AccountsCommandTag.follow.rawValue)
             write(region)
-        case .replace: write(AccountsCommandTag.replace.rawValue)
+        case .replaceAccount: write(AccountsCommandTag.replaceAccount.rawValue)
         case .leave: write(AccountsCommandTag.leave.rawValue)
-        case .announce(let home, let session):
-            write(AccountsCommandTag.announce.rawValue)
+        case .announceHome(let home, let session):
+            write(AccountsCommandTag.announceHome.rawValue)
             write(home)
             write(session)
-        case .store(let part, let region, let session):
-            write(AccountsCommandTag.store.rawValue)
+        case .storePart(let part, let region, let session):
+            write(AccountsCommandTag.storePart.rawValue)
             write(part.isFirst)
             write(part.isLast)
             write(list: part.rows) { $0.write($1) }
@@ -79,10 +79,10 @@ extension ByteReader {
         switch tag {
         case .share: return .share(with: try regionName())
         case .follow: return .follow(try regionName())
-        case .replace: return .replace
+        case .replaceAccount: return .replaceAccount
         case .leave: return .leave
-        case .announce: return .announce(try accountsHome(), session: try number())
-        case .store:
+        case .announceHome: return .announceHome(try accountsHome(), session: try number())
+        case .storePart:
             let part = AccountPart(
                 isFirst: try flag(), isLast: try flag(),
                 rows: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in
@@ -91,7 +91,7 @@ extension ByteReader {
                 rootKeys: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in
                     try reader.putAccessKey()
                 })
-            return .store(part, from: try regionName(), session: try number())
+            return .storePart(part, from: try regionName(), session: try number())
         }
     }
 }

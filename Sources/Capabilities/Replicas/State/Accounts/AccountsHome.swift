@@ -7,20 +7,22 @@ package struct AccountsHome: Equatable, Sendable {
     private static let format: UInt8 = 1
 
     package var region: String
-    /// The number of the promotion that gave `region` its role; 0 if the role never moved. See ``PromotionRank``.
-    package var promotion: UInt32 = 0
+    /// The epoch of the promotion that made `region` the home; 0 if the home never moved. The higher epoch wins if two
+    /// regions compete (``PromotionRank``).
+    package var promotionEpoch: UInt32 = 0
     /// The regions that the home shares its accounts with. Any of them may take over.
-    package var followers: [String] = []
+    package var sharedWithRegions: [String] = []
     /// Whether this region was the home until another took over. All accounts then stay unchanged and read-only until
     /// the operator decides. Not sent to other regions.
     package var isSuperseded = false
 
-    var rank: PromotionRank { PromotionRank(promotion: promotion, region: region) }
+    var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
 
-    /// Whether to accept `other` as the home: it names the same region, or a follower that has taken over with a higher
-    /// promotion.
-    package func yields(to other: AccountsHome) -> Bool {
-        other.region == region || followers.contains(other.region) && other.promotion > 0 && other.rank > rank
+    /// Whether to accept `other` as the home: it names the same region, or one of ``sharedWithRegions`` that has taken
+    /// over with a higher promotion epoch.
+    package func canBeReplaced(by other: AccountsHome) -> Bool {
+        other.region == region
+            || sharedWithRegions.contains(other.region) && other.promotionEpoch > 0 && other.rank > rank
     }
 
     func encode() -> [UInt8] {
@@ -75,13 +77,13 @@ extension StateKeys {
 extension ByteWriter {
     package mutating func write(_ home: AccountsHome) {
         write(home.region)
-        write(home.promotion)
-        write(list: home.followers) { $0.write($1) }
+        write(home.promotionEpoch)
+        write(list: home.sharedWithRegions) { $0.write($1) }
     }
 }
 
 extension ByteReader {
     package mutating func accountsHome() throws(DecodingFailure) -> AccountsHome {
-        AccountsHome(region: try regionName(), promotion: try number(), followers: try regionNames())
+        AccountsHome(region: try regionName(), promotionEpoch: try number(), sharedWithRegions: try regionNames())
     }
 }

@@ -12,9 +12,9 @@ package struct PendingAccount: Equatable, Sendable {
 
     package var account: AccountID
     /// The log index of the latest change.
-    var position: UInt64
+    var logIndex: UInt64
     /// The time of the oldest pending change.
-    package var since: Timestamp
+    package var pendingSince: Timestamp
 
     static func keyPrefix(of region: String) -> ShortBytes {
         var key = keyPrefix
@@ -46,14 +46,14 @@ extension PendingAccount {
 extension ByteWriter {
     mutating func write(_ pending: PendingAccount) {
         write(pending.account)
-        write(pending.position)
-        write(pending.since)
+        write(pending.logIndex)
+        write(pending.pendingSince)
     }
 }
 
 extension ByteReader {
     mutating func pendingAccount() throws(DecodingFailure) -> PendingAccount {
-        PendingAccount(account: try account(), position: try number(), since: try timestamp())
+        PendingAccount(account: try account(), logIndex: try number(), pendingSince: try timestamp())
     }
 }
 
@@ -68,12 +68,12 @@ extension StateStore {
 }
 
 extension Transition {
-    /// Marks the mutation's account as pending for every follower. Called when the account is created, or its
-    /// identities or root keys change.
-    mutating func markAccountPendingForFollowers(in txn: inout WriteTransaction) throws {
+    /// Marks the mutation's account as pending for every region that it is shared with. Called when the account is
+    /// created, or its identities or root keys change.
+    mutating func markSharedAccountPending(in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_9, let home = try store.accountsHome(in: txn), home.region == store.scope.region
         else { return }
-        for region in home.followers { try markAccountPending(mutation.account, for: region, in: &txn) }
+        for region in home.sharedWithRegions { try markAccountPending(mutation.account, for: region, in: &txn) }
     }
 
     /// Marks every account as pending for regions that start to receive the accounts from this one.
@@ -89,16 +89,18 @@ extension Transition {
         for region in regions { for account in accounts { try markAccountPending(account, for: region, in: &txn) } }
     }
 
+    /// Clears the pending changes that `region` has confirmed.
     mutating func settle(_ accounts: [PendingAccount], region: String, in txn: inout WriteTransaction) throws -> Outcome
     {
-        for sent in accounts {
-            guard var known = try pendingAccount(sent.account, for: region, in: txn) else { continue }
-            if known.position == sent.position {
-                try delete(tables.regions, key: PendingAccount.key(of: region, sent.account).span.bytes, in: &txn)
+        for confirmedChange in accounts {
+            guard var storedChange = try pendingAccount(confirmedChange.account, for: region, in: txn) else { continue }
+            if storedChange.logIndex == confirmedChange.logIndex {
+                try delete(
+                    tables.regions, key: PendingAccount.key(of: region, confirmedChange.account).span.bytes, in: &txn)
             } else {
                 // The account changed again after it was sent, so measure its lag from now.
-                known.since = mutation.at
-                try save(known, for: region, in: &txn)
+                storedChange.pendingSince = mutation.at
+                try save(storedChange, for: region, in: &txn)
             }
         }
         return .done
@@ -107,8 +109,8 @@ extension Transition {
     private mutating func markAccountPending(_ account: AccountID, for region: String, in txn: inout WriteTransaction)
         throws
     {
-        let since = try pendingAccount(account, for: region, in: txn)?.since ?? mutation.at
-        try save(PendingAccount(account: account, position: index, since: since), for: region, in: &txn)
+        let since = try pendingAccount(account, for: region, in: txn)?.pendingSince ?? mutation.at
+        try save(PendingAccount(account: account, logIndex: index, pendingSince: since), for: region, in: &txn)
     }
 
     private func pendingAccount(_ account: AccountID, for region: String, in txn: borrowing WriteTransaction) throws

@@ -6,8 +6,7 @@ extension StateStore {
     /// Returns nil if this region does not share accounts.
     package func accountsHome() throws -> AccountsHome? { try environment.read { txn in try accountsHome(in: txn) } }
 
-    /// The accounts that the home region also has, ordered by number. `decodeAccountSyncState` is the account's sync
-    /// state.
+    /// The accounts that the home region also has, ordered by account ID. `tie` is the account's sync state.
     package func accountSyncStates() throws -> [(account: AccountID, tie: AccountSyncState)] {
         try environment.read { txn in try accountSyncStates(in: txn) }
     }

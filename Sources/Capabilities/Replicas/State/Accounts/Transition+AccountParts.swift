@@ -16,7 +16,7 @@ extension Transition {
             try save(syncState, of: account, in: &txn)
             guard syncState == .follows else { return .nameTaken }
         }
-        if try store.accessRevision(of: account, in: txn) == nil { _ = try createAccount(in: &txn) }
+        if try store.accountRevision(of: account, in: txn) == nil { _ = try createAccount(in: &txn) }
         for key in part.rootKeys { try receive(key, in: &txn) }
         guard part.isLast else {
             for row in part.rows {
@@ -26,13 +26,13 @@ extension Transition {
             }
             return .done
         }
-        let staged = try store.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map { _, row in
+        let stagedRows = try store.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map { _, row in
             try store.decode(tables.regions) {
                 try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() }
             }
         }
         try deleteRegionRows(StateKeys.stagedRows, in: &txn)
-        try write(staged + part.rows, in: &txn)
+        try write(stagedRows + part.rows, in: &txn)
         return .done
     }
 
@@ -52,20 +52,20 @@ extension Transition {
     /// never reactivated.
     private mutating func receive(_ key: PutAccessKey, in txn: inout WriteTransaction) throws {
         var key = key
-        if let known = try store.accessKey(key.id, in: txn) {
-            guard known.account == mutation.account, known.isActive, !key.isActive else { return }
-            key.wrappedSecret = known.wrappedSecret
+        if let existingKey = try store.accessKey(key.id, in: txn) {
+            guard existingKey.account == mutation.account, existingKey.isActive, !key.isActive else { return }
+            key.wrappedSecret = existingKey.wrappedSecret
         }
         _ = try putAccessKey(key, in: &txn)
     }
 
     private func hasIdentities(in txn: borrowing WriteTransaction) throws -> Bool {
         let prefix = StateKeys.account(mutation.account)
-        var isFound = false
+        var hasSharedRow = false
         try tables.identities.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, _ in
-            isFound = ChangeIdentities.isShared(key.withUnsafeBytes { [UInt8]($0.dropFirst(prefix.count)) })
-            return isFound ? .stop : .continue
+            hasSharedRow = ChangeIdentities.isShared(key.withUnsafeBytes { [UInt8]($0.dropFirst(prefix.count)) })
+            return hasSharedRow ? .stop : .continue
         }
-        return isFound
+        return hasSharedRow
     }
 }

@@ -5,42 +5,42 @@ import State
 /// Applies the commands that determine the home region of the accounts.
 extension Transition {
     mutating func execute(_ command: AccountsCommand, in txn: inout WriteTransaction) throws -> Outcome {
-        let known = try store.accountsHome(in: txn)
+        let storedHome = try store.accountsHome(in: txn)
         switch command {
         case .share(let name):
-            _ = try region(name, in: txn)
-            var home = known ?? AccountsHome(region: store.scope.region)
+            _ = try requireRegion(name, in: txn)
+            var home = storedHome ?? AccountsHome(region: store.scope.region)
             guard home.region == store.scope.region else { throw RegionFailure.homeIs(home.region).asFailure }
-            guard !home.followers.contains(name) else { break }
-            guard home.followers.count < StateLimits.replicasPerSecretMax else {
+            guard !home.sharedWithRegions.contains(name) else { break }
+            guard home.sharedWithRegions.count < StateLimits.replicasPerSecretMax else {
                 throw RegionFailure.tooManyReplicas.asFailure
             }
-            home.followers.append(name)
+            home.sharedWithRegions.append(name)
             try save(home, in: &txn)
             try markAllAccountsPending(for: [name], in: &txn)
         case .follow(let name):
-            guard known?.region != name else { break }
-            if let known { throw RegionFailure.homeIs(known.region).asFailure }
+            guard storedHome?.region != name else { break }
+            if let storedHome { throw RegionFailure.homeIs(storedHome.region).asFailure }
             try endSession(of: name, in: &txn)
             try save(AccountsHome(region: name), in: &txn)
-        case .replace:
-            guard let known, try store.accountSyncState(of: mutation.account, in: txn) != nil else {
+        case .replaceAccount:
+            guard let storedHome, try store.accountSyncState(of: mutation.account, in: txn) != nil else {
                 throw StoreFailure.accountNotFound
             }
-            try endSession(of: known.region, in: &txn)
+            try endSession(of: storedHome.region, in: &txn)
             try save(.follows, of: mutation.account, in: &txn)
         case .leave: try stopSharingAllAccounts(in: &txn)
-        case .announce(var home, let session):
-            try check(session: session, of: home.region, in: txn)
-            guard let known, known.yields(to: home) else { break }
-            home.promotion = max(home.promotion, known.promotion)
-            home.isSuperseded = known.isSuperseded || known.region == store.scope.region
-            if home != known { try save(home, in: &txn) }
+        case .announceHome(var home, let session):
+            try requireCurrentSession(session: session, of: home.region, in: txn)
+            guard let storedHome, storedHome.canBeReplaced(by: home) else { break }
+            home.promotionEpoch = max(home.promotionEpoch, storedHome.promotionEpoch)
+            home.isSuperseded = storedHome.isSuperseded || storedHome.region == store.scope.region
+            if home != storedHome { try save(home, in: &txn) }
             // A former home no longer sends its accounts, so drop its pending changes.
             try deleteRegionRows(PendingAccount.keyPrefix, in: &txn)
-        case .store(let part, let name, let session):
-            try check(session: session, of: name, in: txn)
-            guard known?.region == name else { throw RegionFailure.sessionEnded.asFailure }
+        case .storePart(let part, let name, let session):
+            try requireCurrentSession(session: session, of: name, in: txn)
+            guard storedHome?.region == name else { throw RegionFailure.sessionEnded.asFailure }
             return .deliveries([try receive(part, in: &txn)])
         }
         return .done
@@ -54,17 +54,17 @@ extension Transition {
         }
     }
 
-    mutating func takeOverAccounts(from name: String, promotion: UInt32, in txn: inout WriteTransaction) throws {
-        guard let former = try store.accountsHome(in: txn), former.region == name else { return }
-        let paired = try store.regions(in: txn).map(\.region.name)
-        let followers = paired.filter { $0 == name || former.followers.contains($0) }.prefix(
+    mutating func takeOverAccounts(from name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction) throws {
+        guard let formerHome = try store.accountsHome(in: txn), formerHome.region == name else { return }
+        let pairedRegions = try store.regions(in: txn).map(\.region.name)
+        let recipientRegions = pairedRegions.filter { $0 == name || formerHome.sharedWithRegions.contains($0) }.prefix(
             StateLimits.replicasPerSecretMax)
         try stopSharingAllAccounts(in: &txn)
         try save(
             AccountsHome(
-                region: store.scope.region, promotion: max(promotion, former.rank.nextPromotion),
-                followers: Array(followers)), in: &txn)
-        try markAllAccountsPending(for: Array(followers), in: &txn)
+                region: store.scope.region, promotionEpoch: max(promotionEpoch, formerHome.rank.nextPromotionEpoch),
+                sharedWithRegions: Array(recipientRegions)), in: &txn)
+        try markAllAccountsPending(for: Array(recipientRegions), in: &txn)
     }
 
     /// Makes the former home follow the region that took over. Accounts that the new home does not have stay local.
@@ -81,7 +81,7 @@ extension Transition {
     mutating func stopSharingAccounts(with name: String, in txn: inout WriteTransaction) throws {
         guard var home = try store.accountsHome(in: txn) else { return }
         guard home.region != name else { return try stopSharingAllAccounts(in: &txn) }
-        home.followers.removeAll { $0 == name }
+        home.sharedWithRegions.removeAll { $0 == name }
         try save(home, in: &txn)
         try deleteRegionRows(PendingAccount.keyPrefix(of: name), in: &txn)
     }

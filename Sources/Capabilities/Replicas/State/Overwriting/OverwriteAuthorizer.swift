@@ -6,11 +6,11 @@ package import State
 /// Decides whether a forced replica may overwrite a secret in another region.
 ///
 /// The primary's region decides, because it knows the caller even if accounts are not shared. It fetches the existing
-/// secret with an ``OccupantsQuery``, and identifies that secret in the delivery. The remote `apply` replaces only that
-/// secret. Implemented by the layer that evaluates policies. Must be thread-safe.
+/// secret with a ``NameConflictQuery``, and identifies that secret in the delivery. The remote `apply` replaces only
+/// that secret. Implemented by the layer that evaluates policies. Must be thread-safe.
 package protocol OverwriteAuthorizer: Sendable {
     /// Evaluates the requester's current permissions.
-    func allows(_ requester: [UInt8], toOverwrite secret: SecretProtection) throws -> Bool
+    func allows(_ requester: [UInt8], toOverwrite secret: SecretAccessAttributes) throws -> Bool
 
     /// Whether the requester is the root of the account, which can remove any policy of its secrets.
     func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool
@@ -19,10 +19,10 @@ package protocol OverwriteAuthorizer: Sendable {
     func hasDeny(_ policy: String) -> Bool
 }
 
-extension SecretProtection {
+extension SecretAccessAttributes {
     /// A hash of ``fingerprint`` and the ARN suffix, which tells apart secrets of the same name. `apply` compares it,
     /// so its computation must never change.
-    package var identity: Digest {
+    package var overwriteDigest: Digest {
         var bytes: [UInt8] = []
         bytes.write(arn.suffix)
         bytes.write(fingerprint)
@@ -33,15 +33,15 @@ extension SecretProtection {
 extension PendingDelivery {
     package var key: SecretKey { SecretKey(account: copy.account, name: copy.secret.name) }
 
-    /// Allows the replica to overwrite `occupant`.
+    /// Allows the replica to overwrite `conflictingSecret`.
     ///
-    /// - Parameter occupant: Nil allows overwriting any secret with that name, for a region that cannot report
-    ///   occupants.
-    package mutating func allowOverwrite(of occupant: SecretProtection?) {
+    /// - Parameter conflictingSecret: Nil allows overwriting any secret with that name, for a region that cannot report
+    ///   name conflicts.
+    package mutating func allowOverwrite(of conflictingSecret: SecretAccessAttributes?) {
         requester = nil
         guard case .stored(var content) = copy.change else { return }
-        content.claim = .replace
-        content.replaces = occupant?.identity
+        content.conflictPolicy = .replace
+        content.expectedDigest = conflictingSecret?.overwriteDigest
         copy.change = .stored(content)
     }
 
@@ -60,13 +60,13 @@ extension SecretCopy<SecretBytes> {
     /// come from regions below ``FeatureLevel/v0_9``.
     package var isUncheckedOverwrite: Bool {
         guard case .stored(let content) = change else { return false }
-        return content.claim == .replace && content.replaces == nil
+        return content.conflictPolicy == .replace && content.expectedDigest == nil
     }
 
     /// Stores the copy as if it were not forced.
     package mutating func cancelOverwrite() {
         guard case .stored(var content) = change else { return }
-        content.claim = .none
+        content.conflictPolicy = .none
         change = .stored(content)
     }
 }

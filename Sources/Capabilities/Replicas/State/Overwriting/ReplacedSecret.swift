@@ -69,16 +69,18 @@ extension StateStore {
     }
 
     /// Returns the replaced secrets whose recovery window has ended.
-    func dueReplacedSecrets(after start: Timestamp?, by time: Timestamp, limit: Int, in txn: borrowing ReadTransaction)
+    func expiredReplacedSecrets(
+        after start: Timestamp?, by time: Timestamp, limit: Int, in txn: borrowing ReadTransaction
+    )
         throws -> [SecretARN]
     {
-        var due: [SecretARN] = []
+        var expiredARNs: [SecretARN] = []
         try forEachReplacedSecret(in: txn) { secret in
-            guard due.count < limit, secret.deletionDate <= time else { return .stop }
-            if start.map({ secret.deletionDate > $0 }) ?? true { due.append(arn(of: secret.record)) }
+            guard expiredARNs.count < limit, secret.deletionDate <= time else { return .stop }
+            if start.map({ secret.deletionDate > $0 }) ?? true { expiredARNs.append(arn(of: secret.record)) }
             return .continue
         }
-        return due
+        return expiredARNs
     }
 
     func forEachReplacedSecret(in txn: borrowing some Transaction & ~Copyable, _ body: (ReplacedSecret) -> Step) throws

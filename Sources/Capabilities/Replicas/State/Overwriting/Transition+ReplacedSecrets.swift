@@ -10,40 +10,40 @@ extension Transition {
     mutating func retainReplacedSecret(
         _ record: SecretRecord, replacedBy region: String, in txn: inout WriteTransaction
     ) throws {
-        let policy = try store.protection(of: record, in: txn).policy
+        let policy = try store.accessAttributes(of: record, in: txn).policy
         let replaced = ReplacedSecret(record: record, policy: policy, region: region, replacedAt: mutation.at)
         try remove(record, keepingVersions: true, in: &txn)
         let key = replaced.key
         try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
-        note("SecretReplaced", on: arn(record), ["region": region])
+        auditSecretEvent("SecretReplaced", on: arn(record), ["region": region])
         do {
-            // A cluster key rotation may have swept the table `regions` but not yet `secrets`, and would then miss this
-            // secret.
+            // Rewraps the data keys now, because a running cluster key rotation that has swept the table `regions` but
+            // not yet `secrets` would miss this secret.
             _ = try rewrapDataKeys(of: record, in: &txn)
         } catch is KeyringError {
-            // The key rotation itself stops at a value that cannot be decrypted, and reports it.
+            // Ignored, because the key rotation itself stops at a value that cannot be decrypted, and reports it.
         }
     }
 
     /// Restores a replaced secret. If several have the same ARN, restores the newest.
     mutating func restoreReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
         let account = mutation.account
-        var last: ReplacedSecret?
+        var newestMatch: ReplacedSecret?
         try store.forEachReplacedSecret(in: txn) { replaced in
             let record = replaced.record
-            if record.account == account, record.reference == secret, record.number > last?.record.number ?? 0 {
-                last = replaced
+            if record.account == account, record.reference == secret, record.number > newestMatch?.record.number ?? 0 {
+                newestMatch = replaced
             }
             return .continue
         }
-        guard let last else { throw StoreFailure.secretNotFound }
+        guard let newestMatch else { throw StoreFailure.secretNotFound }
         guard try find(secret.name, in: txn) == nil else { throw StoreFailure.secretAlreadyExists(secret.name) }
-        let key = last.key
+        let key = newestMatch.key
         try delete(tables.regions, key: key.span.bytes, in: &txn)
-        var record = last.record
+        var record = newestMatch.record
         record.deletion = nil
         record.touch(at: mutation.at)
-        _ = try setPolicy(last.policy, of: record.number, in: &txn)
+        _ = try setPolicy(newestMatch.policy, of: record.number, in: &txn)
         try save(&record, replacing: nil, in: &txn)
         return .secret(arn(record))
     }
@@ -52,18 +52,18 @@ extension Transition {
     mutating func purgeReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws {
         let account = mutation.account
         let now = mutation.at
-        var due: ReplacedSecret?
+        var expiredSecret: ReplacedSecret?
         try store.forEachReplacedSecret(in: txn) { replaced in
             guard replaced.deletionDate <= now else { return .stop }
-            if replaced.record.account == account, replaced.record.reference == secret { due = replaced }
-            return due == nil ? .continue : .stop
+            if replaced.record.account == account, replaced.record.reference == secret { expiredSecret = replaced }
+            return expiredSecret == nil ? .continue : .stop
         }
-        guard let due else { return }
-        var record = due.record
+        guard let expiredSecret else { return }
+        var record = expiredSecret.record
         try store.loadVersions(into: &record, in: txn)
         for version in record.versions { try remove(version, in: &txn) }
-        let key = due.key
+        let key = expiredSecret.key
         try delete(tables.regions, key: key.span.bytes, in: &txn)
-        note("EndSecretVersionDelete", on: arn(record))
+        auditSecretEvent("EndSecretVersionDelete", on: arn(record))
     }
 }

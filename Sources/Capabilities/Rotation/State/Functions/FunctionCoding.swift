@@ -17,7 +17,7 @@ extension ByteWriter {
         case .dropUpload(let id):
             write(UInt8(2))
             write(id)
-        case .put(let name, let known, let function):
+        case .putFunction(let name, let known, let function):
             write(UInt8(3))
             write(name)
             write(optional: known) { $0.write($1) }
@@ -28,24 +28,24 @@ extension ByteWriter {
             write(number)
             write(payload)
             write(isAwaited)
-        case .claim(let key, let claim, let deadline):
+        case .claimInvocation(let key, let claim, let deadline):
             write(UInt8(5))
             write(key)
             write(claim)
             write(deadline)
-        case .complete(let key, let nonce, let secret, let result):
+        case .completeInvocation(let key, let nonce, let secret, let result):
             write(UInt8(6))
             write(key)
             write(nonce)
             write(optional: secret) { $0.write($1) }
             write(result)
-        case .expire(let key):
+        case .expireInvocation(let key):
             write(UInt8(7))
             write(key)
-        case .forget(let key):
+        case .removeInvocation(let key):
             write(UInt8(8))
             write(key)
-        case .resumeAll: write(UInt8(9))
+        case .resumeAllRotations: write(UInt8(9))
         }
     }
 
@@ -66,17 +66,17 @@ extension ByteWriter {
         write(rowFormat)
         write(invocation.key)
         switch invocation.purpose {
-        case .step(let step, let secret, let token, let isTest):
+        case .rotationStep(let step, let secret, let token, let isTest):
             write(UInt8(1))
             write(step.rawValue)
             write(secret)
             write(token)
             write(isTest)
-        case .call(let payload, let isAwaited):
+        case .directCall(let payload, let isAwaited):
             write(UInt8(2))
             write(payload)
             write(isAwaited)
-        case .answer(let result):
+        case .pendingResult(let result):
             write(UInt8(3))
             write(result)
         }
@@ -92,8 +92,8 @@ extension ByteWriter {
 
     private mutating func write(_ claim: InvocationClaim) {
         write(claim.nonce)
-        write(claim.receipt)
-        write(claim.runner)
+        write(claim.receiptID)
+        write(claim.runnerName)
     }
 
     private mutating func write(_ result: InvocationResult) {
@@ -109,16 +109,18 @@ extension ByteReader {
         case 1: .putCode(try codeID(), part: try number(), try field())
         case 2: .dropUpload(try codeID())
         case 3:
-            .put(
+            .putFunction(
                 name: try functionNameOrARN(), known: try flag() ? try versionID() : nil,
                 try flag() ? try function() : nil)
         case 4:
             .invoke(function: try functionNameOrARN(), number: try number(), payload: try text(), isAwaited: try flag())
-        case 5: .claim(try invocationKey(), try claim(), until: try timestamp())
-        case 6: .complete(try invocationKey(), nonce: try number(), secret: try flag() ? try name() : nil, try result())
-        case 7: .expire(try invocationKey())
-        case 8: .forget(try invocationKey())
-        case 9: .resumeAll
+        case 5: .claimInvocation(try invocationKey(), try claim(), until: try timestamp())
+        case 6:
+            .completeInvocation(
+                try invocationKey(), nonce: try number(), secret: try flag() ? try name() : nil, try result())
+        case 7: .expireInvocation(try invocationKey())
+        case 8: .removeInvocation(try invocationKey())
+        case 9: .resumeAllRotations
         default: throw .unknownValue
         }
     }
@@ -150,15 +152,15 @@ extension ByteReader {
 
     private mutating func purpose() throws(DecodingFailure) -> Invocation.Purpose {
         switch try number(UInt8.self) {
-        case 1: .step(try enumCase(), of: try reference(), try versionID(), isTest: try flag())
-        case 2: .call(payload: try text(), isAwaited: try flag())
-        case 3: .answer(try result())
+        case 1: .rotationStep(try enumCase(), of: try reference(), try versionID(), isTest: try flag())
+        case 2: .directCall(payload: try text(), isAwaited: try flag())
+        case 3: .pendingResult(try result())
         default: throw .unknownValue
         }
     }
 
     private mutating func claim() throws(DecodingFailure) -> InvocationClaim {
-        InvocationClaim(nonce: try number(), receipt: try text(), runner: try text())
+        InvocationClaim(nonce: try number(), receiptID: try text(), runnerName: try text())
     }
 
     private mutating func result() throws(DecodingFailure) -> InvocationResult {

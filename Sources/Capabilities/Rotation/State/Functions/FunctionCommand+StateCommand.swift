@@ -23,39 +23,47 @@ extension FunctionCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .putCode, .dropUpload, .put, .invoke, .claim, .complete, .expire, .forget: .v0_5
-        case .resumeAll: .v0_9
+        case .putCode, .dropUpload, .putFunction, .invoke, .claimInvocation, .completeInvocation, .expireInvocation,
+            .removeInvocation:
+            .v0_5
+        case .resumeAllRotations: .v0_9
         }
     }
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        // A function's policy is read without waiting for a commit, so the change must be committed before the
-        // response.
-        case .put: CommandEffects(resource: nil, others: [], rights: .ofResource, commit: .beforeAnswer)
+        // Authorization reads a function's policy without waiting for a commit, so the change must be committed before
+        // the response.
+        case .putFunction:
+            CommandEffects(resource: nil, otherResources: [], permissions: .resourceAttributes, commit: .beforeResponse)
         // Expiry may end a rotation step, but the command does not name the secret whose readers would have to wait. It
         // therefore commits before the response.
-        case .expire: CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer)
-        case .complete(_, _, let secret, _):
-            CommandEffects(resource: secret?.rawValue, others: [], rights: .unchanged, commit: .whenDue)
-        case .putCode, .dropUpload, .invoke, .claim, .forget, .resumeAll: .none
+        case .expireInvocation:
+            CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
+        case .completeInvocation(_, _, let secret, _):
+            CommandEffects(resource: secret?.rawValue, otherResources: [], permissions: .unchanged, commit: .batched)
+        case .putCode, .dropUpload, .invoke, .claimInvocation, .removeInvocation, .resumeAllRotations: .none
         }
     }
 
     package var revocation: Revocation? {
         switch self {
-        // Updating or deleting a function can revoke access, since its row holds its policy and tags. While a disk is
-        // low, new code is refused before it gets here.
-        case .put(_, let known, _): known == nil ? nil : .policy
-        case .putCode, .dropUpload, .invoke, .claim, .complete, .expire, .forget, .resumeAll: nil
+        // Updating or deleting a function can revoke access, since its row holds its policy and tags, so it is allowed
+        // while a disk is low. New code cannot get in that way, because its upload is refused first.
+        case .putFunction(_, let known, _): known == nil ? nil : .policy
+        case .putCode, .dropUpload, .invoke, .claimInvocation, .completeInvocation, .expireInvocation,
+            .removeInvocation, .resumeAllRotations:
+            nil
         }
     }
 
     package var requiresConfirmedTime: Bool {
         switch self {
         // This mutation carries the time at which its caller began to wait, not the current time.
-        case .forget: false
-        case .putCode, .dropUpload, .put, .invoke, .claim, .complete, .expire, .resumeAll: true
+        case .removeInvocation: false
+        case .putCode, .dropUpload, .putFunction, .invoke, .claimInvocation, .completeInvocation, .expireInvocation,
+            .resumeAllRotations:
+            true
         }
     }
 
@@ -63,8 +71,10 @@ extension FunctionCommand: StateCommand {
 
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
         switch self {
-        case .complete(_, _, let secret, _): try transition.protection(ofSecret: secret, in: txn)
-        case .putCode, .dropUpload, .put, .invoke, .claim, .expire, .forget, .resumeAll: nil
+        case .completeInvocation(_, _, let secret, _): try transition.accessFingerprint(ofSecret: secret, in: txn)
+        case .putCode, .dropUpload, .putFunction, .invoke, .claimInvocation, .expireInvocation, .removeInvocation,
+            .resumeAllRotations:
+            nil
         }
     }
 

@@ -44,14 +44,14 @@ package struct InvocationClaim: Equatable, Sendable {
     /// A random value known only to the claiming runner.
     package var nonce: UInt64
     /// The idempotency token of the runner's request for work. A retry with the same token gets the same invocations.
-    package var receipt: String
+    package var receiptID: String
     /// The runner's self-reported name.
-    package var runner: String
+    package var runnerName: String
 
-    package init(nonce: UInt64, receipt: String, runner: String) {
+    package init(nonce: UInt64, receiptID: String, runnerName: String) {
         self.nonce = nonce
-        self.receipt = receipt
-        self.runner = runner
+        self.receiptID = receiptID
+        self.runnerName = runnerName
     }
 }
 
@@ -72,10 +72,12 @@ package struct InvocationResult: Equatable, Sendable {
 /// One call of a function. It is replicated state, so a runner may fetch it from one node and report to another.
 package struct Invocation: Equatable, Sendable {
     package enum Purpose: Equatable, Sendable {
-        case step(RotationStep, of: SecretReference, VersionID, isTest: Bool)
-        case call(payload: String, isAwaited: Bool)
-        /// The call has finished, and its caller has not fetched the result yet.
-        case answer(InvocationResult)
+        /// A step of a secret's rotation, for the given version.
+        case rotationStep(RotationStep, of: SecretReference, VersionID, isTest: Bool)
+        /// A direct invocation through Lambda's Invoke. `hasWaiter` is true if the caller waits for the result.
+        case directCall(payload: String, isAwaited: Bool)
+        /// A direct call has finished, and its caller has not fetched the result yet.
+        case pendingResult(InvocationResult)
     }
 
     package var key: InvocationKey

@@ -13,14 +13,15 @@ extension StateStore {
     package func functions(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction]
     {
         try environment.read { txn in
-            var found: [StoredFunction] = []
+            var storedFunctions: [StoredFunction] = []
             let prefix = StateKeys.account(account)
             let start = FunctionKey(account: account, name: name).rowKey.array
             try tables.functions.raw.forEach(prefix: prefix.span.bytes, from: .after(start), in: txn) { key, sealed in
-                found.append(try function(in: try keyring.openRecord(sealed, table: tables.functions.name, key: key)))
-                return found.count < limit ? .continue : .stop
+                storedFunctions.append(
+                    try decodeFunction(in: try keyring.openRecord(sealed, table: tables.functions.name, key: key)))
+                return storedFunctions.count < limit ? .continue : .stop
             }
-            return found
+            return storedFunctions
         }
     }
 
@@ -34,17 +35,17 @@ extension StateStore {
     {
         try environment.read { txn -> Bool in
             let prefix = StateKeys.account(key.account)
-            let ownRowKey = key.rowKey.array
+            let targetRowKey = key.rowKey.array
             let partCountMax = (codeByteCountMax - codeByteCount) / StateLimits.functionPayloadBytesMax
             let mustCountCode = try tables.code.raw.count(in: txn) > partCountMax
             var count = 0
             var partCount = 0
             try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
-                guard !row.withUnsafeBytes({ $0.elementsEqual(ownRowKey) }) else { return .continue }
+                guard !row.withUnsafeBytes({ $0.elementsEqual(targetRowKey) }) else { return .continue }
                 count += 1
                 guard mustCountCode else { return .continue }
                 partCount += Int(
-                    try function(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?
+                    try decodeFunction(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?
                         .partCount ?? 0)
                 return .continue
             }
@@ -57,10 +58,10 @@ extension StateStore {
     }
 
     func function(_ key: FunctionKey, in txn: borrowing some Transaction & ~Copyable) throws -> StoredFunction? {
-        try open(tables.functions, key: key.rowKey.span.bytes, in: txn).map(function(in:))
+        try open(tables.functions, key: key.rowKey.span.bytes, in: txn).map(decodeFunction(in:))
     }
 
-    private func function(in row: [UInt8]) throws -> StoredFunction {
+    private func decodeFunction(in row: [UInt8]) throws -> StoredFunction {
         try decode(tables.functions) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.function() }
         }
@@ -79,14 +80,14 @@ extension StateStore {
     /// Returns the invocations that runners are executing or have just finished.
     package func claimedInvocations(of account: AccountID) throws -> [Invocation] {
         try environment.read { txn in
-            var found: [Invocation] = []
+            var invocations: [Invocation] = []
             let prefix = InvocationKey.prefix(account, isClaimed: true)
             try tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
-                found.append(
-                    try invocation(in: try keyring.openRecord(sealed, table: tables.invocations.name, key: key)))
+                invocations.append(
+                    try decodeInvocation(in: try keyring.openRecord(sealed, table: tables.invocations.name, key: key)))
                 return .continue
             }
-            return found
+            return invocations
         }
     }
 
@@ -98,10 +99,10 @@ extension StateStore {
         try environment.read { txn in
             var keys: [InvocationKey] = []
             var start = Start<[UInt8]>.edge
-            while case let first = try waitingKeysOfNextFunction(account, from: start, limit: limit, in: txn),
-                let name = first.first?.function
+            while case let functionKeys = try waitingKeysOfNextFunction(account, from: start, limit: limit, in: txn),
+                let name = functionKeys.first?.function
             {
-                if functions?.contains(name) ?? true { keys += first }
+                if functions?.contains(name) ?? true { keys += functionKeys }
                 start = .after(InvocationKey(account: account, function: name, number: .max).waitingRowKey.array)
             }
             return try keys.sorted { $0.number < $1.number }.prefix(limit).compactMap { try invocation($0, in: txn) }
@@ -143,10 +144,10 @@ extension StateStore {
     }
 
     private func invocation(row: ShortBytes, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
-        try open(tables.invocations, key: row.span.bytes, in: txn).map(invocation(in:))
+        try open(tables.invocations, key: row.span.bytes, in: txn).map(decodeInvocation(in:))
     }
 
-    func invocation(in row: [UInt8]) throws -> Invocation {
+    func decodeInvocation(in row: [UInt8]) throws -> Invocation {
         try decode(tables.invocations) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.invocation() }
         }

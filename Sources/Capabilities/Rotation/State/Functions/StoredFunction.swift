@@ -44,13 +44,14 @@ extension CodeID {
     }
 }
 
-/// A function as stored in the replicated state. As with IAM, the state machine does not enforce Lambda's rules: see
-/// ``ChangeIdentities``.
+/// A function as stored in the replicated state. The API layer enforces Lambda's rules before it proposes a change; as
+/// with IAM (``ChangeIdentities``), the state machine does not.
 package struct StoredFunction: Equatable, Sendable {
     /// Replaced on every change.
     package var revision: VersionID
     /// Nil if the function is built into the runner.
     package var code: CodeID?
+    /// The function's settings, policy and tags: a `LambdaFunction.Content` as JSON.
     package var content: [UInt8]
 
     package init(revision: VersionID, code: CodeID?, content: [UInt8]) {
@@ -65,20 +66,21 @@ package enum FunctionCommand: Equatable, Sendable {
     case putCode(CodeID, part: UInt16, [UInt8])
     /// Deletes uploaded code, unless a function references it.
     case dropUpload(CodeID)
-    /// Creates, updates or deletes a function, provided its revision is still `known`. A nil `known` expects that no
-    /// function exists; a nil function deletes it.
-    case put(name: String, known: VersionID?, StoredFunction?)
-    /// Lambda's Invoke. A caller that waits for the result looks it up by `number`.
+    /// Creates, updates or deletes a function, provided that its stored revision still equals `known`. A nil `known`
+    /// expects that no function exists; a nil function deletes it.
+    case putFunction(name: String, known: VersionID?, StoredFunction?)
+    /// Queues a call of Lambda's Invoke. If `hasWaiter` is true, the caller waits for the result and looks it up by
+    /// `number`.
     case invoke(function: String, number: UInt64, payload: String, isAwaited: Bool)
     /// Assigns an invocation to a runner, if it is still unclaimed.
-    case claim(InvocationKey, InvocationClaim, until: Timestamp)
+    case claimInvocation(InvocationKey, InvocationClaim, until: Timestamp)
     /// Reports a result. Does nothing unless `nonce` matches the current claim. For a rotation step, `secret` is named
     /// so that reads of that secret wait for the change.
-    case complete(InvocationKey, nonce: UInt64, secret: SecretName?, InvocationResult)
+    case completeInvocation(InvocationKey, nonce: UInt64, secret: SecretName?, InvocationResult)
     /// Ends an invocation whose deadline has passed at the mutation's time.
-    case expire(InvocationKey)
+    case expireInvocation(InvocationKey)
     /// Removes an invocation whose caller has fetched the result or stopped waiting.
-    case forget(InvocationKey)
+    case removeInvocation(InvocationKey)
     /// Ends the ``RestorePause``, for all accounts.
-    case resumeAll
+    case resumeAllRotations
 }

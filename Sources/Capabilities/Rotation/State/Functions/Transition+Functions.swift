@@ -12,8 +12,8 @@ extension Transition {
             try moveAlarm(.upload(id, of: mutation.account), from: nil, to: id.deadline, in: &txn)
         case .dropUpload(let id):
             let alarm = Alarm.upload(id, of: mutation.account).key(at: id.deadline)
-            if try tables.alarms.raw.contains(alarm.span.bytes, in: txn) { try remove(id, in: &txn) }
-        case .put(let name, let known, let function):
+            if try tables.alarms.raw.contains(alarm.span.bytes, in: txn) { try removeCode(id, in: &txn) }
+        case .putFunction(let name, let known, let function):
             try put(function, as: FunctionKey(account: mutation.account, name: name), known, in: &txn)
         case .invoke(let function, let number, let payload, let isAwaited):
             guard try store.hasRoomForInvocation(in: mutation.account, txn) else {
@@ -22,24 +22,25 @@ extension Transition {
             let key = InvocationKey(account: mutation.account, function: function, number: number)
             try add(
                 Invocation(
-                    key: key, purpose: .call(payload: payload, isAwaited: isAwaited), deadline: invocationWaitDeadline),
+                    key: key, purpose: .directCall(payload: payload, isAwaited: isAwaited),
+                    deadline: invocationWaitDeadline),
                 in: &txn)
-        case .claim(let key, let claim, let deadline):
-            guard let waiting = try store.invocation(key, in: txn), waiting.claim == nil else { break }
-            try remove(waiting, in: &txn)
-            try add(Invocation(key: key, purpose: waiting.purpose, deadline: deadline, claim: claim), in: &txn)
-        case .complete(let key, let nonce, _, let result):
+        case .claimInvocation(let key, let claim, let deadline):
+            guard let unclaimed = try store.invocation(key, in: txn), unclaimed.claim == nil else { break }
+            try remove(unclaimed, in: &txn)
+            try add(Invocation(key: key, purpose: unclaimed.purpose, deadline: deadline, claim: claim), in: &txn)
+        case .completeInvocation(let key, let nonce, _, let result):
             guard let invocation = try store.invocation(key, in: txn), invocation.claim?.nonce == nonce else { break }
-            if case .answer = invocation.purpose { break }
-            try end(invocation, with: result, in: &txn)
-        case .expire(let key):
+            if case .pendingResult = invocation.purpose { break }
+            try endInvocation(invocation, with: result, in: &txn)
+        case .expireInvocation(let key):
             guard let invocation = try store.invocation(key, in: txn), let deadline = invocation.deadline,
                 deadline <= mutation.at
             else { break }
-            try end(invocation, with: nil, in: &txn)
-        case .forget(let key):
+            try endInvocation(invocation, with: nil, in: &txn)
+        case .removeInvocation(let key):
             if let invocation = try store.invocation(key, in: txn) { try remove(invocation, in: &txn) }
-        case .resumeAll: try endRestorePause(in: &txn)
+        case .resumeAllRotations: try endRestorePause(in: &txn)
         }
         return .done
     }
@@ -49,9 +50,9 @@ extension Transition {
     private mutating func put(
         _ function: StoredFunction?, as key: FunctionKey, _ expectedRevision: VersionID?, in txn: inout WriteTransaction
     ) throws {
-        let old = try store.function(key, in: txn)
-        guard old?.revision == expectedRevision else { throw StoreFailure.rotation(.functionChanged) }
-        if let id = function?.code, id != old?.code {
+        let existingFunction = try store.function(key, in: txn)
+        guard existingFunction?.revision == expectedRevision else { throw StoreFailure.rotation(.functionChanged) }
+        if let id = function?.code, id != existingFunction?.code {
             for part in 0..<id.partCount {
                 guard try tables.code.raw.contains(id.rowKey(part: part).span.bytes, in: txn) else {
                     throw StoreFailure.rotation(.codeIncomplete)
@@ -59,12 +60,12 @@ extension Transition {
             }
             try moveAlarm(.upload(id, of: key.account), from: id.deadline, to: nil, in: &txn)
         }
-        if let id = old?.code, id != function?.code { try remove(id, in: &txn) }
+        if let id = existingFunction?.code, id != function?.code { try removeCode(id, in: &txn) }
         guard let function else { return try delete(tables.functions, key: key.rowKey.span.bytes, in: &txn) }
         try seal(tables.functions, key: key.rowKey.span.bytes, in: &txn) { $0.write(function) }
     }
 
-    private mutating func remove(_ id: CodeID, in txn: inout WriteTransaction) throws {
+    private mutating func removeCode(_ id: CodeID, in txn: inout WriteTransaction) throws {
         for part in 0..<id.partCount { try delete(tables.code, key: id.rowKey(part: part).span.bytes, in: &txn) }
         try moveAlarm(.upload(id, of: mutation.account), from: id.deadline, to: nil, in: &txn)
     }
@@ -90,24 +91,26 @@ extension Transition {
     }
 
     /// - Parameter result: Nil if the invocation has timed out.
-    private mutating func end(_ invocation: Invocation, with result: InvocationResult?, in txn: inout WriteTransaction)
+    private mutating func endInvocation(
+        _ invocation: Invocation, with result: InvocationResult?, in txn: inout WriteTransaction
+    )
         throws
     {
         try remove(invocation, in: &txn)
         switch (invocation.purpose, result) {
-        case (.step(_, let secret, _, _), _):
+        case (.rotationStep(_, let secret, _, _), _):
             let timeoutMessage =
-                invocation.claim.map { "The runner '\($0.runner)' has not reported in time." }
+                invocation.claim.map { "The runner '\($0.runnerName)' has not reported in time." }
                 ?? "No runner has fetched the step."
-            try endStep(
+            try handleStepResult(
                 of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: timeoutMessage),
                 in: &txn)
-        case (.call(_, isAwaited: true), let result?):
+        case (.directCall(_, isAwaited: true), let result?):
             try add(
                 Invocation(
-                    key: invocation.key, purpose: .answer(result), deadline: invocationWaitDeadline,
+                    key: invocation.key, purpose: .pendingResult(result), deadline: invocationWaitDeadline,
                     claim: invocation.claim), in: &txn)
-        case (.call, _), (.answer, _): break
+        case (.directCall, _), (.pendingResult, _): break
         }
     }
 

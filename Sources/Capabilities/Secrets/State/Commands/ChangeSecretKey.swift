@@ -13,14 +13,14 @@ package struct ChangeSecretKey: Equatable, Sendable {
 
     package var update: UpdateSecret
     package var rewrappedKeys: [RewrappedKey]
-    /// The secret's `changedAt` when the versions were selected by their labels. The command is refused if the secret
+    /// The secret's `expectedChangedAt` when the versions were selected by their labels. The command is refused if the secret
     /// has changed since.
-    package var changedAt: Timestamp?
+    package var expectedChangedAt: Timestamp?
 
-    package init(_ update: UpdateSecret, rewrappedKeys: [RewrappedKey] = [], changedAt: Timestamp? = nil) {
+    package init(_ update: UpdateSecret, rewrappedKeys: [RewrappedKey] = [], expectedChangedAt: Timestamp? = nil) {
         self.update = update
         self.rewrappedKeys = rewrappedKeys
-        self.changedAt = changedAt
+        self.expectedChangedAt = expectedChangedAt
     }
 }
 
@@ -38,7 +38,7 @@ extension ByteWriter {
             $0.write($1.keyReference)
             $0.write(field: $1.wrappedDataKey)
         }
-        write(optional: command.changedAt) { $0.write($1) }
+        write(optional: command.expectedChangedAt) { $0.write($1) }
     }
 }
 
@@ -50,6 +50,7 @@ extension ByteReader {
                 version: try reader.versionID(), keyReference: try reader.text(max: StateLimits.keyReferenceBytesMax),
                 wrappedDataKey: try reader.field(max: StateLimits.wrappedDataKeyBytesMax))
         }
-        return ChangeSecretKey(update, rewrappedKeys: rewrappedKeys, changedAt: try flag() ? try timestamp() : nil)
+        return ChangeSecretKey(
+            update, rewrappedKeys: rewrappedKeys, expectedChangedAt: try flag() ? try timestamp() : nil)
     }
 }

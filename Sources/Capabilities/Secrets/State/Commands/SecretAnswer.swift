@@ -7,7 +7,7 @@ package enum SecretAnswer: Equatable, Sendable {
     case secret(SecretARN)
     /// A version was written, or already existed with the same value. The labels are sorted.
     case version(SecretARN, VersionID, stages: [StagingLabel])
-    /// The secret was deleted, or will be deleted at that time.
+    /// The secret was deleted, or will be deleted at `deletionDate`.
     case deletion(SecretARN, deletionDate: Timestamp)
 }
 

@@ -16,20 +16,21 @@ extension SecretCommand: StateCommand {
     }
 
     package func effects(in schema: Schema) -> CommandEffects {
-        let (rights, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
+        let (permissionChange, commitMode): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {
             case .createSecret, .putSecretValue, .updateSecretVersionStage, .deleteSecret, .restoreSecret,
                 .purgeDeletedSecret:
-                (.unchanged, .whenDue)
-            case .updateSecret(let change): (change.type == nil ? .unchanged : .ofResource, .whenDue)
-            case .tagResource, .untagResource: (.ofResource, .whenDue)
-            case .putResourcePolicy, .deleteResourcePolicy: (.resourcePolicy, .whenDue)
+                (.unchanged, .batched)
+            case .updateSecret(let change): (change.type == nil ? .unchanged : .resourceAttributes, .batched)
+            case .tagResource, .untagResource: (.resourceAttributes, .batched)
+            case .putResourcePolicy, .deleteResourcePolicy: (.resourcePolicy, .batched)
             // Writers look up a secret's key without waiting for a commit, so the change must be committed before the
             // response.
-            case .changeSecretKey: (.ofResource, .beforeAnswer)
+            case .changeSecretKey: (.resourceAttributes, .beforeResponse)
             case .recordAccess: (.unchanged, .accessDates)
             }
-        return CommandEffects(resource: secret?.rawValue, others: [], rights: rights, commit: commit)
+        return CommandEffects(
+            resource: secretName?.rawValue, otherResources: [], permissions: permissionChange, commit: commitMode)
     }
 
     package var revocation: Revocation? {
@@ -54,7 +55,7 @@ extension SecretCommand: StateCommand {
         // PutSecretValue, the most frequent command, checks the permit itself, using the record that it decrypts
         // anyway.
         if case .putSecretValue = self { return nil }
-        return try transition.protection(ofSecret: secret, in: txn)
+        return try transition.accessFingerprint(ofSecret: secretName, in: txn)
     }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
@@ -75,17 +76,18 @@ extension SecretCommand: StateCommand {
     }
 
     /// The secret that the command changes; nil for `recordAccess`.
-    private var secret: SecretName? {
+    private var secretName: SecretName? {
         switch self {
         case .createSecret(let command): command.secret.name
         case .putSecretValue(let command): command.secret.name
         case .updateSecret(let command): command.secret.name
         case .changeSecretKey(let command): command.update.secret.name
         case .updateSecretVersionStage(let command): command.secret.name
-        case .deleteSecret(let secret, _), .restoreSecret(let secret), .tagResource(let secret, _),
-            .untagResource(let secret, _),
-            .putResourcePolicy(let secret, _), .deleteResourcePolicy(let secret), .purgeDeletedSecret(let secret):
-            secret.name
+        case .deleteSecret(let secretName, _), .restoreSecret(let secretName), .tagResource(let secretName, _),
+            .untagResource(let secretName, _),
+            .putResourcePolicy(let secretName, _), .deleteResourcePolicy(let secretName),
+            .purgeDeletedSecret(let secretName):
+            secretName.name
         case .recordAccess: nil
         }
     }

@@ -197,7 +197,7 @@ extension ByteReader {
     }
 
     package mutating func encryptedValue() throws(DecodingFailure) -> EncryptedValue {
-        let keyReference = try text(max: StateLimits.keyReferenceBytesMax, expecting: Keyring.secretsManagerKey)
+        let keyReference = try text(max: StateLimits.keyReferenceBytesMax, expecting: Keyring.firstDefaultKeyReference)
         let wrappedDataKey = try take(try count(max: StateLimits.wrappedDataKeyBytesMax))
         let ciphertext = try take(try count(max: StateLimits.ciphertextBytesMax))
         // One allocation for both.

@@ -17,10 +17,10 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    /// - Parameter known: The expected name. If it matches, its string is reused to avoid an allocation.
-    package mutating func name(expecting known: SecretName? = nil) throws(DecodingFailure) -> SecretName {
+    /// - Parameter expectedName: If it matches the encoded name, its string is reused to avoid an allocation.
+    package mutating func name(expecting expectedName: SecretName? = nil) throws(DecodingFailure) -> SecretName {
         let text =
-            if let known { try text(max: StateLimits.nameBytesMax, expecting: known.rawValue) } else {
+            if let expectedName { try text(max: StateLimits.nameBytesMax, expecting: expectedName.rawValue) } else {
                 try text(max: StateLimits.nameBytesMax)
             }
         guard let name = SecretName(text) else { throw .malformedText }
@@ -37,9 +37,9 @@ extension ByteReader {
     }
 
     package mutating func labels(max: Int) throws(DecodingFailure) -> [StagingLabel] {
-        var ahead = self
-        if try ahead.count(max: max) == 1 {
-            self = ahead
+        var lookahead = self
+        if try lookahead.count(max: max) == 1 {
+            self = lookahead
             return try label().singletonArray
         }
         return try list(max: max) { reader throws(DecodingFailure) in try reader.label() }

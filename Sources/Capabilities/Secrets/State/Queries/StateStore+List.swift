@@ -150,7 +150,7 @@ extension StateStore {
             guard try tables.listing.raw.count(in: txn) == listed, try tables.deletions.raw.count(in: txn) == scheduled else {
                 throw StateDamage(cause: "the listing names a secret that is missing")
             }
-            return TableCheck(rowCount: listed, valueCount: 0, lostValueCount: 0)
+            return TableCheck(rowCount: listed, valueCount: 0, destroyedValueCount: 0)
         }
     }
 }

@@ -7,13 +7,13 @@ package import State
 package struct StoredVersion: Equatable, Sendable {
     package var arn: SecretARN
     package var versionID: VersionID
-    /// Sorted.
+    /// The version's staging labels, sorted.
     package var labels: [StagingLabel]
     package var createdAt: Timestamp
     package var kind: ValueKind
     /// The secret's KMS key setting; nil for the default key.
     package var kmsKeyID: String?
-    /// Whether ``kmsKeyID`` named a KMS key when it was set. See ``SecretRecord/hasOwnKey``.
+    /// Whether ``kmsKeyID`` named a KMS key when it was set. If not, the default key encrypts the secret's values.
     package var hasOwnKey = false
     /// Identifies the key that the value is encrypted under.
     package var keyReference: String
@@ -63,36 +63,39 @@ extension StateStore {
     ///
     /// - Parameter isForOwner: If true, a secret without a resource policy is read without authorization.
     /// - Parameter authorize: Receives the secret's access-control attributes in this snapshot, or nil if there is no
-    ///   such secret. Up to that point both cases take equally long: see ``protection(of:)``. Returns nil to allow.
+    ///   such secret. Up to that point both cases take equally long, because another secret is read in place of a
+    ///   missing one. Returns nil to allow.
     /// - Parameter body: Receives the value in place in the snapshot, without a copy.
     func withValue<Output, Denial>(
         at address: SecretAddress, _ selector: VersionSelector, isForOwner: Bool,
-        authorize: (SecretProtection?) -> Denial?,
+        authorize: (SecretAccessAttributes?) -> Denial?,
         then body: (StoredVersion, LentValue) -> Output
     ) throws -> ValueLookup<Output, Denial> {
         try environment.read { txn in
             guard
-                let found = try selection(
+                let selectedVersion = try selection(
                     row: StateKeys.secret(address.key).span.bytes, selector, expecting: address.key.name, in: txn)
             else {
-                let other = try firstSecretRow(in: txn).flatMap {
+                // Reads another secret instead, so that the timing does not reveal that this one is missing.
+                let decoy = try firstSecretRow(in: txn).flatMap {
                     try selection(row: $0.span.bytes, selector, expecting: nil, in: txn)
                 }
-                if let other { _ = try self.protection(of: other.head, in: txn) }
+                if let decoy { _ = try self.accessAttributes(of: decoy.head, in: txn) }
                 if let denial = authorize(nil) { return .denied(denial) }
                 return .failed(.secretNotFound)
             }
             let isRequestedSecret =
-                found.head.key == address.key && (address.suffix == nil || address.suffix == found.head.suffix)
+                selectedVersion.head.key == address.key
+                && (address.suffix == nil || address.suffix == selectedVersion.head.suffix)
             if isRequestedSecret, isForOwner,
-                try !tables.policies.raw.contains(StateKeys.number(found.head.number).span.bytes, in: txn)
+                try !tables.policies.raw.contains(StateKeys.number(selectedVersion.head.number).span.bytes, in: txn)
             {
-                return ValueLookup(try withValue(of: found, selector, in: txn, body))
+                return ValueLookup(try withValue(of: selectedVersion, selector, in: txn, body))
             }
-            let protection = try self.protection(of: found.head, in: txn)
-            if let denial = authorize(isRequestedSecret ? protection : nil) { return .denied(denial) }
+            let attributes = try self.accessAttributes(of: selectedVersion.head, in: txn)
+            if let denial = authorize(isRequestedSecret ? attributes : nil) { return .denied(denial) }
             guard isRequestedSecret else { return .failed(.secretNotFound) }
-            return ValueLookup(try withValue(of: found, selector, in: txn, body))
+            return ValueLookup(try withValue(of: selectedVersion, selector, in: txn, body))
         }
     }
 
@@ -100,9 +103,9 @@ extension StateStore {
         row key: RawSpan, _ selector: VersionSelector, expecting name: SecretName?, in txn: borrowing ReadTransaction
     ) throws -> VersionSelection? {
         let table = tables.secrets
-        guard let sealed = try table.raw.get(key, in: txn) else { return nil }
+        guard let sealedRow = try table.raw.get(key, in: txn) else { return nil }
         var selection: VersionSelection?
-        try keyring.withOpenRecord(sealed, table: table.name, key: key) { row in
+        try keyring.withOpenRecord(sealedRow, table: table.name, key: key) { row in
             selection = try decode(table) { try VersionSelection(decoding: row, selector, expecting: name) }
         }
         return selection
@@ -124,12 +127,12 @@ extension StateStore {
         }
         return try decode(table) {
             try ValueRow.withValue(in: row) { value in
-                let stored = StoredVersion(
+                let storedVersion = StoredVersion(
                     arn: arn(of: head), versionID: version.id, labels: version.labels, createdAt: version.createdAt,
                     kind: version.kind,
                     kmsKeyID: head.kmsKeyID, hasOwnKey: head.hasOwnKey, keyReference: value.keyReference,
                     secretLastAccessedDay: head.lastAccessedDay, versionLastAccessedDay: version.lastAccessedDay)
-                return .success(body(stored, value))
+                return .success(body(storedVersion, value))
             }
         }
     }

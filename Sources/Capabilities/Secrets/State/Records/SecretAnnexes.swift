@@ -5,39 +5,41 @@ package import State
 package protocol SecretAnnex: Equatable, Sendable {
     /// Set if this annex makes the secret read-only: the secret's primary region, and the error for any change made
     /// here.
-    var readOnly: (region: String, refusal: StoreFailure)? { get }
+    var readOnlyReason: (region: String, refusal: StoreFailure)? { get }
 }
 
 /// The annexes of one record, at most one per type. Most records have none, which needs no allocation.
 package struct SecretAnnexes: Equatable, Sendable {
-    fileprivate var all: [any SecretAnnex] = []
-    /// Whether the observers have attached their annexes for the command being applied. If so, a missing annex does not
-    /// exist.
+    fileprivate var elements: [any SecretAnnex] = []
+    /// Whether the observers have attached their annexes for the command being applied. If so, an annex that is absent
+    /// here is not stored either.
     package internal(set) var areAttached = false
 
-    package var isEmpty: Bool { all.isEmpty }
+    package var isEmpty: Bool { elements.isEmpty }
 
     package subscript<Annex: SecretAnnex>(_: Annex.Type) -> Annex? {
-        get { all.isEmpty ? nil : all.lazy.compactMap { $0 as? Annex }.first }
+        get { elements.isEmpty ? nil : elements.lazy.compactMap { $0 as? Annex }.first }
         set {
-            if !all.isEmpty { all.removeAll { type(of: $0) == Annex.self } }
-            if let newValue { all.append(newValue) }
+            if !elements.isEmpty { elements.removeAll { type(of: $0) == Annex.self } }
+            if let newValue { elements.append(newValue) }
         }
     }
 
     package static func == (a: SecretAnnexes, b: SecretAnnexes) -> Bool {
-        a.all.count == b.all.count && a.all.allSatisfy { b.has($0) }
+        a.elements.count == b.elements.count && a.elements.allSatisfy { b.contains($0) }
     }
 
-    private func has<Annex: SecretAnnex>(_ annex: Annex) -> Bool { self[Annex.self] == annex }
+    private func contains<Annex: SecretAnnex>(_ annex: Annex) -> Bool { self[Annex.self] == annex }
 }
 
 extension SecretRecord {
     /// The secret's primary region, if that is not this region. Known only once observers have attached their annexes.
-    package var primaryRegion: String? { readOnly?.region }
+    package var primaryRegion: String? { readOnlyReason?.region }
 
     /// Why the secret cannot be changed here, if its primary is in another region.
-    package var readOnlyRefusal: StoreFailure? { readOnly?.refusal }
+    package var readOnlyRefusal: StoreFailure? { readOnlyReason?.refusal }
 
-    private var readOnly: (region: String, refusal: StoreFailure)? { annexes.all.lazy.compactMap(\.readOnly).first }
+    private var readOnlyReason: (region: String, refusal: StoreFailure)? {
+        annexes.elements.lazy.compactMap(\.readOnlyReason).first
+    }
 }

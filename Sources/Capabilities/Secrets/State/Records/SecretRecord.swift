@@ -120,7 +120,7 @@ package struct DeprecatedVersion: Equatable, Sendable {
 extension DeprecatedVersion {
     init(_ version: SecretVersion) {
         var writer = [UInt8](capacity: 128)
-        ValueRow.write(version.id, version.createdAt, version.kind, version.fingerprint, to: &writer)
+        ValueRow.writeImmutableFields(version.id, version.createdAt, version.kind, version.fingerprint, to: &writer)
         let check = SHA256.hash(writer.span.bytes).withUnsafeBytes { UInt64(bigEndian: $0.loadUnaligned(as: UInt64.self)) }
         self.init(
             mark: version.id.mark, check: check, valueNumber: version.valueNumber, createdAt: version.createdAt,

@@ -16,15 +16,16 @@ extension SecretRecord {
     /// A bit in the format byte, set if ``changeIndex`` follows that byte.
     fileprivate static let changeIndexFlag: UInt8 = 0x80
 
-    /// Precedes the `KmsKeyId`. `name` marks a key ID that resolves to the default key, such as a legacy key ID; `key`
-    /// marks the secret's own KMS key.
+    /// Precedes the `KmsKeyId`. `defaultKey` marks a key ID that resolves to the default key, such as a legacy key ID;
+    /// `ownKey` marks the secret's own KMS key.
     fileprivate enum KeySetting: UInt8 {
         case absent = 0
-        case name = 1
-        case key = 2
+        case defaultKey = 1
+        case ownKey = 2
     }
 
-    /// Unlabelled versions that were loaded into ``versions`` are written back together with ``others``.
+    /// Encodes the record. Unlabelled versions that were loaded into ``versions`` are written back together with those
+    /// that were not loaded (``others``).
     package func encode(to writer: inout some ByteWriter) {
         let format = if case .separateRows = others { Self.format } else { Self.formatWithInlineVersions }
         writer.write(changeIndex == 0 ? format : format | Self.changeIndexFlag)
@@ -39,7 +40,7 @@ extension SecretRecord {
             $0.write($1.requestedAt)
             $0.write($1.date)
         }
-        writer.write((kmsKeyID == nil ? KeySetting.absent : hasOwnKey ? .key : .name).rawValue)
+        writer.write((kmsKeyID == nil ? KeySetting.absent : hasOwnKey ? .ownKey : .defaultKey).rawValue)
         if let kmsKeyID { writer.write(kmsKeyID) }
         writer.write(optional: description) { $0.write($1) }
         writer.write(optional: type) { $0.write($1) }
@@ -59,10 +60,11 @@ extension SecretRecord {
     }
 
     private func encode(_ deprecated: [DeprecatedVersion], to writer: inout some ByteWriter) {
-        let loaded = versions.filter { !$0.isLabelled }.map { DeprecatedVersion($0) }
+        let loadedVersions = versions.filter { !$0.isLabelled }.map { DeprecatedVersion($0) }
         var previous: DeprecatedVersion?
         writer.write(
-            list: loaded.isEmpty ? deprecated : (deprecated + loaded).sorted { $0.valueNumber < $1.valueNumber }
+            list: loadedVersions.isEmpty
+                ? deprecated : (deprecated + loadedVersions).sorted { $0.valueNumber < $1.valueNumber }
         ) {
             $1.encode(to: &$0, after: previous)
             previous = $1
@@ -85,7 +87,7 @@ extension SecretRecord {
             record.versions.reserveCapacity(count + 1)
             for _ in 0..<count {
                 record.versions.append(
-                    try reader.sized(max: SecretVersion.encodedBytesMax) { reader throws(DecodingFailure) in
+                    try reader.lengthPrefixed(max: SecretVersion.encodedBytesMax) { reader throws(DecodingFailure) in
                         try reader.labelledVersion()
                     })
             }
@@ -124,18 +126,18 @@ extension SecretVersion {
 
 extension ByteReader {
     /// Reads the members before `description`, and leaves the rest empty.
-    mutating func recordHead(expecting known: SecretName? = nil) throws(DecodingFailure) -> SecretRecord {
-        let first: UInt8 = try number()
-        let format = first & ~SecretRecord.changeIndexFlag
-        let changeIndex: UInt64 = first == format ? 0 : try number()
+    mutating func recordHead(expecting expectedName: SecretName? = nil) throws(DecodingFailure) -> SecretRecord {
+        let formatByte: UInt8 = try number()
+        let format = formatByte & ~SecretRecord.changeIndexFlag
+        let changeIndex: UInt64 = formatByte == format ? 0 : try number()
         // Rejects non-canonical encodings, so that each record has exactly one.
-        guard first == format || changeIndex != 0 else { throw .unknownValue }
+        guard formatByte == format || changeIndex != 0 else { throw .unknownValue }
         guard format == SecretRecord.format || format == SecretRecord.formatWithInlineVersions else {
             throw .unknownValue
         }
         let number: UInt64 = try number()
         let account = try account()
-        let name = try name(expecting: known)
+        let name = try name(expecting: expectedName)
         var head = SecretRecord(
             number: number, account: account, name: name, suffix: try suffix(), createdAt: try timestamp(),
             changedAt: try timestamp(), changeIndex: changeIndex,
@@ -146,7 +148,7 @@ extension ByteReader {
             others: format == SecretRecord.format ? .separateRows(VersionIndex()) : .inRecord([]))
         let setting: SecretRecord.KeySetting = try enumCase()
         if setting != .absent { head.kmsKeyID = try text(max: StateLimits.kmsKeyIDBytesMax) }
-        head.hasOwnKey = setting == .key
+        head.hasOwnKey = setting == .ownKey
         return head
     }
 
@@ -186,10 +188,11 @@ extension ByteReader {
     }
 }
 
-/// Encoded as `mark | check | value number | creation | last access | key`. A key ID that equals the previous version's
+/// Encoded as `mark | check | value number | creation | last access | key`, where `mark` is a short hash of the version
+/// ID and `check` a checksum of the version's metadata in its value's row. A key ID that equals the previous version's
 /// takes one byte: most secrets rarely change their key, and its ID may be longer than all the rest.
 extension DeprecatedVersion {
-    fileprivate enum Key: UInt8 {
+    fileprivate enum KeyIDEncoding: UInt8 {
         case none = 0
         case text = 1
         case sameAsPrevious = 2
@@ -201,9 +204,9 @@ extension DeprecatedVersion {
         writer.write(valueNumber)
         writer.write(createdAt)
         writer.write(optional: lastAccessedDay) { $0.write($1) }
-        guard let kmsKeyID else { return writer.write(Key.none.rawValue) }
-        guard previous?.hasKey(kmsKeyID) != true else { return writer.write(Key.sameAsPrevious.rawValue) }
-        writer.write(Key.text.rawValue)
+        guard let kmsKeyID else { return writer.write(KeyIDEncoding.none.rawValue) }
+        guard previous?.hasKey(kmsKeyID) != true else { return writer.write(KeyIDEncoding.sameAsPrevious.rawValue) }
+        writer.write(KeyIDEncoding.text.rawValue)
         writer.write(kmsKeyID)
     }
 
@@ -217,7 +220,7 @@ extension ByteReader {
         var version = DeprecatedVersion(
             mark: try number(), check: try number(), valueNumber: try number(), createdAt: try timestamp(),
             lastAccessedDay: try optional { reader throws(DecodingFailure) in try reader.day() }, kmsKeyID: nil)
-        switch DeprecatedVersion.Key(rawValue: try number()) {
+        switch DeprecatedVersion.KeyIDEncoding(rawValue: try number()) {
         case .none?: break
         case .text?:
             let id = try text(max: StateLimits.kmsKeyIDBytesMax)

@@ -105,10 +105,10 @@ enum ListKey {
         return key
     }
 
-    /// Whether both sets of sort keys produce the same row key for that order.
-    static func isSame(_ a: SecretSortKeys, _ b: SecretSortKeys, order: SecretOrder) -> Bool {
+    /// Whether both sets of sort keys produce the same row key for `order`.
+    static func hasSameRowKey(_ a: SecretSortKeys, _ b: SecretSortKeys, order: SecretOrder) -> Bool {
         switch order {
-        // Neither ever changes.
+        // Neither the creation time nor the name ever changes.
         case .created, .name: true
         case .changed: a.changedAt == b.changedAt
         case .accessed: a.lastAccessedDay == b.lastAccessedDay

@@ -18,26 +18,26 @@ package enum UnlabelledVersions: Equatable, Sendable {
         }
     }
 
-    /// False if the version is definitely not among them. True may be a false positive.
+    /// False if the version is definitely not among the unlabelled versions. True may be a false positive.
     func mayContain(_ id: VersionID) -> Bool {
         guard count > 0 else { return false }
-        let mark = id.mark
+        let idHash = id.mark
         return switch self {
-        case .inRecord(let versions): versions.contains { $0.mark == mark }
-        case .separateRows(let index): index.mayContain(mark)
+        case .inRecord(let versions): versions.contains { $0.mark == idHash }
+        case .separateRows(let index): index.mayContain(idHash)
         }
     }
 }
 
-/// Locates the versions that have their own rows. Entries are sorted by row number, and each is encoded as `mark (2
-/// bytes) | row number minus the previous row number | row number minus the value number`.
+/// Locates the versions that have their own rows. Entries are sorted by row number, and each is encoded as `ID hash
+/// prefix (2 bytes) | row number minus the previous row number | row number minus the value number`.
 ///
 /// Every write of the secret copies the index, so it is compact and is kept in its encoded form.
 package struct VersionIndex: Equatable, Sendable {
     struct Entry: Equatable {
-        /// The upper half of ``VersionID/mark``, a short hash of the ID. A lookup by ID decrypts only rows whose mark
-        /// matches.
-        var mark: UInt16
+        /// The upper half of the version ID's short hash (`VersionID.mark`). A lookup by ID decrypts only rows whose
+        /// prefix matches.
+        var idHashPrefix: UInt16
         /// Key of the ``VersionRow``.
         var rowNumber: UInt64
         /// Key of the value's row.
@@ -56,17 +56,17 @@ package struct VersionIndex: Equatable, Sendable {
         count = entries.count
     }
 
-    private static func write(_ entry: Entry, after last: inout UInt64, to writer: inout some ByteWriter) {
-        writer.write(entry.mark)
-        writer.write(count: Int(entry.rowNumber - last))
+    private static func write(_ entry: Entry, after lastRowNumber: inout UInt64, to writer: inout some ByteWriter) {
+        writer.write(entry.idHashPrefix)
+        writer.write(count: Int(entry.rowNumber - lastRowNumber))
         writer.write(count: Int(entry.rowNumber - entry.valueNumber))
-        last = entry.rowNumber
+        lastRowNumber = entry.rowNumber
     }
 
-    func mayContain(_ mark: UInt32) -> Bool {
+    func mayContain(_ idHash: UInt32) -> Bool {
         bytes.withUnsafeBytes { bytes in
-            let high = UInt8(mark >> 24)
-            let low = UInt8(truncatingIfNeeded: mark >> 16)
+            let high = UInt8(idHash >> 24)
+            let low = UInt8(truncatingIfNeeded: idHash >> 16)
             var offset = 0
             while offset < bytes.count {
                 if bytes[offset] == high, bytes[offset + 1] == low { return true }
@@ -83,8 +83,8 @@ package struct VersionIndex: Equatable, Sendable {
     var entries: [Entry] {
         let entries = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             var entries: [Entry] = []
-            var last: UInt64 = 0
-            while !reader.isAtEnd { entries.append(try reader.versionIndexEntry(after: &last)) }
+            var previousRowNumber: UInt64 = 0
+            while !reader.isAtEnd { entries.append(try reader.versionIndexEntry(after: &previousRowNumber)) }
             return entries
         }
         guard let entries else {
@@ -101,13 +101,13 @@ package struct VersionIndex: Equatable, Sendable {
         if loadedCount == 1, let version = versions.first(where: { !$0.isLabelled }),
             version.indexEntry.rowNumber > lastRowNumber
         {
-            var last = lastRowNumber
+            var previousRowNumber = lastRowNumber
             writer.write(count: count + 1)
             writer.write(raw: bytes)
-            return Self.write(version.indexEntry, after: &last, to: &writer)
+            return Self.write(version.indexEntry, after: &previousRowNumber, to: &writer)
         }
-        let all = entries + versions.lazy.filter { !$0.isLabelled }.map(\.indexEntry)
-        VersionIndex(all.sorted { $0.rowNumber < $1.rowNumber }).encode(to: &writer)
+        let mergedEntries = entries + versions.lazy.filter { !$0.isLabelled }.map(\.indexEntry)
+        VersionIndex(mergedEntries.sorted { $0.rowNumber < $1.rowNumber }).encode(to: &writer)
     }
 
     private func encode(to writer: inout some ByteWriter) {
@@ -118,9 +118,9 @@ package struct VersionIndex: Equatable, Sendable {
     fileprivate init(decoding reader: inout ByteReader) throws(DecodingFailure) {
         count = try reader.count(max: StateLimits.versionsPerSecretMax)
         guard count > 0 else { return }
-        var ahead = reader
-        for _ in 0..<count { _ = try ahead.versionIndexEntry(after: &lastRowNumber) }
-        bytes = try reader.bytes(until: ahead)
+        var lookahead = reader
+        for _ in 0..<count { _ = try lookahead.versionIndexEntry(after: &lastRowNumber) }
+        bytes = try reader.bytes(until: lookahead)
     }
 }
 
@@ -129,20 +129,22 @@ extension SecretVersion {
         guard let rowNumber else {
             preconditionFailure("an unlabelled version must have a row before its secret is written")
         }
-        return VersionIndex.Entry(mark: UInt16(id.mark >> 16), rowNumber: rowNumber, valueNumber: valueNumber)
+        return VersionIndex.Entry(idHashPrefix: UInt16(id.mark >> 16), rowNumber: rowNumber, valueNumber: valueNumber)
     }
 }
 
 extension ByteReader {
     mutating func versionIndex() throws(DecodingFailure) -> VersionIndex { try VersionIndex(decoding: &self) }
 
-    fileprivate mutating func versionIndexEntry(after last: inout UInt64) throws(DecodingFailure) -> VersionIndex.Entry
+    fileprivate mutating func versionIndexEntry(after previousRowNumber: inout UInt64) throws(DecodingFailure)
+        -> VersionIndex.Entry
     {
-        let mark: UInt16 = try number()
-        let rowDelta = UInt64(try longCount())
-        let valueDelta = UInt64(try longCount())
-        guard rowDelta > 0, valueDelta > 0, valueDelta <= last + rowDelta else { throw .unknownValue }
-        last += rowDelta
-        return VersionIndex.Entry(mark: mark, rowNumber: last, valueNumber: last - valueDelta)
+        let idHashPrefix: UInt16 = try number()
+        let rowDelta = UInt64(try longVarint())
+        let valueDelta = UInt64(try longVarint())
+        guard rowDelta > 0, valueDelta > 0, valueDelta <= previousRowNumber + rowDelta else { throw .unknownValue }
+        previousRowNumber += rowDelta
+        return VersionIndex.Entry(
+            idHashPrefix: idHashPrefix, rowNumber: previousRowNumber, valueNumber: previousRowNumber - valueDelta)
     }
 }

@@ -8,20 +8,21 @@ package import State
 /// ciphertext`.
 ///
 /// The row is not sealed again. The last two fields are ciphertext that is bound to its secret and version. The fields
-/// before them are also in a sealed row: the secret's (possibly as ``DeprecatedVersion/check``) or a ``VersionRow``.
+/// before them are also in a sealed row: the secret's (possibly only as a checksum, ``DeprecatedVersion/check``) or a
+/// ``VersionRow``.
 package enum ValueRow {
     private static let format: UInt8 = 2
 
     static func encode(_ version: NewVersion, at time: Timestamp, to writer: inout some ByteWriter) {
         writer.write(format)
-        write(version.id, time, version.kind, version.fingerprint, to: &writer)
+        writeImmutableFields(version.id, time, version.kind, version.fingerprint, to: &writer)
         writer.write(version.value.keyReference)
         writer.write(field: version.value.wrappedDataKey.span.bytes)
         writer.write(raw: version.value.ciphertext.span.bytes)
     }
 
     /// Writes the immutable fields of a version.
-    static func write(
+    static func writeImmutableFields(
         _ id: VersionID, _ createdAt: Timestamp, _ kind: ValueKind, _ fingerprint: Digest,
         to writer: inout some ByteWriter
     ) {
@@ -58,12 +59,12 @@ package enum ValueRow {
         }
     }
 
-    /// Reads from the start of the row.
+    /// Reads the key reference. `reader` must be at the start of the row.
     private static func keyReference(_ reader: inout ByteReader) throws(DecodingFailure) -> String {
         try reader.expect(format)
         try reader.skipField(max: StateLimits.versionIDBytesMax)
         _ = try reader.take(MemoryLayout<Int64>.size + MemoryLayout<UInt8>.size + Digest.byteCount)
-        return try reader.text(max: StateLimits.keyReferenceBytesMax, expecting: Keyring.secretsManagerKey)
+        return try reader.text(max: StateLimits.keyReferenceBytesMax, expecting: Keyring.firstDefaultKeyReference)
     }
 
     /// Reconstructs the unlabelled version that the value belongs to.
@@ -88,14 +89,14 @@ extension Transition {
     ///
     /// - Parameter time: When the version was created. Defaults to the mutation's time.
     package mutating func store(
-        _ version: NewVersion, at number: UInt64, createdAt time: Timestamp? = nil, in txn: inout WriteTransaction
+        _ version: NewVersion, at valueNumber: UInt64, createdAt time: Timestamp? = nil, in txn: inout WriteTransaction
     )
         throws(LMDBError)
     {
-        buffers.encoded.removeAll(keepingCapacity: true)
-        ValueRow.encode(version, at: time ?? mutation.at, to: &buffers.encoded)
-        let row = buffers.encoded
-        try append(tables.values, key: StateKeys.number(number).span.bytes, value: row.span.bytes, in: &txn)
+        buffers.encodedRow.removeAll(keepingCapacity: true)
+        ValueRow.encode(version, at: time ?? mutation.at, to: &buffers.encodedRow)
+        let row = buffers.encodedRow
+        try append(tables.values, key: StateKeys.number(valueNumber).span.bytes, value: row.span.bytes, in: &txn)
     }
 
     /// Rewrites the value of a version after its data key has been rewrapped.

@@ -43,10 +43,10 @@ extension Transition {
 
     /// Checks again: the secret may have been restored, or its deletion put off, since the proposer looked.
     mutating func purgeDeletedSecret(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
-        try forgetExpiredRemovals(in: &txn)
+        try pruneExpiredTombstones(in: &txn)
         for follower in store.secretObservers { try follower.purge(secret, in: &self, &txn) }
         guard let record = try find(secret, in: txn), let deletion = record.deletion, deletion.date <= mutation.at else { return .done }
-        note("EndSecretVersionDelete", on: arn(record))
+        auditSecretEvent("EndSecretVersionDelete", on: arn(record))
         try remove(record, in: &txn)
         return .done
     }

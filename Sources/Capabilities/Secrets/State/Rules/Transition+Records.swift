@@ -19,12 +19,14 @@ extension Transition {
         -> SecretRecord?
     {
         guard var record = try find(reference, in: txn) else { return nil }
-        try prepareChange(of: &record, in: txn)
+        try checkChangeAllowed(of: &record, in: txn)
         return record
     }
 
+    /// Attaches the observers' annexes to the record, and lets each observer check the change.
+    ///
     /// - Throws: The refusal of a ``SecretObserver``.
-    mutating func prepareChange(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
+    mutating func checkChangeAllowed(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
         try attachAnnexes(to: &record, in: txn)
         for observer in store.secretObservers { try observer.checkChange(of: record, in: self, txn) }
     }
@@ -45,7 +47,7 @@ extension Transition {
         return record
     }
 
-    /// Also loads the version with that ID, labelled or not, if it exists.
+    /// Loads a secret that is not scheduled for deletion, together with `version`, labelled or not, if it exists.
     mutating func requireLiveSecret(
         _ reference: SecretReference, with version: VersionID?, in txn: borrowing WriteTransaction
     ) throws -> SecretRecord {
@@ -65,48 +67,51 @@ extension Transition {
     }
 
     package mutating func find(_ key: SecretKey, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
-        try store.record(key, in: txn, opening: &buffers.opened)
+        try store.record(key, in: txn, opening: &buffers.decryptedRecord)
     }
 
     package func arn(_ record: SecretRecord) -> SecretARN { store.scope.arn(account: record.account, record.reference) }
 
     /// Stores a record and updates its index rows. Notifies the observers if the secret was changed, and not just read.
     ///
-    /// - Parameter old: The secret's sort keys when it was loaded; nil for a new secret.
+    /// - Parameter oldSortKeys: The secret's sort keys when it was loaded; nil for a new secret.
     package mutating func save(
-        _ record: inout SecretRecord, replacing old: SecretSortKeys?, in txn: inout WriteTransaction
+        _ record: inout SecretRecord, replacing oldSortKeys: SecretSortKeys?, in txn: inout WriteTransaction
     ) throws {
         try saveVersions(of: &record, in: &txn)
-        if old?.changedAt != record.changedAt, try tracksChanges(in: txn) {
+        if oldSortKeys?.changedAt != record.changedAt, try tracksChanges(in: txn) {
             record.changeIndex = index
             store.changeFeed.recordChange(record.key.resource, at: index)
         }
         let key = StateKeys.secret(record.key)
         try seal(tables.secrets, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
         try updateExpiryIndex(of: record, at: key.span.bytes, in: &txn)
-        let new = SecretSortKeys(record)
-        try updateListing(record, at: new, replacing: old, in: &txn)
-        try updateDeletionIndex(of: record, from: old?.deletionDate, to: new.deletionDate, in: &txn)
-        guard let old, old.changedAt != new.changedAt else { return }
+        let newSortKeys = SecretSortKeys(record)
+        try updateListing(record, at: newSortKeys, replacing: oldSortKeys, in: &txn)
+        try updateDeletionIndex(of: record, from: oldSortKeys?.deletionDate, to: newSortKeys.deletionDate, in: &txn)
+        guard let oldSortKeys, oldSortKeys.changedAt != newSortKeys.changedAt else { return }
         for observer in store.secretObservers { try observer.didChange(record, in: &self, &txn) }
     }
 
     /// Updates the listing rows whose key or content changed. After most changes that is only the row sorted by time of
     /// last change.
     private mutating func updateListing(
-        _ record: SecretRecord, at new: SecretSortKeys, replacing old: SecretSortKeys?, in txn: inout WriteTransaction
+        _ record: SecretRecord, at newSortKeys: SecretSortKeys, replacing oldSortKeys: SecretSortKeys?,
+        in txn: inout WriteTransaction
     ) throws {
         let value = ListKey.value(record)
         for order in SecretOrder.allCases {
-            if let old {
-                let isKeyUnchanged = ListKey.isSame(old, new, order: order)
-                if isKeyUnchanged, (old.deletionDate == nil) == (new.deletionDate == nil) { continue }
+            if let oldSortKeys {
+                let isKeyUnchanged = ListKey.hasSameRowKey(oldSortKeys, newSortKeys, order: order)
+                if isKeyUnchanged, (oldSortKeys.deletionDate == nil) == (newSortKeys.deletionDate == nil) { continue }
                 if !isKeyUnchanged {
-                    try delete(tables.listing, key: ListKey.key(record, at: old, order: order).span.bytes, in: &txn)
+                    try delete(
+                        tables.listing, key: ListKey.key(record, at: oldSortKeys, order: order).span.bytes, in: &txn)
                 }
             }
             try put(
-                tables.listing, key: ListKey.key(record, at: new, order: order).span.bytes, value: value.span.bytes,
+                tables.listing, key: ListKey.key(record, at: newSortKeys, order: order).span.bytes,
+                value: value.span.bytes,
                 in: &txn)
         }
     }
@@ -117,7 +122,7 @@ extension Transition {
     package mutating func remove(_ record: SecretRecord, keepingVersions: Bool = false, in txn: inout WriteTransaction)
         throws
     {
-        try rememberRemoval(of: record, in: &txn)
+        try writeTombstone(of: record, in: &txn)
         let sortKeys = SecretSortKeys(record)
         for table in [tables.secrets, tables.dated] {
             try delete(table, key: StateKeys.secret(record.key).span.bytes, in: &txn)
@@ -144,14 +149,15 @@ extension Transition {
     }
 
     private mutating func updateDeletionIndex(
-        of record: SecretRecord, from old: Timestamp?, to new: Timestamp?, in txn: inout WriteTransaction
+        of record: SecretRecord, from oldDate: Timestamp?, to newDate: Timestamp?, in txn: inout WriteTransaction
     ) throws {
-        guard old != new else { return }
-        if let old {
-            try delete(tables.deletions, key: StateKeys.deletion(date: old, secret: record.number).span.bytes, in: &txn)
+        guard oldDate != newDate else { return }
+        if let oldDate {
+            try delete(
+                tables.deletions, key: StateKeys.deletion(date: oldDate, secret: record.number).span.bytes, in: &txn)
         }
-        if let new {
-            let key = StateKeys.deletion(date: new, secret: record.number)
+        if let newDate {
+            let key = StateKeys.deletion(date: newDate, secret: record.number)
             try put(tables.deletions, key: key.span.bytes, value: StateKeys.secret(record.key).span.bytes, in: &txn)
         }
     }

@@ -7,32 +7,37 @@ package import State
 /// Rules for the KMS key that a secret is encrypted under.
 extension Transition {
     /// Resolves the `KmsKeyId` that the secret has just been given, and sets ``SecretRecord/hasOwnKey``.
-    package func bindKey(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
+    package func resolveKey(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws {
         record.hasOwnKey = false
-        guard let id = try namedKey(of: record, in: txn), !id.isDefault else { return }
+        guard let id = try configuredKeyID(of: record, in: txn), !id.isDefault else { return }
         record.hasOwnKey = try store.key(id, in: txn) != nil
     }
 
     /// Refuses a value that was encrypted under a different key than the secret has now.
-    func checkKey(_ reference: String, isOf record: borrowing SecretRecord, in txn: borrowing WriteTransaction) throws {
-        if record.hasOwnKey, let name = record.kmsKeyID, KeyGeneration.isKey(of: reference, namedBy: name) { return }
-        let used = KeyGeneration(reference: reference)?.key
-        guard record.hasOwnKey == (used != nil) else { throw StoreFailure.accessChanged }
-        if let used, try namedKey(of: record, in: txn) != used { throw StoreFailure.accessChanged }
+    func checkKey(_ keyReference: String, isOf record: borrowing SecretRecord, in txn: borrowing WriteTransaction)
+        throws
+    {
+        if record.hasOwnKey, let name = record.kmsKeyID, KeyGeneration.isKey(of: keyReference, namedBy: name) { return }
+        let usedKeyID = KeyGeneration(reference: keyReference)?.key
+        guard record.hasOwnKey == (usedKeyID != nil) else { throw StoreFailure.accessChanged }
+        if let usedKeyID, try configuredKeyID(of: record, in: txn) != usedKeyID { throw StoreFailure.accessChanged }
     }
 
     /// A request that names its own key is not accepted as a retry of a version under another KMS key. Otherwise a
     /// caller could test guesses at a value whose key it may not use.
-    func checkRetryUsesSameKey(_ new: NewVersion?, of record: SecretRecord, in txn: borrowing WriteTransaction) throws {
-        guard let new, let existing = record.version(new.id),
-            let value = try store.encryptedValue(of: existing, in: txn),
+    func checkRetryUsesSameKey(_ newVersion: NewVersion?, of record: SecretRecord, in txn: borrowing WriteTransaction)
+        throws
+    {
+        guard let newVersion, let existingVersion = record.version(newVersion.id),
+            let value = try store.encryptedValue(of: existingVersion, in: txn),
             let key = KeyGeneration(reference: value.keyReference)?.key,
-            key != KeyGeneration(reference: new.value.keyReference)?.key
+            key != KeyGeneration(reference: newVersion.value.keyReference)?.key
         else { return }
-        throw StoreFailure.tokenAlreadyUsed(new.id, arn(record))
+        throw StoreFailure.tokenAlreadyUsed(newVersion.id, arn(record))
     }
 
-    private func namedKey(of record: borrowing SecretRecord, in txn: borrowing WriteTransaction) throws -> KeyID? {
+    private func configuredKeyID(of record: borrowing SecretRecord, in txn: borrowing WriteTransaction) throws -> KeyID?
+    {
         guard let text = record.kmsKeyID, let name = try? KeyName(text, for: record.account, in: store.scope) else {
             return nil
         }
@@ -44,23 +49,23 @@ extension Transition {
         try checkRetryUsesSameKey(command.update.version, of: record, in: txn)
         if let outcome = try outcomeOfRepeatedUpdate(command.update, record) { return outcome }
         record.kmsKeyID = command.update.kmsKeyID?.nonEmpty
-        try bindKey(of: &record, in: txn)
+        try resolveKey(of: &record, in: txn)
         guard record.hasOwnKey || DefaultKey.isIdentified(by: record.kmsKeyID),
-            command.changedAt ?? record.changedAt == record.changedAt
+            command.expectedChangedAt ?? record.changedAt == record.changedAt
         else {
             throw StoreFailure.accessChanged
         }
-        var rewrapped: [(SecretVersion, ChangeSecretKey.RewrappedKey)] = []
+        var rewrappedVersions: [(SecretVersion, ChangeSecretKey.RewrappedKey)] = []
         for rewrappedKey in command.rewrappedKeys {
             try checkKey(rewrappedKey.keyReference, isOf: record, in: txn)
             guard let versionIndex = record.versions.firstIndex(where: { $0.id == rewrappedKey.version }) else {
                 throw StoreFailure.accessChanged
             }
             record.versions[versionIndex].kmsKeyID = nil
-            rewrapped.append((record.versions[versionIndex], rewrappedKey))
+            rewrappedVersions.append((record.versions[versionIndex], rewrappedKey))
         }
         let outcome = try update(record, by: command.update, in: &txn)
-        for (version, rewrappedKey) in rewrapped { try replaceDataKey(rewrappedKey, of: version, in: &txn) }
+        for (version, rewrappedKey) in rewrappedVersions { try replaceDataKey(rewrappedKey, of: version, in: &txn) }
         return outcome
     }
 

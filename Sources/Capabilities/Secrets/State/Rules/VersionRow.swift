@@ -6,8 +6,9 @@ import State
 /// The row of a version that has lost its last label, in the `versions` table, from ``FeatureLevel/v0_3`` on: `format |
 /// version`, sealed.
 ///
-/// Its key is the next free number at that time. New rows thus go to the end of the table, and a commit writes few
-/// pages, whichever secrets they belong to. A secret's row lists its version rows in a ``VersionIndex``.
+/// The row's key is the next free value number when the version loses its label. New rows thus go to the end of the
+/// table, and a commit writes few pages, whichever secrets they belong to. A secret's row lists its version rows in a
+/// ``VersionIndex``.
 enum VersionRow {
     private static let format: UInt8 = 1
 
@@ -33,22 +34,22 @@ extension StateStore {
         throws
     {
         guard record.others.mayContain(id), record.version(id) == nil else { return }
-        let mark = id.mark
+        let idHash = id.mark
         switch record.others {
         case .inRecord(let versions):
-            for (position, other) in versions.enumerated() where other.mark == mark {
-                let version = try version(other, in: txn)
+            for (position, candidate) in versions.enumerated() where candidate.mark == idHash {
+                let version = try version(candidate, in: txn)
                 if version.id == id { return record.insertLoaded(version, at: position) }
             }
         case .separateRows(let index):
-            for (position, entry) in index.entries.enumerated() where entry.mark == UInt16(mark >> 16) {
+            for (position, entry) in index.entries.enumerated() where entry.idHashPrefix == UInt16(idHash >> 16) {
                 let version = try version(entry, in: txn)
                 if version.id == id { return record.insertLoaded(version, at: position) }
             }
         }
     }
 
-    /// Loads the oldest version that may be evicted at that time, if there is one.
+    /// Loads the oldest version that may be evicted at `time`, if there is one.
     func loadOldest(
         removableAt time: Timestamp, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable
     ) throws {
@@ -114,7 +115,7 @@ extension Timestamp {
 }
 
 extension SecretRecord {
-    /// Moves a loaded version from `others` into `versions`.
+    /// Moves a loaded version from the record's unloaded versions (`others`) into `versions`.
     fileprivate mutating func insertLoaded(_ version: SecretVersion, at position: Int) {
         versions.insert(version, at: versions.firstIndex { $0.valueNumber > version.valueNumber } ?? versions.endIndex)
         switch others {
@@ -136,18 +137,18 @@ extension Transition {
     mutating func saveVersions(of record: inout SecretRecord, in txn: inout WriteTransaction) throws {
         guard case .separateRows = record.others else { return }
         for position in record.versions.indices {
-            let number = record.versions[position].rowNumber
+            let rowNumber = record.versions[position].rowNumber
             let isLabelled = record.versions[position].isLabelled
             if !isLabelled {
-                let number = number ?? takeValueNumber()
-                record.versions[position].rowNumber = number
+                let rowNumber = rowNumber ?? takeValueNumber()
+                record.versions[position].rowNumber = rowNumber
                 let version = record.versions[position]
-                try seal(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn) {
+                try seal(tables.versions, key: StateKeys.number(rowNumber).span.bytes, in: &txn) {
                     VersionRow.encode(version, to: &$0)
                 }
-            } else if let number {
+            } else if let rowNumber {
                 record.versions[position].rowNumber = nil
-                try delete(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn)
+                try delete(tables.versions, key: StateKeys.number(rowNumber).span.bytes, in: &txn)
             }
         }
     }
@@ -155,8 +156,8 @@ extension Transition {
     /// Removes a version's value, and its row if it has one.
     package mutating func remove(_ version: SecretVersion, in txn: inout WriteTransaction) throws {
         try delete(tables.values, key: StateKeys.number(version.valueNumber).span.bytes, in: &txn)
-        if let number = version.rowNumber {
-            try delete(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn)
+        if let rowNumber = version.rowNumber {
+            try delete(tables.versions, key: StateKeys.number(rowNumber).span.bytes, in: &txn)
         }
     }
 

@@ -117,7 +117,7 @@ final class TestRegion: Sendable {
     func add(_ other: TestRegion, _ token: RegionToken, canBeDialled: Bool = true) async throws {
         try await admin.add(
             other.name, endpoints: [other.address], ownEndpoints: canBeDialled ? nil : [],
-            token: (token.key, token.authority))
+            token: (token.key, token.caDigest))
     }
 
     /// Runs the leader's replication work until the task is cancelled.

@@ -1,0 +1,79 @@
+internal import API
+internal import KMS
+internal import Operator
+internal import Policies
+internal import State
+
+/// Describes how access to parameters is authorized, for `conclave access explain` and for deciding who may see
+/// findings.
+final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
+    let service = Service.parameterStore.name
+    private let store: StateStore
+
+    init(store: StateStore) { self.store = store }
+
+    func everySecond() {}
+
+    /// DescribeParameters reveals everything that a finding does, so its permission is the one required.
+    func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
+        arn.hasPrefix(store.scope.parameterARN(account: call.account, "/"))
+            ? ("ssm:\(DescribeParameters.name)", .any) : nil
+    }
+
+    func resource(named text: String, for action: Action, of account: AccountID) throws -> ResourceAccessDetails {
+        guard action.name != "ssm:\(DescribeParameters.name)" else {
+            throw OperatorError("\(action.name) concerns no parameter in particular: ask with --resource '*'")
+        }
+        let scope = store.scope
+        let arnPrefix = store.scope.parameterARN(account: account, "/")
+        let nameOrARN = String(text.trimmingPrefix("ssm:"))
+        let arn = nameOrARN.hasPrefix("arn:") ? nameOrARN : arnPrefix + nameOrARN.trimmingPrefix("/")
+        guard let name = action == .getParametersByPath ? ResourceName(parameterPath: arn) : ResourceName(arn: arn)
+        else {
+            throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
+        }
+        var resource = ResourceAccessDetails(
+            name: name, arn: arn, requestConditionKeys: [.overwrite, .policies, .recursive])
+        guard arn.hasPrefix(arnPrefix) else {
+            resource.blocker = (
+                "Parameters can only be reached from their own account and region.",
+                "Name a parameter of the account \(account) in the region \(scope.region)."
+            )
+            return resource
+        }
+        let path = "/" + arn.dropFirst(arnPrefix.count)
+        if action == .getParametersByPath {
+            resource.caveat =
+                "The answer leaves out each parameter on which a policy denies this action, ssm:GetParameter or ssm:GetParameters."
+        } else if let secret = SecretParameter(path) {
+            resource.dependentPermission = ("secretsmanager:GetSecretValue", secret.secretID)
+        } else if let name = try? ParameterName(path), path.utf8.count <= ParameterName.byteCountMax {
+            guard let record = try store.parameter(ParameterID(account: account, name: name)) else {
+                resource.caveat =
+                    "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."
+                return resource
+            }
+            resource.conditions = record.tags.condition(ofParameter:)
+            resource.encryptionKey = key(of: record.currentVersion, arn, for: action)
+        } else {
+            throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
+        }
+        return resource
+    }
+
+    private func key(of version: ParameterVersion, _ arn: String, for action: Action) -> ResourceAccessDetails
+        .EncryptionKey?
+    {
+        guard let generation = version.value.generation else { return nil }
+        let context = EncryptionContext(parameter: arn).pairs
+        if [.getParameter, .getParameters, .getParameterHistory].contains(action) {
+            return ResourceAccessDetails.EncryptionKey(
+                name: generation.key.arn(in: store.scope), action: .decrypt, encryptionContext: context,
+                displayName: "the parameter's key")
+        }
+        guard action.name == "ssm:\(PutParameter.name)", let name = version.settings.keyID else { return nil }
+        return ResourceAccessDetails.EncryptionKey(
+            name: name, action: version.settings.keyAction, encryptionContext: context,
+            displayName: "the parameter's key")
+    }
+}

@@ -1,0 +1,61 @@
+internal import Identities
+internal import Secrets
+internal import State
+
+/// Prevents sharing accounts with a region that cannot evaluate their policies. Release 0.8.0 does not have most
+/// AWS-managed policies, and refuses every call of a user or role that has an unknown one attached.
+extension RegionHandler {
+    /// How long to wait for the first greeting of a region that cannot be dialled.
+    private static let greetingTimeout = Duration.seconds(5)
+
+    /// - Throws: If an account uses an AWS-managed policy that the region's release may not have.
+    func requirePolicies(areKnownTo region: String) async throws {
+        try await localCluster.handle.catchUp()
+        guard let record = try localCluster.store.region(region), try !isStoredLevelUpgraded(region),
+            let (account, policy) = try additionalPolicyInUse()
+        else { return }
+        guard try await !checkUpgradeByGreeting(record.region) else { return }
+        throw RegionAdminFailure(
+            description:
+                "the accounts are not shared: account \(account) uses the policy \(policy), which release 0.8.0 lacks, and region "
+                + "'\(region)' has not reported that its upgrade to release 0.9.0 is complete; finish the upgrade there and see that the "
+                + "regions reach each other, or stop using the policy")
+    }
+
+    private func isStoredLevelUpgraded(_ region: String) throws -> Bool {
+        (try localCluster.store.level(ofRegion: region) ?? .v0_1) >= .v0_9
+    }
+
+    /// Returns whether the region reports feature level 0.9 or later in a greeting. The stored level is not enough: it
+    /// is missing right after pairing, and stale right after an upgrade.
+    private func checkUpgradeByGreeting(_ region: Region) async throws -> Bool {
+        guard region.endpoints.isEmpty else {
+            guard
+                let level = try? await RegionDialer(localCluster: localCluster, region: region, group: group).connect()
+                    .greeting
+                    .level
+            else { return false }
+            try await localCluster.updateLevel(level, ofRegion: region.name)
+            return level >= .v0_9
+        }
+        let deadline = ContinuousClock.now + Self.greetingTimeout
+        while ContinuousClock.now < deadline, try localCluster.store.level(ofRegion: region.name) == nil {
+            try await Task.sleep(for: .milliseconds(100))
+        }
+        return try isStoredLevelUpgraded(region.name)
+    }
+
+    /// Finds an account that uses an AWS-managed policy that release 0.8.0 does not have.
+    private func additionalPolicyInUse() throws -> (account: AccountID, policy: String)? {
+        let store = localCluster.store
+        for account in try store.accounts() {
+            let emptyIdentities = AccountIdentities(account: account.description, partition: store.scope.partition)
+            var identities = emptyIdentities
+            for row in try store.identities(of: account, after: 0)?.changedRows ?? [] {
+                try identities.load(key: row.key, content: row.content)
+            }
+            if let policy = identities.additionalAWSPolicy(addedSince: emptyIdentities) { return (account, policy) }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,107 @@
+internal import ByteCodec
+package import Crypto
+package import LMDB
+package import State
+
+/// The attributes of a secret that, together with the caller's own policies, determine access to it.
+package struct SecretAccessAttributes: Equatable, Sendable {
+    package var arn: SecretARN
+    /// The region in which the secret can be changed.
+    package var primaryRegion: String
+    package var type: String?
+    package var tags: [Tag]
+    /// The text of the resource policy.
+    package var policy: String?
+    package var rotationFunction: String?
+
+    package init(
+        arn: SecretARN, primaryRegion: String, type: String?, tags: [Tag], policy: String?, rotationFunction: String?
+    ) {
+        self.arn = arn
+        self.primaryRegion = primaryRegion
+        self.type = type
+        self.tags = tags
+        self.policy = policy
+        self.rotationFunction = rotationFunction
+    }
+
+    /// A hash of the mutable attributes: an authorization decision stays valid for as long as it is unchanged. `apply`
+    /// compares it, so its encoding must never change.
+    package var fingerprint: Digest {
+        var writer: [UInt8] = []
+        writer.write(primaryRegion)
+        writer.write(optional: type) { $0.write($1) }
+        writer.write(list: tags) { $0.write($1) }
+        writer.write(optional: policy) { $0.write($1) }
+        if let rotationFunction { writer.write(rotationFunction) }
+        return SHA256.hash(writer.span.bytes)
+    }
+}
+
+extension StateStore {
+    /// Returns a secret's access-control attributes and its resource policy, or nil if there is no such secret.
+    ///
+    /// If the secret does not exist, another one is read instead, so that a denied caller cannot tell from the timing
+    /// whether it exists.
+    package func accessAttributes(of address: SecretAddress) throws -> SecretAccessAttributes? {
+        try environment.read { txn in
+            let requestedRecord = try record(address.key, in: txn)
+            guard
+                let loadedRecord = try requestedRecord
+                    ?? firstSecretRow(in: txn).flatMap({ try record(row: $0, in: txn) })
+            else {
+                return nil
+            }
+            let attributes = try accessAttributes(of: loadedRecord, in: txn)
+            return requestedRecord != nil && (address.suffix == nil || address.suffix == loadedRecord.suffix)
+                ? attributes : nil
+        }
+    }
+
+    package func accessAttributes(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SecretAccessAttributes
+    {
+        let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
+        var attributes = SecretAccessAttributes(
+            arn: arn(of: record), primaryRegion: try primaryRegion(of: record, in: txn) ?? scope.region,
+            type: record.type, tags: record.tags ?? [],
+            policy: policy.map { String(decoding: $0, as: UTF8.self) }, rotationFunction: nil)
+        for observer in secretObservers { try observer.addPolicyAttributes(&attributes, of: record, in: self, txn) }
+        return attributes
+    }
+
+    /// The secret's primary region, if that is not this region.
+    package func primaryRegion(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> String?
+    {
+        for observer in secretObservers {
+            if let region = try observer.primaryRegion(of: record, in: self, txn) { return region }
+        }
+        return nil
+    }
+
+    func firstSecretRow(in txn: borrowing ReadTransaction) throws -> [UInt8]? {
+        var row: [UInt8]?
+        try tables.secrets.raw.forEach(in: txn) { key, _ in
+            row = key.withUnsafeBytes { [UInt8]($0) }
+            return .stop
+        }
+        return row
+    }
+
+    /// Whether any secret has a resource policy, as of the returned `appliedIndex`.
+    package func hasResourcePolicies() throws -> (exist: Bool, appliedIndex: UInt64) {
+        try environment.read { txn in (try !tables.policies.raw.isEmpty(in: txn), try position(in: txn).appliedIndex) }
+    }
+}
+
+extension Transition {
+    /// Implements ``StateCommand/resourceFingerprint(in:_:)`` for commands that change a secret of the mutation's
+    /// account.
+    package func accessFingerprint(ofSecret name: SecretName?, in txn: borrowing WriteTransaction) throws -> Digest? {
+        guard let name, let record = try store.record(SecretKey(account: mutation.account, name: name), in: txn) else {
+            return nil
+        }
+        return try store.accessAttributes(of: record, in: txn).fingerprint
+    }
+}

@@ -1,0 +1,36 @@
+package import ArgumentParser
+package import CommandLine
+package import Crypto
+
+/// The options of a command that sends requests to the node on this machine.
+package struct LocalNodeOptions: ParsableArguments {
+    @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR)")
+    package var dataDir: String?
+
+    @Option(help: "Output: text or json.")
+    package var format = OutputFormat.text
+
+    package init() {}
+
+    package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes {
+        try AdminClient(directory: DataDirectory(flag: dataDir)).sendRequest(request)
+    }
+
+    package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
+        try AdminClient(directory: DataDirectory(flag: dataDir)).status()
+    }
+
+    package func show(tokenIn answer: SecretBytes) throws {
+        if format == .json { return FileHandles.print(answer) }
+        // In {"token":"...",...}, the token is between the third and the fourth quotation mark.
+        answer.withUnsafeBytes { bytes in
+            let parts = bytes.split(separator: UInt8(ascii: "\""), omittingEmptySubsequences: false)
+            if parts.count > 3 { FileHandles.print(SecretBytes(copying: UnsafeRawBufferPointer(rebasing: parts[3]))) }
+        }
+    }
+
+    /// Prints a success message, or `{"done":true}` in JSON format.
+    package func printSuccess(_ message: String) {
+        FileHandles.print(format == .json ? "{\"done\":true}\n" : message + "\n")
+    }
+}

@@ -1,0 +1,61 @@
+package import Crypto
+package import LMDB
+
+/// Another cluster with which this one has mutual CA trust.
+package struct PairedCluster: Equatable, Sendable {
+    package let name: String
+    package let clusterID: String
+    /// Whether the operator has paused deliveries to that cluster.
+    package let isPaused: Bool
+
+    package init(name: String, clusterID: String, isPaused: Bool) {
+        self.name = name
+        self.clusterID = clusterID
+        self.isPaused = isPaused
+    }
+}
+
+/// The observer that keeps the records of paired clusters. A schema without this observer has no paired clusters.
+package protocol PairedClusterRegistry: StateObserver {
+    /// Returns all paired clusters, sorted by name.
+    func all(in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> [PairedCluster]
+
+    /// - Throws: ``StoreFailure`` if no paired cluster has that name.
+    func clusterID(of name: String, in transition: Transition, _ txn: borrowing WriteTransaction) throws -> String
+
+    /// Replaces the CA certificates that are trusted for the paired cluster `name`.
+    ///
+    /// - Parameter expectedDigest: The digest of the bundle that is trusted so far.
+    func setTrustedCAs(
+        _ pem: String, for name: String, replacing expectedDigest: Digest, in transition: inout Transition,
+        _ txn: inout WriteTransaction) throws
+
+    /// Returns the names of the paired clusters that get their accounts from this one and are not known to have reached
+    /// `level`.
+    func downstreamClusters(below level: FeatureLevel, in store: StateStore) throws -> [String]
+
+    /// If `failure` says that the account must be changed in a paired cluster, returns that cluster's name.
+    func homeCluster(namedBy failure: StoreFailure) -> String?
+}
+
+extension StateStore {
+    package func pairedClusters() throws -> [PairedCluster] {
+        try environment.read { txn in try pairedClusters(in: txn) }
+    }
+
+    func pairedClusters(in txn: borrowing some Transaction & ~Copyable) throws -> [PairedCluster] {
+        guard let registry = schema.pairedClusters else { return [] }
+        return try registry.all(in: self, txn)
+    }
+
+    /// Returns the names of the paired clusters that get their accounts from this one and are not known to have reached
+    /// `level`.
+    package func downstreamClusters(below level: FeatureLevel) throws -> [String] {
+        try schema.pairedClusters?.downstreamClusters(below: level, in: self) ?? []
+    }
+
+    /// If a command was refused because the account must be changed in a paired cluster, returns that cluster's name.
+    package func homeCluster(namedBy failure: StoreFailure) -> String? {
+        schema.pairedClusters?.homeCluster(namedBy: failure)
+    }
+}
