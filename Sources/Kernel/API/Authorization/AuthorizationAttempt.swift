@@ -46,13 +46,14 @@ package struct AccessRequirement: Sendable {
 /// changed. In both cases the call is retried.
 struct AuthorizationAttempt<Value: Sendable>: Sendable {
     let authorizer: Authorizer
-    var requirement: AccessRequirement
+    let requirement: AccessRequirement
     let call: Call
     /// Runs the operation. Receives the call with its permit set.
     let body: @Sendable (Call) throws(APIError) -> Reply<Value>
     /// The remaining attempts, including this one.
     var attemptsLeft = Authorizer.attemptsMax
 
+    /// Waits for the read barrier, authorizes the call and runs it.
     func run() throws(APIError) -> Reply<Value> {
         // Read the indexes before any state that authorization depends on. If they are the same at the end, that state
         // has not changed.
@@ -77,20 +78,24 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
         }
     }
 
-    /// Runs an operation that is ``Operation/isOneProposal``. The first attempt skips the read barrier, because `apply`
-    /// rejects the write if the authorization was stale.
+    /// Runs a write without the read barrier, because `apply` rejects it if the authorization was stale. In that case
+    /// the write falls back to ``run()``.
     ///
-    /// Only successes are checked that way. A refusal may be based on stale state, or reveal something to a caller who
-    /// has lost access, so refusals fall back to ``run()``.
-    func runOptimistically() throws(APIError) -> Reply<Value> {
+    /// Only successes are checked that way. Where policies decide, a refusal may be based on stale state, or reveal
+    /// something to a caller who has lost access, so refusals fall back too. That is safe only for an operation that is
+    /// ``Operation/isOneProposal``.
+    func runOptimistically(asUnrestrictedRoot isRoot: Bool) throws(APIError) -> Reply<Value> {
         @Sendable func fallBack(after error: APIError) throws(APIError) -> Reply<Value> {
-            guard error == .accessChanged || !error.isServerFault else { throw error }
+            guard error == .accessChanged || !isRoot && !error.isServerFault else { throw error }
             return try run()
         }
-        var optimisticAttempt = self
-        optimisticAttempt.requirement.isOptimistic = true
+        var optimisticRequirement = requirement
+        optimisticRequirement.isOptimistic = true
         do throws(APIError) {
-            return try optimisticAttempt.authorize(call).flatMap(body).recover { try fallBack(after: APIError($0)) }
+            let (call, permissions) = try withPermit(call)
+            let reply =
+                isRoot ? try body(call) : try require(optimisticRequirement, of: permissions, call).flatMap(body)
+            return reply.recover { try fallBack(after: APIError($0)) }
         } catch {
             return try fallBack(after: error)
         }
@@ -139,14 +144,33 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
         }
     }
 
+    /// Authorizes a call that has passed the read barrier.
+    ///
     /// - Returns: The call with its permit set. The call stays bound to the resource that was found, even if another
     ///   resource later takes that name.
     private func authorize(_ call: Call) throws(APIError) -> Reply<Call> {
-        // Read the permissions before the resource, so that a write is rejected if anything changes from here on.
+        if authorizer.isUnrestrictedRoot(call) {
+            // No policy applies, but the access key may have been disabled while this node lagged.
+            _ = try authorizer.permissions(of: call)
+            return .now(call)
+        }
+        let (call, permissions) = try withPermit(call)
+        return try require(requirement, of: permissions, call)
+    }
+
+    /// Reads the caller's permissions, and records their revisions in the call's permit. This comes before the resource
+    /// is read, so that a write is rejected if anything changes from here on.
+    private func withPermit(_ call: Call) throws(APIError) -> (Call, CallerPermissions) {
         let permissions = try authorizer.permissions(of: call)
         var call = call
         call.state.permit = Permit(
-            accountRevisions: [permissions.basis, permissions.sourceAccountBasis].compactMap { $0 })
+            accountRevisions: permissions.sourceAccountBasis.map { [permissions.basis, $0] } ?? [permissions.basis])
+        return (call, permissions)
+    }
+
+    private func require(_ requirement: AccessRequirement, of permissions: CallerPermissions, _ call: Call)
+        throws(APIError) -> Reply<Call>
+    {
         if case .capability(let resource) = call.resource {
             return try resource.authorize(requirement, permissions, call)
         }

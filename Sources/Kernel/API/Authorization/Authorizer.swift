@@ -26,60 +26,51 @@ package struct Authorizer: Sendable {
         cache = CallerPermissionsCache(identityCache)
     }
 
+    /// The ways in which a call can be authorized.
+    private enum Path {
+        /// The operation checks its caller itself. A ``ReadOperation`` does so in the snapshot that it answers from.
+        case byOperation
+        /// A write is authorized by this node's state and proposed at once, and `apply` checks its ``Permit``.
+        case optimistic(isUnrestrictedRoot: Bool)
+        /// The call is authorized after the read barrier. An optimistic write falls back to this path.
+        case afterBarrier
+    }
+
     /// Authorizes and runs a call.
     ///
     /// - Throws: AccessDeniedException, or the operation's own error.
-    func perform(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        guard let claim = call.principal.runnerClaim else { return try authorizeAndRun(task, call) }
+    func run(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+        guard let claim = call.principal.runnerClaim else { return try runOnPath(task, call) }
+        // A function's session is valid only while its runner holds the invocation.
         guard let runnerSessions else { throw .unrecognizedClient }
         return try runnerSessions.requireActiveClaim(claim, call).flatMap { call throws(APIError) in
-            try authorizeAndRun(task, call)
+            try runOnPath(task, call)
         }
     }
 
-    private func authorizeAndRun(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        if call.endpoint.operation.isSelfAuthorizing { return try task.perform(call) }
-        if call.principal.isSignedWithRootKey, call.endpoint.operation.isReadOnly, !call.state.isCurrent,
-            case .capability = task.resource
-        {
-            // The read must wait for the barrier anyway, and only after the barrier is a denying resource policy
-            // certain to be visible.
-            return try call.state.afterReadBarrier().flatMap { state throws(APIError) in
-                var call = call
-                call.state = state
-                return try authorizeAndRun(task, call)
-            }
+    private func runOnPath(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+        switch path(of: call) {
+        case .byOperation: try task.body(call)
+        case .optimistic(let isRoot): try attempt(task, call).runOptimistically(asUnrestrictedRoot: isRoot)
+        case .afterBarrier: try attempt(task, call).run()
         }
-        if isUnrestrictedRoot(call, on: task.resource) { return try performAsRoot(task, call) }
+    }
+
+    private func path(of call: Call) -> Path {
+        let operation = call.endpoint.operation
+        if operation.isSelfAuthorizing { return .byOperation }
+        if operation.isReadOnly { return .afterBarrier }
+        if call.endpoint.service.writeMode == .optimistic, isUnrestrictedRoot(call) {
+            return .optimistic(isUnrestrictedRoot: true)
+        }
+        return operation.isOneProposal ? .optimistic(isUnrestrictedRoot: false) : .afterBarrier
+    }
+
+    private func attempt(_ task: PreparedCall, _ call: Call) -> AuthorizationAttempt<ByteBuffer> {
         let requirement = AccessRequirement(
             action: call.endpoint.policyAction, additionalPermissions: task.additionalPermissions,
             condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
-        let attempt = AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: task.perform)
-        return try call.endpoint.operation.isOneProposal ? attempt.runOptimistically() : attempt.run()
-    }
-
-    /// Runs a root call that no policy restricts. The access key is still checked, since it may have been disabled
-    /// while this node lagged.
-    private func performAsRoot(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        @Sendable func perform(_ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-            _ = try permissions(of: call)
-            return try task.perform(call)
-        }
-        guard !call.endpoint.operation.isReadOnly, call.endpoint.service.writeMode == .optimistic else {
-            return try call.whenCurrent().flatMap(perform)
-        }
-        // The write skips the read barrier: `apply` rejects it if the account has changed since this node's revision.
-        var optimisticCall = call
-        optimisticCall.state.permit = Permit(accountRevisions: [try permissions(of: call).basis])
-        @Sendable func retry(after error: APIError) throws(APIError) -> Reply<ByteBuffer> {
-            guard case .accessChanged = error else { throw error }
-            return try call.retryingOnAccessChange(perform)
-        }
-        do throws(APIError) {
-            return try task.perform(optimisticCall).recover { try retry(after: APIError($0)) }
-        } catch {
-            return try retry(after: error)
-        }
+        return AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: task.body)
     }
 
     /// Authorizes and reads one of several resources that a call touches, such as one secret in a batch.
@@ -91,7 +82,6 @@ package struct Authorizer: Sendable {
         _ action: String, _ call: Call, condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil },
         _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Value>
     ) throws(APIError) -> Reply<Value> {
-        if isUnrestrictedRoot(call, on: call.resource) { return try body(call) }
         let requirement = AccessRequirement(action: Action(action), condition: condition, isReadOnly: true)
         return try AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: body).run()
     }
@@ -110,10 +100,10 @@ package struct Authorizer: Sendable {
         return try check.isAllowed(Action(action))
     }
 
-    /// Whether the caller is its account's root, and no resource policy could deny it anything.
-    package func isUnrestrictedRoot(_ call: Call, on resource: Resource) -> Bool {
+    /// Whether the caller is its account's root, and no policy of the call's resource could deny it anything.
+    func isUnrestrictedRoot(_ call: Call) -> Bool {
         guard call.principal.isSignedWithRootKey else { return false }
-        guard case .capability(let resource) = resource else { return true }
+        guard case .capability(let resource) = call.resource else { return true }
         return !resource.canRestrictRoot(call)
     }
 

@@ -146,12 +146,12 @@ package final class ChangeQueue: Sendable {
 
 extension Services {
     /// Authorizes and runs a call, through the ``ChangeQueue`` if its service serializes writes.
-    func perform(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+    func schedule(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         let endpoint = call.endpoint
         guard !endpoint.operation.isReadOnly, endpoint.service.writeMode == .serialized else {
-            return try authorizer.perform(task, call)
+            return try authorizer.run(task, call)
         }
-        return try changeQueue.inTurn(call) { [authorizer] call throws(APIError) in try authorizer.perform(task, call) }
+        return try changeQueue.inTurn(call) { [authorizer] call throws(APIError) in try authorizer.run(task, call) }
     }
 }
 

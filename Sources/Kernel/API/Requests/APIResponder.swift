@@ -12,8 +12,8 @@ internal import State
 internal import Synchronization
 internal import Telemetry
 
-/// Serves the AWS APIs on top of the HTTP server. Every request takes the same steps: route, authenticate, authorize,
-/// perform, finish.
+/// Serves the AWS APIs on top of the HTTP server. Every request takes the same steps: route, authenticate, parse,
+/// prepare, run (which authorizes), finish.
 ///
 /// The order of checks follows sigv4.md section 4, with its deviation (a). Cheap checks come first: method, content
 /// type, target, and the body's first and last byte. Next the signature is verified over the bytes as received. Only
@@ -197,7 +197,7 @@ package final class APIResponder: Responder {
     /// Authorizes and runs the call, and continues with ``finish(_:_:on:)``.
     private func run(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> PendingResponse {
         do throws(APIError) {
-            switch try services.perform(task, call) {
+            switch try services.schedule(task, call) {
             case .now(let body): return finish(.success(body), exchange, on: call.eventLoop)
             case .later(let future):
                 let eventLoop = future.eventLoop
@@ -261,17 +261,23 @@ package final class APIResponder: Responder {
             error = refusal.type
             // Failed unsigned calls count toward the connection's throttle delay.
             if exchange.caller == .anonymous, response.status < 500 { response.isUnauthenticated = true }
-            if case .refused(let error) = refusal, let cause = error.hiddenCause { logHiddenCause(cause, of: exchange) }
-            if case .refused(let error) = refusal, error.code == .throttling, let caller = exchange.caller,
-                let endpoint = exchange.endpoint
-            {
-                services.admission.throttledCallers.record(
-                    caller, action: endpoint.action, partition: services.scope.partition)
-            }
+            if case .refused(let error) = refusal { report(error, of: exchange) }
         }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
-        recordMetricsAndLog(exchange, status: response.status, error: error)
+        updateMetrics(exchange, status: response.status, error: error)
+        if logger.logLevel <= .debug { logRequest(exchange, status: response.status, error: error) }
         return response
+    }
+
+    // MARK: Metrics and logs
+
+    /// Reports what operators need to know about a refusal: a hidden cause, or a throttled caller.
+    private func report(_ error: APIError, of exchange: Exchange) {
+        if let cause = error.hiddenCause { logHiddenCause(cause, of: exchange) }
+        if error.code == .throttling, let caller = exchange.caller, let endpoint = exchange.endpoint {
+            services.admission.throttledCallers.record(
+                caller, action: endpoint.action, partition: services.scope.partition)
+        }
     }
 
     /// Logs a cause that is withheld from the caller, at most once a second.
@@ -285,14 +291,16 @@ package final class APIResponder: Responder {
         logger.warning("a call was refused; the cause is withheld from the caller", metadata: metadata)
     }
 
-    /// Updates the metrics, and logs the request at debug level. All logged values are server-generated, so callers
-    /// cannot inject text into the log.
-    private func recordMetricsAndLog(_ exchange: Exchange, status: UInt16, error: String?) {
+    private func updateMetrics(_ exchange: Exchange, status: UInt16, error: String?) {
         let elapsed = (NIODeadline.now() - exchange.startedAt).nanoseconds
         let isPoll = exchange.isEmptyPoll || exchange.endpoint?.cost == .watch
         (exchange.endpoint?.counts ?? counters.unknownOperation).record(
             status: status, error: error, nanoseconds: isPoll ? nil : UInt64(elapsed))
-        guard logger.logLevel <= .debug else { return }
+    }
+
+    /// All logged values are server-generated, so callers cannot inject text into the log.
+    private func logRequest(_ exchange: Exchange, status: UInt16, error: String?) {
+        let elapsed = (NIODeadline.now() - exchange.startedAt).nanoseconds
         var metadata: Logger.Metadata = [
             "request.id": "\(exchange.id)", "operation": "\(exchange.endpoint?.operation.name ?? "-")",
             "status": "\(status)",

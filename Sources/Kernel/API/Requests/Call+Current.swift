@@ -24,21 +24,6 @@ extension Call {
         }
     }
 
-    /// Runs `body` after ``afterReadBarrier()``, and retries if one of its writes is rejected because the authorization became
-    /// stale.
-    func retryingOnAccessChange<Output: Sendable>(
-        attemptsLeft: Int = Authorizer.attemptsMax, _ body: @escaping @Sendable (Call) throws(APIError) -> Reply<Output>
-    ) throws(APIError) -> Reply<Output> {
-        try whenCurrent().flatMap { call throws(APIError) in
-            try Reply<Output>.result { () throws(APIError) in try body(call) }.flatMap { result throws(APIError) in
-                if case .failure(.accessChanged) = result, attemptsLeft > 1 {
-                    return try call.retryingOnAccessChange(attemptsLeft: attemptsLeft - 1, body)
-                }
-                return .now(try result.get())
-            }
-        }
-    }
-
     /// Runs an ``AccountView`` operation, and converts its failure to an AWS error.
     package func withAPIErrors<Value>(_ body: () throws(StateFailure) -> Value) throws(APIError) -> Value {
         do { return try body() } catch { throw APIError(error) }

@@ -109,7 +109,7 @@ struct PreparedCall: Sendable {
     /// The permissions required besides the operation's action. See ``Operation/additionalPermissions(_:_:)``.
     let additionalPermissions: [RequiredPermission]
     /// Runs the operation. Receives the call once its ``Call/resource`` is set and its caller is authorized.
-    let perform: @Sendable (Call) throws(APIError) -> Reply<ByteBuffer>
+    let body: @Sendable (Call) throws(APIError) -> Reply<ByteBuffer>
 }
 
 extension Operation {
