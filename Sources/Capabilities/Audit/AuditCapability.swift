@@ -1,12 +1,30 @@
 package import API
 package import ArgumentParser
+internal import AuditRecords
+internal import AuditTrail
+package import CommandLine
+internal import Glibc
+internal import Logging
+internal import Node
 package import Operator
 package import State
 
 /// The audit trail capability: anchoring, forwarding and search, including CloudTrail's API.
-///
-/// The executable starts ``NodeAudit`` before any capability, so that recording begins before anything else happens.
 package struct AuditCapability: Capability, RemovalObserver {
+    package struct Settings: Sendable {
+        /// Nil with `audit: false`.
+        let recording: AuditSettings?
+        /// Also limits the copies of other nodes' trails, which a node keeps even with `audit: false`.
+        let retention: Retention
+        let reserveFreeByteCount: Int
+    }
+
+    package struct EarlyPart: Sendable {
+        let settings: Settings
+        /// The startup records that are still unwritten, because the trail was not known to be on.
+        let startupRecords: [AuditRecord]
+    }
+
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] {
         [
@@ -30,18 +48,60 @@ package struct AuditCapability: Capability, RemovalObserver {
     }
 
     private let node: NodeContext
-    private let handler: AuditHandler
+    let handler: AuditHandler
     /// Nil on a node without a trail.
     private let audit: NodeAudit?
 
-    package init(on node: NodeContext) {
-        self.node = node
-        handler = AuditHandler(on: node)
-        audit = node.trail == nil ? nil : node.dependency(NodeAudit.self)
+    package static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)
+        -> Settings
+    {
+        Settings(
+            recording: try AuditSettings(source), retention: try Retention(source),
+            reserveFreeByteCount: shared.reserveFreeByteCount)
     }
 
-    package func makeComponents() -> [any Component] { [SharedVerification(on: node)] }
-    package func serve(_ services: Services) -> [any LeaderTask] { [] }
+    package static func startEarly(_ settings: Settings, on node: inout StartingNode) throws -> EarlyPart {
+        let trail = try settings.recording.map { try Trail(of: node, $0) }
+        node.member.node.trail = trail
+        node.member.auditQueryHandler = { await TrailRequest.answer($0, from: trail) }
+        guard let trail, trail.recording.isOn else {
+            return EarlyPart(settings: settings, startupRecords: node.startupRecords)
+        }
+        // Write the startup records now, since startup may still fail.
+        for record in node.startupRecords { _ = trail.append(record, on: node.eventLoop) }
+        return EarlyPart(settings: settings, startupRecords: [])
+    }
+
+    package init(on node: NodeContext, early: EarlyPart) async {
+        self.node = node
+        let copier = TrailCopier(
+            clusterMember: node.member, store: node.store, trail: node.trail, in: node.directory,
+            retention: early.settings.retention, reserveByteCount: early.settings.reserveFreeByteCount,
+            logger: node.logger)
+        handler = AuditHandler(copier: copier)
+        if let trail = node.trail, let settings = early.settings.recording {
+            audit = await NodeAudit(
+                trail, settings, startupRecords: early.startupRecords, copier: copier, in: node.directory,
+                logger: node.logger)
+        } else {
+            audit = nil
+            if access(node.directory.auditDirectory, F_OK) == 0 {
+                node.logger.warning(
+                    "this node has kept an audit trail, and now answers calls without a record; remove the setting audit"
+                )
+            }
+        }
+    }
+
+    package func makeComponents() -> [any Component] {
+        [SharedVerification(on: node)] + (audit.map { [$0.recorder] } ?? [])
+    }
+
+    package func serve(_ services: Services) async -> [any LeaderTask] {
+        await audit?.waitForSwitchState()
+        return []
+    }
+
     package func prepareRemoval(of node: UInt64) async throws -> [String] {
         try await handler.copier.copyBeforeRemoval(from: node)
     }

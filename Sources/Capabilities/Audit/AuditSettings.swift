@@ -1,9 +1,9 @@
 internal import AWSClient
-package import AuditTrail
-package import CommandLine
+internal import AuditTrail
+internal import CommandLine
 
 /// The settings of the audit trail; docs/run/audit.md explains them.
-package struct AuditSettings: Sendable {
+struct AuditSettings: Sendable {
     /// Whether the node always records, regardless of the cluster-wide audit switch.
     let isAlwaysOn: Bool
     let failureMode: Trail.FailureMode
@@ -11,7 +11,7 @@ package struct AuditSettings: Sendable {
     var sinks: [any AuditSink] = []
 
     /// - Returns: Nil if the node never keeps a trail, regardless of the cluster-wide audit switch.
-    package init?(_ source: SettingsSource) throws(CommandFailure) {
+    init?(_ source: SettingsSource) throws(CommandFailure) {
         failureMode = try source.read("audit-on-failure", Self.parseFailureMode) ?? .refuse
         retention = try Retention(source)
         let caFile = try source.read("audit-ca-file", SettingParser.outputFile)
@@ -63,7 +63,7 @@ package struct AuditSettings: Sendable {
 extension Retention {
     /// Reads the retention settings. They also apply on a node with `audit: false`, which still keeps copies of other
     /// nodes' trails.
-    package init(_ source: SettingsSource) throws(CommandFailure) {
+    init(_ source: SettingsSource) throws(CommandFailure) {
         self.init()
         if let count = try source.read("audit-keep-days", SettingParser.number(in: 1...36_500)) { days = count }
         if let count = try source.read("audit-keep-bytes", SettingParser.number(in: 1...(1 << 50))) {

@@ -1,14 +1,14 @@
 package import API
 package import ArgumentParser
+package import CommandLine
 internal import Logging
 internal import Node
 package import Operator
 package import State
 internal import Telemetry
 
-/// Saves snapshots to files or S3, manually or on a schedule, tests that they can be restored, and restores them. The
-/// executable prepares the ``BackupSettings``.
-package struct BackupsCapability<Main: Program>: Capability {
+/// Saves snapshots to files or S3, manually or on a schedule, tests that they can be restored, and restores them.
+package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner {
     package static var stateDescription: StateDescription { BackupsState.description }
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
     package static var commands: [any ParsableCommand.Type] { [] }
@@ -28,10 +28,19 @@ package struct BackupsCapability<Main: Program>: Capability {
     private let tasks: [Task<Void, Never>]
     private var handler: BackupHandler { BackupHandler(clusterMember: node.member, snapshots: snapshots) }
 
-    package init(on node: NodeContext) {
+    var snapshotStore: (any SnapshotStore)? { snapshots.settings.store }
+
+    package static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)
+        -> BackupSettings
+    {
+        try BackupSettings(
+            source, dataDirectory: shared.dataDirectory, sealKeyFile: shared.sealKeyFile,
+            reserveFreeByteCount: shared.reserveFreeByteCount)
+    }
+
+    package init(on node: NodeContext, early settings: BackupSettings) {
         self.node = node
-        snapshots = SharedSnapshots(
-            store: node.store, settings: node.dependency(BackupSettings.self), logger: node.logger)
+        snapshots = SharedSnapshots(store: node.store, settings: settings, logger: node.logger)
         storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
     }
@@ -72,4 +81,10 @@ package struct BackupsCapability<Main: Program>: Capability {
     }
 
     package func close() async { for task in tasks { task.cancel() } }
+}
+
+/// The running ``BackupsCapability``, for code that does not know its `Main`.
+protocol SnapshotStoreOwner {
+    /// Nil if this node saves no snapshots.
+    var snapshotStore: (any SnapshotStore)? { get }
 }

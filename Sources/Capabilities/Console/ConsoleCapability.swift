@@ -5,7 +5,7 @@ package import Operator
 package import State
 
 /// Provides the web console's pages and the operations that they call.
-package struct ConsoleCapability: Capability {
+package struct ConsoleCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [.conclaveCluster] }
     package static var commands: [any ParsableCommand.Type] { [] }

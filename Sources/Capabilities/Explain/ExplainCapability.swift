@@ -5,7 +5,7 @@ internal import Processes
 package import State
 
 /// Explains why a call is allowed or refused, and what would change that.
-package struct ExplainCapability: Capability {
+package struct ExplainCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] {
         [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck]

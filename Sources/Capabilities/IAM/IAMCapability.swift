@@ -5,7 +5,7 @@ internal import Processes
 package import State
 
 /// Accounts, their users, roles and policies, and the sessions of STS.
-package struct IAMCapability: Capability {
+package struct IAMCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(salvage: { try $0.salvageIdentities() }) }
     package static var services: [Service] { [.iam, .securityTokens] }
     package static var commands: [any ParsableCommand.Type] { [AccountCommands.self] }

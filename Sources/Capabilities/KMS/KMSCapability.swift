@@ -6,7 +6,7 @@ package import Operator
 package import State
 
 /// Customer-managed keys, served through the AWS KMS API.
-package struct KMSCapability: Capability {
+package struct KMSCapability: SimpleCapability {
     package static var stateDescription: StateDescription { KMSState.description }
     package static var services: [Service] { [.kms] }
     package static var commands: [any ParsableCommand.Type] { [] }

@@ -1,5 +1,7 @@
 package import API
 package import ArgumentParser
+package import CommandLine
+internal import NIOCore
 package import Operator
 package import State
 
@@ -16,9 +18,16 @@ package struct KubernetesCapability: Capability {
     private let podReconciler: Task<Void, Never>?
     private let podFailures: ReconcileFailures
 
-    package init(on node: NodeContext) {
-        // Ignoring the error is safe: `serve` refuses to start with an invalid plan.
-        let plan = try? ChartPlan.fromEnvironment()
+    /// - Returns: Nil on a node that the chart did not start.
+    package static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)
+        -> ChartPlan?
+    {
+        let plan = try ChartPlan.fromEnvironment()
+        if plan != nil { shared.orchestrator = ChartOrchestrator() }
+        return plan
+    }
+
+    package init(on node: NodeContext, early plan: ChartPlan?) {
         let failures = ReconcileFailures(logger: node.logger)
         releaseReconciler = plan.map {
             ReleaseReconciler(
@@ -35,6 +44,15 @@ package struct KubernetesCapability: Capability {
         podFailures.findings + (releaseReconciler?.failures.findings ?? [])
     }
     package func close() async { podReconciler?.cancel() }
+}
+
+private struct ChartOrchestrator: Orchestrator {
+    /// A pod has left its Service by the time that it is told to stop, so its clients reconnect to other pods.
+    var idleConnectionGrace: TimeAmount { .seconds(3) }
+
+    func moveRemovedNodeAside(in directory: DataDirectory) throws -> String {
+        try PodVolume(directory).moveRemovedNodeAside()
+    }
 }
 
 /// Hidden from the help, since only the chart's containers run these commands.

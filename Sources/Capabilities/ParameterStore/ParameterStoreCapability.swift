@@ -7,7 +7,7 @@ package import State
 
 /// AWS Systems Manager's Parameter Store: parameters with their versions, labels and policies, and references to
 /// secrets.
-package struct ParameterStoreCapability: Capability {
+package struct ParameterStoreCapability: SimpleCapability {
     package static var stateDescription: StateDescription { ParameterState.description }
     package static var services: [Service] { [.parameterStore, .parameterSearch] }
     package static var commands: [any ParsableCommand.Type] { [] }

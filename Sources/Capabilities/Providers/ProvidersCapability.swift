@@ -7,7 +7,7 @@ package import State
 internal import Synchronization
 
 /// The identity providers that nodes may call, and the keys that are fetched from them.
-package struct ProvidersCapability: Capability {
+package struct ProvidersCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(commands: [ProviderCommand.self]) }
     package static var services: [Service] { [] }
     package static var commands: [any ParsableCommand.Type] { [ProviderCommands.self] }

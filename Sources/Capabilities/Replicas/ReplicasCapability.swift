@@ -9,8 +9,6 @@ internal import Telemetry
 
 /// Replicates secrets to other regions and other accounts. The API operations are registered in the SecretsManager
 /// module.
-///
-/// The executable creates the ``RegionListener`` before the node starts, because it shares the peer port.
 package struct ReplicasCapability: Capability {
     package static var stateDescription: StateDescription { ReplicasState.description }
     package static var services: [Service] { [.adminQueries(ListRegions.self)] }
@@ -21,12 +19,20 @@ package struct ReplicasCapability: Capability {
     }
 
     private let node: NodeContext
-    private let listener: RegionListener
+    let listener: RegionListener
     private let contactTracker = RegionContactTracker()
 
-    package init(on node: NodeContext) {
+    /// Other regions connect to the peer port, so their protocols must be known before it opens.
+    package static func startEarly(_ settings: Void, on node: inout StartingNode) -> RegionListener {
+        let listener = RegionListener(store: node.store, group: MultiThreadedEventLoopGroup.singleton)
+        node.member.protocols = listener.channelInitializers
+        node.member.crossClusterProtocol = listener.linkProtocol
+        return listener
+    }
+
+    package init(on node: NodeContext, early listener: RegionListener) {
         self.node = node
-        listener = node.dependency(RegionListener.self)
+        self.listener = listener
     }
 
     package func makeComponents() -> [any Component] {

@@ -9,7 +9,7 @@ package import State
 internal import Telemetry
 
 /// Secret rotation, and the functions that perform it, which are managed through the Lambda API.
-package struct RotationCapability: Capability {
+package struct RotationCapability: SimpleCapability {
     package static var stateDescription: StateDescription { RotationState.description }
     package static var services: [Service] { [.lambda, .conclaveRotation] }
     package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }

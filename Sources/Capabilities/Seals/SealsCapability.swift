@@ -1,13 +1,11 @@
 package import API
 package import ArgumentParser
+internal import Keyring
 internal import Node
 package import Operator
 package import State
 
 /// Seals, which unlock a node's root key, and the closing of a cluster.
-///
-/// The executable creates two objects before this capability: ``SealKeyProvider``, which opens the keyring, and
-/// ``NodeCloser``, which must answer peers from their first message on.
 package struct SealsCapability: Capability {
     package static var stateDescription: StateDescription { SealsState.description }
     package static var services: [Service] { [.adminQueries(ListSeals.self)] }
@@ -22,9 +20,18 @@ package struct SealsCapability: Capability {
     private let handler: SealHandler
     private let backgroundTasks: [Task<Void, Never>]
 
-    package init(on node: NodeContext) {
-        let task = SealTask(node, keyProvider: node.dependency(SealKeyProvider.self))
-        let closer = node.dependency(NodeCloser.self)
+    /// Lets peers close this node from their first message on.
+    package static func startEarly(_ settings: Void, on node: inout StartingNode) -> (SealKeyProvider, NodeCloser) {
+        let closer = NodeCloser(
+            closeMarker: CloseMarker(of: node.directory), store: node.store, trail: node.member.node.trail,
+            process: node.processEvents, logger: node.logger)
+        node.member.closeNode = { closer.close($0) }
+        return (SealKeyProvider(keyFile: node.settings.sealKeyFile, clusterID: node.store.keyring.clusterID), closer)
+    }
+
+    package init(on node: NodeContext, early: (SealKeyProvider, NodeCloser)) {
+        let (keyProvider, closer) = early
+        let task = SealTask(node, keyProvider: keyProvider)
         handler = SealHandler(task: task, closer: closer)
         backgroundTasks = [
             Task { await task.run() },

@@ -15,7 +15,7 @@ package protocol SecretObserverProvider: Sendable {
 }
 
 /// Secrets with their versions and values. Their API is in the SecretsManager module.
-package struct SecretsCapability<Main: SecretObserverProvider>: Capability {
+package struct SecretsCapability<Main: SecretObserverProvider>: SimpleCapability {
     package static var stateDescription: StateDescription { SecretsState.description(observers: Main.secretObservers) }
     package static var services: [Service] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }

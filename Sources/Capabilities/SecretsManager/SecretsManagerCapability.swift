@@ -5,7 +5,7 @@ internal import Secrets
 package import State
 
 /// The API of AWS Secrets Manager.
-package struct SecretsManagerCapability: Capability {
+package struct SecretsManagerCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [.secretsManager, .conclaveSearch] }
     package static var commands: [any ParsableCommand.Type] { [] }

@@ -6,7 +6,7 @@ package import State
 internal import Synchronization
 
 /// Lets people sign in with their company's OpenID Connect provider and get a role session.
-package struct SignInCapability: Capability {
+package struct SignInCapability: SimpleCapability {
     package static var stateDescription: StateDescription { SignInState.description }
     package static var services: [Service] {
         [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions]

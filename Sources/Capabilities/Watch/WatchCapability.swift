@@ -7,7 +7,7 @@ package import State
 
 /// Provides the long-poll call that waits for changes. The data that `apply` keeps for it belongs to the capabilities
 /// whose resources change.
-package struct WatchCapability: Capability {
+package struct WatchCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(observers: [LogHistory()]) }
     package static var services: [Service] { [.watch] }
     package static var commands: [any ParsableCommand.Type] { [] }

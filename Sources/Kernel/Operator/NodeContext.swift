@@ -18,15 +18,13 @@ package final class NodeContext: Sendable {
     package let findings: FindingRegistry
     let statusFlags: [StatusFlag]
     let isCompacting = Atomic(false)
-    private let dependencyValues: [any Sendable]
+    private let startedCapabilities = Mutex<[any Capability]>([])
     private let activeServices = Mutex<Services?>(nil)
 
-    /// - Parameter dependencies: The values that the executable created for capabilities before the node started, which
-    ///   ``dependency(_:)`` looks up by type.
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
         statusFlags: [StatusFlag],
-        findings: FindingRegistry, dependencies: [any Sendable], logger: Logger
+        findings: FindingRegistry, logger: Logger
     ) {
         self.member = member
         self.store = store
@@ -35,15 +33,20 @@ package final class NodeContext: Sendable {
         self.counters = counters
         self.statusFlags = statusFlags
         self.findings = findings
-        dependencyValues = dependencies
         self.logger = logger
     }
 
-    /// Returns a value that the executable created for a capability before the node started, such as its settings or
-    /// its listener on the peer port.
-    package func dependency<Value>(_ type: Value.Type) -> Value {
-        for case let value as Value in dependencyValues { return value }
-        preconditionFailure("the executable prepares no \(type)")
+    /// The capabilities that have started, in that order.
+    package var capabilities: [any Capability] { startedCapabilities.withLock { $0 } }
+
+    package func add(_ capability: any Capability) { startedCapabilities.withLock { $0.append(capability) } }
+
+    /// Returns the running capability of a type, for code that has only the node, such as an ``AdminQuery``.
+    ///
+    /// - Throws: ``CommandFailure`` if the capability has not started yet.
+    package func capability<Kind>(_ kind: Kind.Type) throws -> Kind {
+        for case let capability as Kind in capabilities { return capability }
+        throw CommandFailure.notServingYet
     }
 
     /// Marks the node as serving clients.

@@ -8,6 +8,7 @@ package import State
 /// a store, is generic over this protocol.
 package protocol Program: Sendable {
     static var capabilities: [any Capability.Type] { get }
+    static var unsealer: any Unsealer.Type { get }
     static var statusFlags: [StatusFlag] { get }
 }
 

@@ -1,3 +1,5 @@
+internal import AWSClient
+internal import ArgumentParser
 internal import Audit
 internal import Backups
 internal import Console
@@ -20,6 +22,8 @@ extension Conclave: Program, SecretObserverProvider {
     /// All capabilities of the program. A node starts them in this order and closes them in reverse order.
     static var capabilities: [any Capability.Type] {
         [
+            // First, so that the others find its trail when they start, and until they have closed.
+            AuditCapability.self,
             ProvidersCapability.self,
             IAMCapability.self,
             KMSCapability.self,
@@ -30,7 +34,6 @@ extension Conclave: Program, SecretObserverProvider {
             SecretsManagerCapability.self,
             ParameterStoreCapability.self,
             WatchCapability.self,
-            AuditCapability.self,
             BackupsCapability<Conclave>.self,
             SignInCapability.self,
             ExplainCapability.self,
@@ -39,6 +42,15 @@ extension Conclave: Program, SecretObserverProvider {
         ]
     }
 
+    static var unsealer: any Unsealer.Type { SealedNode.self }
     static var statusFlags: [StatusFlag] { [RotationCapability.pauseFlag] }
     static var secretObservers: [any SecretObserver] { [RotationSecretObserver(), ReplicasSecretObserver()] }
+}
+
+/// The flags of the capabilities' settings. ArgumentParser finds flags only in properties, so they cannot come from
+/// ``Conclave/capabilities``.
+struct CapabilityFlags: ParsableArguments {
+    @OptionGroup var backups: BackupFlags
+    @OptionGroup var audit: AuditFlags
+    @OptionGroup(title: S3Options.title) var s3: S3Options
 }

@@ -5,7 +5,6 @@ internal import Encodings
 internal import Files
 internal import Glibc
 internal import Keyring
-internal import Kubernetes
 internal import Logging
 internal import NIOCore
 internal import NIOPosix
@@ -83,7 +82,7 @@ struct NodeJoin {
     ///
     /// - Returns: False if the node was asked to stop.
     private func waitForCAFile() async throws -> Bool {
-        guard try ChartPlan.fromEnvironment() != nil, let file = settings.joinCAFile else { return true }
+        guard settings.shared.orchestrator != nil, let file = settings.joinCAFile else { return true }
         while access(file, F_OK) != 0 {
             logger.notice("the cluster's CA is not mounted yet; waiting", metadata: ["file": "\(file)"])
             guard try await sleepBeforeRetry() else { return false }

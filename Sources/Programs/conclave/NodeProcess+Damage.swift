@@ -10,7 +10,6 @@ internal import NIOPosix
 internal import Node
 internal import Operator
 internal import Processes
-internal import Seals
 internal import State
 internal import Telemetry
 internal import Threads
@@ -27,12 +26,12 @@ extension NodeProcess {
     /// - Parameter records: Receives the audit record of each repair.
     /// - Returns: Nil if the node is asked to stop before its state is intact.
     func openVerifiedStore(
-        _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ processEvents: ProcessEvents,
+        _ keyring: Keyring, _ region: String, _ identity: NodeIdentity,
         records: inout [AuditRecord]
     ) async throws -> StateStore? {
         while true {
             if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil {
-                guard let record = try await repair(damageRecord, keyring, region, identity, processEvents) else {
+                guard let record = try await repair(damageRecord, keyring, region, identity) else {
                     return nil
                 }
                 records.append(record)
@@ -50,29 +49,23 @@ extension NodeProcess {
     }
 
     private func repair(
-        _ damageRecord: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity,
-        _ processEvents: ProcessEvents
+        _ damageRecord: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity
     ) async throws -> AuditRecord? {
         var configuration = memberConfiguration(
             try directory.nodeSettings(keyring: keyring, node: identity.node), identity)
-        configuration.closeNode = { [directory] closeNumber in
-            guard (try? CloseMarker(of: directory).markClosed(closeNumber)) != nil else { return false }
+        configuration.closeNode = { [directory, processEvents] closeNumber in
+            guard (try? Conclave.unsealer.markClosed(closeNumber, in: directory)) != nil else { return false }
             processEvents.stop(.closed)
             return true
         }
         let repair = try NodeRepair(damageRecord, in: directory, configuration, findings: findings, logger: logger)
-        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton)
-        { line, _ in
+        return try await servingOperators(repair.responder) { line, _ in
             await repair.answer(line)
+        } during: {
+            try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
+                try await repair.run(keyring: keyring, region: region, processEvents)
+            }
         }
-        let ops = try await startOpsServer(repair.responder, FileDescriptorBudget(settings, logger: .quiet))
-        let record = try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {
-            try await repair.run(keyring: keyring, region: region, processEvents)
-        }
-        unlink(directory.opsAddressFile)
-        await ops?.shutdown(grace: .seconds(1))
-        await admin.close()
-        return record
     }
 
     /// Called when the node starts serving. Enables a restart after a crash, unless the node has crashed before: the
@@ -97,7 +90,7 @@ extension NodeProcess {
 
     /// Records the damage and restarts a running node. Skips the graceful shutdown, since anything that waits on the
     /// damaged state would hang.
-    func restart(after damage: StateDamage, source: NodeID?, _ processEvents: ProcessEvents) {
+    func restart(after damage: StateDamage, source: NodeID?) {
         do { try recordDamage(damage, source: source) } catch {
             logger.error(
                 "the damage cannot be recorded; the next start verifies the state again",

@@ -90,6 +90,16 @@ struct SettingsTests {
         #expect(try settings(file: file).tlsNames == ["a.example", "10.0.0.1", "b.example"])
     }
 
+    @Test("every setting of the kernel and of the capabilities is a flag of the same name")
+    func flagNames() throws {
+        #expect(
+            Set(["data-dir", "tls-names", "snapshot-url", "audit-ca-file", "s3-kms-key-id"]).isSubset(
+                of: ServeSettings.names))
+        let flags = try ServeFlags.parse(ServeSettings.names.flatMap { ["--\($0)", "value of \($0)"] })
+        #expect(
+            flags.settingValues == Dictionary(uniqueKeysWithValues: ServeSettings.names.map { ($0, "value of \($0)") }))
+    }
+
     @Test("join addresses are a list")
     func members() throws {
         #expect(try settings(["join": "a:1, [::1]:2"]).joinAddresses.map(\.description) == ["a:1", "[::1]:2"])

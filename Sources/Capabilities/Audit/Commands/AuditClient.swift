@@ -41,7 +41,8 @@ package struct AuditClient: ClusterTrails {
     /// - Parameter isLaterPage: True for a page after the first, which reuses a recent list of copies instead of
     ///   querying all nodes again.
     init(inProcess node: NodeContext, isLaterPage: Bool) async throws {
-        let overview = try await AuditHandler(on: node).overview(copyListMaxAge: isLaterPage ? .seconds(30) : .zero)
+        let overview = try await node.capability(AuditCapability.self).handler.overview(
+            copyListMaxAge: isLaterPage ? .seconds(30) : .zero)
         self.init(.inProcess(node), overview, try TrailSetting(on: node))
     }
 
@@ -99,7 +100,8 @@ package struct AuditClient: ClusterTrails {
 
     private static func fetchJSON(_ request: AuditRequest, _ transport: Transport) async throws -> Data {
         switch transport {
-        case .inProcess(let node): try await AuditHandler(on: node).answer(request).body.withUnsafeBytes { Data($0) }
+        case .inProcess(let node):
+            try await node.capability(AuditCapability.self).handler.answer(request).body.withUnsafeBytes { Data($0) }
         case .socket(let node):
             try await runBlocking {
                 var json = Data()

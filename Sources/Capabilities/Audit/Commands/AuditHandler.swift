@@ -17,9 +17,6 @@ struct AuditHandler: ClusterTrails {
     private var clusterMember: ClusterMember { copier.clusterMember }
     private var store: StateStore { copier.store }
 
-    init(copier: TrailCopier) { self.copier = copier }
-    init(on node: NodeContext) { copier = node.dependency(TrailCopier.self) }
-
     func chainKeys() throws -> [UInt64] { try copier.trailKeys() }
 
     func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage {

@@ -1,25 +1,25 @@
-package import API
-package import AuditRecords
-package import AuditTrail
+internal import API
+internal import AuditRecords
+internal import AuditTrail
 internal import CommandLine
 internal import Crypto
-package import Keyring
-package import Logging
+internal import Keyring
+internal import Logging
 internal import NIOCore
 internal import NIOPosix
 internal import Node
-package import Operator
+internal import Operator
 internal import Processes
-package import Raft
-package import State
+internal import Raft
+internal import State
 internal import Synchronization
 internal import Telemetry
 
 /// Runs a node's background audit jobs. Each has its own task, because each may wait a long time for the disk, the
 /// cluster or a sink.
-package final class NodeAudit: Sendable {
+final class NodeAudit: Sendable {
     private let trail: Trail
-    package let recorder: CallRecorder
+    let recorder: CallRecorder
     let switchMonitor: AuditSwitchMonitor
     let forwarders: [Forwarder]
 
@@ -34,7 +34,7 @@ package final class NodeAudit: Sendable {
     private let anchorWakeups = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     /// - Parameter startupRecords: The audit records of how the node's keys were opened at startup.
-    package init(
+    init(
         _ trail: Trail, _ settings: AuditSettings, startupRecords: [AuditRecord], copier: TrailCopier,
         in directory: DataDirectory, logger: Logger
     ) async {
@@ -68,7 +68,7 @@ package final class NodeAudit: Sendable {
 
     /// Waits up to two seconds to learn whether the trail is on. Call this before the node serves. If no majority
     /// confirms in that time that the trail is off, the node records its calls until one does.
-    package func waitForSwitchState() async {
+    func waitForSwitchState() async {
         await switchMonitor.poll { trail.recording.isOn || !trail.recording.isRecordingCalls }
     }
 
@@ -225,15 +225,11 @@ package final class NodeAudit: Sendable {
 }
 
 extension Trail {
-    package convenience init(
-        of node: NodeID, in directory: DataDirectory, _ settings: AuditSettings, store: StateStore, keyring: Keyring,
-        logger: Logger
-    ) throws {
-        let key = keyring.trailKey(of: node)
-        let anchoredCount = try store.auditAnchor(of: node).head.count
+    convenience init(of node: StartingNode, _ settings: AuditSettings) throws {
         try self.init(
-            path: directory.auditDirectory, key: key, anchoredCount: anchoredCount, failureMode: settings.failureMode,
-            recording: try RecordingState(of: node, settings, store: store), logger: logger,
+            path: node.directory.auditDirectory, key: node.store.keyring.trailKey(of: node.id),
+            anchoredCount: try node.store.auditAnchor(of: node.id).head.count, failureMode: settings.failureMode,
+            recording: try RecordingState(of: node.id, settings, store: node.store), logger: node.logger,
             clock: { WallClock.now.millisecondsSince1970 })
     }
 }

@@ -35,7 +35,9 @@ struct ListSnapshots: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireClusterAccess(
             "Snapshots hold all accounts, so only callers of the cluster's account list them.")
-        guard let store = node.dependency(BackupSettings.self).store else { return Answer(directory: nil) }
+        guard let store = try node.capability((any SnapshotStoreOwner).self).snapshotStore else {
+            return Answer(directory: nil)
+        }
         let remainingSnapshots = try await Self.allSnapshots(in: store, of: node.store.keyring.clusterID).filter {
             entry in
             nextToken.map { entry.sortKey < $0 } ?? true

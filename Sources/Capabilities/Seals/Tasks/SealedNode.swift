@@ -13,7 +13,7 @@ internal import Telemetry
 
 /// A node that is waiting for its keys. It serves the admin socket and health checks. To clients and other nodes it is
 /// down, because its TLS key is sealed too.
-package final class SealedNode: Sendable {
+package final class SealedNode: Unsealer {
     private static let backoffMax = Swift.Duration.seconds(10)
     private static let auditRecordCountMax = 1_000
 
@@ -34,22 +34,24 @@ package final class SealedNode: Sendable {
     private let shareTransportKey = SealKey.random()
     private let state: Mutex<State>
 
-    package init(
-        _ sealedKeyring: SealedKeyring, keyProvider: SealKeyProvider, closeMarker: CloseMarker,
-        findings: FindingRegistry, logger: Logger
-    ) {
-        self.sealedKeyring = sealedKeyring
-        self.keyProvider = keyProvider
-        self.closeMarker = closeMarker
+    package init(in directory: DataDirectory, sealKeyFile: String, findings: FindingRegistry, logger: Logger) throws {
+        sealedKeyring = try SealedKeyring(path: directory.keyringFile)
+        keyProvider = SealKeyProvider(keyFile: sealKeyFile, clusterID: sealedKeyring.clusterID)
+        closeMarker = CloseMarker(of: directory)
         self.findings = findings
         self.logger = logger
         state = Mutex(
             State(isClosed: closeMarker.state.isClosed, shareCollector: ShareCollector(for: sealedKeyring.labels)))
     }
 
-    /// Waits until a seal or an operator opens the node.
-    ///
-    /// - Returns: The keyring and the buffered audit records, or nil if the process is told to stop first.
+    package static func markClosed(_ closeNumber: UInt64, in directory: DataDirectory) throws {
+        try CloseMarker(of: directory).markClosed(closeNumber)
+    }
+
+    package func openWithoutWaiting() async throws -> Keyring? {
+        closeMarker.state.isClosed ? nil : try await keyProvider.openWithFileSeals(sealedKeyring)
+    }
+
     package func waitUntilOpened(_ process: ProcessEvents) async throws -> (keyring: Keyring, records: [AuditRecord])? {
         let unsealTask = Task { await retryUnseal() }
         defer { unsealTask.cancel() }

@@ -8,7 +8,7 @@ internal import Synchronization
 internal import Threads
 
 /// Creates the audit records of API calls. Thread-safe.
-package final class CallRecorder: Sendable {
+package final class CallRecorder: Component {
     private struct UnauthenticatedRequests {
         static let addressesMax = 16
 
@@ -33,6 +33,8 @@ package final class CallRecorder: Sendable {
         self.clusterTrails = clusterTrails
         refusalQuota = Mutex(RefusalAuditQuota(of: retention))
     }
+
+    package func everySecond() {}
 
     /// The number of calls since process start that exceeded their ``RefusalAuditQuota``, and were counted instead of
     /// recorded.

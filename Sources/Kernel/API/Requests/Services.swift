@@ -31,7 +31,7 @@ package final class Services: Sendable {
     package init(
         state: ReplicatedState, offering offeredServices: [Service], requestsPerSecondMax: Int = 0,
         watchersMax: Int = 20_000,
-        allowsShortSchedules: Bool = false, recorder: CallRecorder? = nil, clock: @escaping @Sendable () -> Timestamp
+        allowsShortSchedules: Bool = false, clock: @escaping @Sendable () -> Timestamp
     ) {
         for refusal in state.store.schema.refusals {
             precondition(refusal is any APIRefusal.Type, "\(refusal) must conform to APIRefusal")
@@ -43,7 +43,7 @@ package final class Services: Sendable {
         }
         self.state = state
         self.offeredServices = offeredServices
-        self.recorder = recorder
+        recorder = state.components(of: CallRecorder.self).first
         self.allowsShortSchedules = allowsShortSchedules
         self.clock = clock
         stateHandle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)

@@ -1,4 +1,3 @@
-internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 
@@ -79,95 +78,13 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "How long requests in flight may take after SIGTERM. (default: 30)")
     var shutdownGraceSeconds: String?
 
-    @Option(
-        help:
-            "Directory that all nodes share, for the snapshots of 'conclave operator snapshot schedule'. (default: none)"
-    )
-    var snapshotDirectory: String?
-
-    @Option(help: "s3://BUCKET/PREFIX for those snapshots, in place of a directory. (default: none)")
-    var snapshotUrl: String?
-
-    @Option(
-        help: "Whether this node records calls, whatever 'conclave audit on' or 'off' said. (default: as the cluster)")
-    var audit: String?
-
-    @Option(
-        help: "While the audit trail cannot be written: refuse calls, or continue and count them. (default: refuse)")
-    var auditOnFailure: String?
-
-    @Option(help: "Days after which files of the audit trail are deleted. (default: 400)")
-    var auditKeepDays: String?
-
-    @Option(help: "Size limit of the audit trail, in bytes. The oldest files are deleted first. (default: 1073741824)")
-    var auditKeepBytes: String?
-
-    @Option(
-        help:
-            "The same for this node's copies of the other nodes' trails, together. (default: audit-keep-bytes for each of them)"
-    )
-    var auditCopyKeepBytes: String?
-
-    @Option(help: "Address and port of a syslog server that gets the audit trail over TLS. (default: none)")
-    var auditSyslog: String?
-
-    @Option(help: "https URL to which the audit trail is posted. (default: none)")
-    var auditSink: String?
-
-    @Option(help: "File with the Authorization header for that URL, like 'Bearer TOKEN'.")
-    var auditSinkAuthorizationFile: String?
-
-    @Option(help: "PEM file with the authorities of syslog server and sink. (default: the system's)")
-    var auditCaFile: String?
-
-    @Option(help: "PEM file with the client certificate that syslog server and sink are shown. (default: none)")
-    var auditCertificateFile: String?
-
-    @Option(help: "PEM file with the key of that certificate.")
-    var auditKeyFile: String?
-
-    @Option(help: "s3://BUCKET/PREFIX where the audit trail is archived. (default: none)")
-    var auditArchiveUrl: String?
-
-    @OptionGroup(title: S3Options.title) var s3: S3Options
-
-    /// Every setting, in the order in which `conclave check` shows them.
-    static var settings: [(name: String, flag: KeyPath<ServeFlags, String?>)] {
-        [
-            ("data-dir", \.dataDir), ("listen", \.listen), ("peer-listen", \.peerListen),
-            ("peer-advertise", \.peerAdvertise),
-            ("api-advertise", \.apiAdvertise), ("ops-listen", \.opsListen), ("join", \.join),
-            ("join-token-file", \.joinTokenFile),
-            ("join-identity-file", \.joinIdentityFile), ("join-authority-file", \.joinAuthorityFile),
-            ("tls-names", \.tlsNameList),
-            ("seal-key-file", \.sealKeyFile), ("tls-certificate-file", \.tlsCertificateFile),
-            ("tls-key-file", \.tlsKeyFile),
-            ("event-loops", \.eventLoops), ("connections-max", \.connectionsMax),
-            ("requests-per-second-max", \.requestsPerSecondMax),
-            ("log-level", \.logLevel), ("reserve-free-bytes", \.reserveFreeBytes),
-            ("shutdown-grace-seconds", \.shutdownGraceSeconds),
-            ("snapshot-directory", \.snapshotDirectory), ("short-schedules", \.shortSchedules),
-            ("watchers-max", \.watchersMax), ("audit", \.audit),
-            ("audit-on-failure", \.auditOnFailure), ("audit-keep-days", \.auditKeepDays),
-            ("audit-keep-bytes", \.auditKeepBytes),
-            ("audit-copy-keep-bytes", \.auditCopyKeepBytes),
-            ("audit-syslog", \.auditSyslog), ("audit-sink", \.auditSink),
-            ("audit-sink-authorization-file", \.auditSinkAuthorizationFile),
-            ("audit-ca-file", \.auditCaFile), ("audit-certificate-file", \.auditCertificateFile),
-            ("audit-key-file", \.auditKeyFile),
-            ("audit-archive-url", \.auditArchiveUrl), ("snapshot-url", \.snapshotUrl),
-        ] + S3Options.settings.map { ($0.name, (\ServeFlags.s3).appending(path: $0.flag)) }
-    }
-
-    private var tlsNameList: String? { tlsNames.isEmpty ? nil : tlsNames.joined(separator: ",") }
+    @OptionGroup var capabilities: CapabilityFlags
 
     /// Combines flags, environment variables and the configuration file, in that order of precedence.
     func source() throws(CommandFailure) -> SettingsSource {
-        var flags: [String: String] = [:]
-        for (name, flag) in Self.settings { flags[name] = self[keyPath: flag] }
         let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "config"))
         return SettingsSource(
-            flags: flags, environmentValue: EnvironmentVariables.text,
+            flags: settingValues, environmentValue: EnvironmentVariables.text,
             file: try file.map { path throws(CommandFailure) in
                 try SettingsFile(path: path, names: ServeSettings.names, listNames: ServeSettings.listSettings)
             }

@@ -1,6 +1,3 @@
-internal import Audit
-internal import AuditTrail
-internal import Backups
 internal import CommandLine
 internal import Encodings
 internal import Glibc
@@ -29,9 +26,6 @@ struct ServeSettings: Sendable {
     var apiAdvertise: NodeAddress?
     /// `ops-listen`: address and port for health and metrics, without TLS or authentication. Default: none.
     var opsAddress: (host: String, port: Int)?
-    /// `snapshot-directory`, or `snapshot-url` with `s3-...`: the destination of scheduled snapshots. Default: none, so
-    /// this node saves no snapshots.
-    let backups: BackupSettings
     /// `join`: comma-separated peer addresses of the cluster to join. After joining, they are used only to find peers
     /// that have moved.
     var joinAddresses: [NodeAddress] = []
@@ -67,13 +61,13 @@ struct ServeSettings: Sendable {
     var reserveFreeByteCount = NodeData.reserveFreeByteCountDefault
     /// `shutdown-grace-seconds`: how long requests in flight may take after SIGTERM, 0 to 3,600. Default 30.
     var shutdownGraceSeconds = 30
-    /// `audit` and `audit-...`. Nil with `audit: false`. Default: the node follows the cluster-wide audit setting.
-    var audit: AuditSettings?
-    /// `audit-keep-...` and `audit-copy-keep-bytes`: how long and how much of the audit trail, and of the copies of
-    /// other nodes' trails, this node keeps.
-    var auditRetention = Retention()
+    /// The capabilities, each with its own settings.
+    let capabilities: [ConfiguredCapability]
+    /// The settings that the kernel and the capabilities both use.
+    let shared: SharedSettings
 
-    static let names = ServeFlags.settings.map(\.name)
+    /// Every setting, in the order in which `conclave check` shows them.
+    static let names = ServeFlags.settingNames.filter { $0 != "config" }
     /// Settings that take several values: comma-separated, or as a list in the YAML file.
     static let listSettings = ["join", "tls-names"]
 
@@ -138,10 +132,12 @@ struct ServeSettings: Sendable {
             shutdownGraceSeconds = number
         }
         if let level = try source.read("log-level", SettingParser.logLevel) { logLevel = level }
-        audit = try AuditSettings(source)
-        auditRetention = try Retention(source)
-        backups = try BackupSettings(
-            source, dataDirectory: dataDirectory, sealKeyFile: sealKeyFile, reserveFreeByteCount: reserveFreeByteCount)
+        var shared = SharedSettings(
+            dataDirectory: dataDirectory, sealKeyFile: sealKeyFile, reserveFreeByteCount: reserveFreeByteCount)
+        capabilities = try Conclave.capabilities.map { capability throws(CommandFailure) in
+            try ConfiguredCapability(capability, from: source, &shared)
+        }
+        self.shared = shared
     }
 
     /// Returns the API address to advertise, given the port that the API actually listens on.

@@ -41,20 +41,8 @@ package struct S3Options: ParsableArguments {
 
     package init() {}
 
-    package static var settings: [(name: String, flag: KeyPath<S3Options, String?>)] {
-        [
-            ("s3-endpoint-url", \.s3EndpointUrl), ("s3-region", \.s3Region), ("s3-ca-file", \.s3CaFile),
-            ("s3-credentials-file", \.s3CredentialsFile), ("s3-role-arn", \.s3RoleArn),
-            ("s3-web-identity-token-file", \.s3WebIdentityTokenFile), ("s3-sts-endpoint-url", \.s3StsEndpointUrl),
-            ("s3-addressing-style", \.s3AddressingStyle), ("s3-server-side-encryption", \.s3ServerSideEncryption),
-            ("s3-kms-key-id", \.s3KmsKeyId),
-        ]
-    }
-
     /// Builds the settings from these flags, falling back to environment variables.
     package func makeSettings() throws(CommandFailure) -> S3Settings {
-        var flags: [String: String] = [:]
-        for (name, flag) in Self.settings { flags[name] = self[keyPath: flag] }
-        return try S3Settings(SettingsSource(flags: flags, environmentValue: EnvironmentVariables.text))
+        try S3Settings(SettingsSource(flags: settingValues, environmentValue: EnvironmentVariables.text))
     }
 }

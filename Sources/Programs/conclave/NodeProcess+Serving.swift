@@ -1,0 +1,169 @@
+internal import API
+internal import Access
+internal import ClusterIdentity
+internal import CommandLine
+internal import Glibc
+internal import HTTPServer
+internal import Logging
+internal import NIOCore
+internal import NIOPosix
+internal import Node
+internal import Operator
+internal import Processes
+internal import State
+internal import TLS
+
+/// Serves operators and clients on a node that has started.
+extension NodeProcess {
+    /// Returns once the node is asked to stop, and its listeners are closed.
+    func serve(_ node: NodeContext, _ identity: NodeIdentity, _ taskCounter: EventLoopTaskCounter) async throws {
+        let capabilities = node.capabilities
+        let handler = AdminHandler(node, capabilities: capabilities)
+        let admin = try await AdminServer.start(
+            at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.answerWhileDiskHangs
+        ) {
+            await handler.answer($0, on: $1)
+        }
+        let findingMonitor = FindingMonitor(node, capabilities: capabilities, certificate: certificate)
+        let budget = FileDescriptorBudget(settings, logger: logger)
+        let pages = OpsPages(
+            node: node, capabilities: capabilities, certificate: certificate, api: apiListener, work: taskCounter)
+        let opsServer = try await startOpsServer(
+            OpsResponder(health: { pages.health }, metrics: { pages.metrics }), budget)
+        if let clusterRecord = try await waitForClusterRecord(node.store, with: identity) {
+            let services = makeServices(node, budget)
+            var leaderTasks: [any LeaderTask] = []
+            for capability in capabilities { leaderTasks += await capability.serve(services) }
+            leaderTasks += [
+                Migrator(logger: logger), Rekeyer(node.member, logger: logger), CARotator(node.member, logger: logger),
+            ]
+            let housekeeping = Housekeeping { services.everySecond() }
+            await node.member.node.lead(with: leaderTasks)
+            node.startServing(services)
+            findingMonitor.triggerRound()
+            try await serveClients(node, services, clusterRecord, budget)
+            await node.member.node.lead(with: [])
+            housekeeping.close()
+        } else {
+            logStopReason()
+        }
+        unlink(directory.opsAddressFile)
+        await opsServer?.shutdown(grace: .seconds(1))
+        await admin.close()
+        await findingMonitor.close()
+    }
+
+    /// Returns the cluster record from which the API certificate is issued. A node that has just joined first waits
+    /// until it has applied its own admission, since earlier entries may name a CA that has been dropped.
+    ///
+    /// - Returns: Nil if the node is asked to stop first, which always happens to a removed node.
+    private func waitForClusterRecord(_ store: StateStore, with identity: NodeIdentity)
+        async throws -> ClusterRecord?
+    {
+        var hasLogged = false
+        while !processEvents.isStopping {
+            let ownRecord = try store.node(identity.node)
+            if ownRecord?.state == .active, let record = try store.clusterRecord() { return record }
+            if !hasLogged {
+                logger.notice(
+                    ownRecord == nil
+                        ? "catching up with the cluster before clients are served"
+                        : "this node is being removed; it serves no clients, and votes until the removal is complete")
+            }
+            hasLogged = true
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        return nil
+    }
+
+    /// Creates the node's single ``Services``, whose caches are shared by API calls, admin requests and leader tasks.
+    private func makeServices(_ node: NodeContext, _ budget: FileDescriptorBudget) -> Services {
+        let log = node.member.node
+        let clock = node.member.node.clock
+        let components = node.capabilities.flatMap { $0.makeComponents() } + [AdminQueryContext(on: node)]
+        let services = Services(
+            state: ReplicatedState(
+                store: node.store, log: log, applier: log.applier, components: components, logger: logger),
+            offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax,
+            watchersMax: budget.watchersMax, allowsShortSchedules: settings.allowsShortSchedules, clock: { clock.now })
+        precondition(node.trail == nil || services.recorder != nil, "a node with an audit trail must record its calls")
+        return services
+    }
+
+    private func serveClients(
+        _ node: NodeContext, _ services: Services, _ clusterRecord: ClusterRecord, _ budget: FileDescriptorBudget
+    ) async throws {
+        let apiCertificate = try await APICertificate(
+            for: node, clusterRecord, settings: settings, served: certificate)
+        let server = try await Self.startListener("listen", settings.host, settings.port) {
+            try await HTTPServer.start(
+                serverConfiguration(budget), tls: apiCertificate.tls,
+                responder: makeResponder(services, node.counters, node.store.scope.region), logger: logger)
+        }
+        clientTrust.setListener(
+            ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) {
+                try apiCertificate.reissue(under: $0)
+            })
+        apiListener.isListening = true
+        enableRestartAfterCrash()
+        if !processEvents.isStopping { try announceAPIAddress(server, node.member) }
+        await apiCertificate.renew(until: processEvents)
+        await stopServing(server, node.member)
+    }
+
+    private func stopServing(_ server: HTTPServer, _ member: ClusterMember) async {
+        apiListener.isListening = false
+        logStopReason()
+        unlink(directory.apiAddressFile)
+        let isClosing = processEvents.stopCause == .closed
+        if !isClosing { await member.resignLeadership() }
+        // Shutdown closes idle connections, which can race with a client's request.
+        if processEvents.stopCause == .signal, let orchestrator = settings.shared.orchestrator {
+            await server.retireConnections(idleGrace: orchestrator.idleConnectionGrace)
+        }
+        await server.shutdown(grace: isClosing ? .zero : .seconds(Int64(settings.shutdownGraceSeconds)))
+    }
+
+    /// Logs why the node stops. Call it after the last log line about serving clients, or a removed node would appear
+    /// to keep running.
+    private func logStopReason() {
+        if case .node(let reason) = processEvents.stopCause {
+            return logger.notice("the node stops", metadata: ["reason": "\(reason)"])
+        }
+        if processEvents.stopCause == .closed { return logger.warning("an operator closes the cluster") }
+        logger.notice("stopping: another node takes the lead if this one has it; requests that have begun are finished")
+    }
+
+    private func makeResponder(_ services: Services, _ counters: RequestCounters, _ region: String) -> SiteResponder {
+        let keys = AccessKeyCache(services, logger: logger)
+        let hosts: @Sendable () -> [String] = { [certificate] in certificate.hosts }
+        let api = APIResponder(services: services, counters: counters, knownHosts: hosts, logger: logger) { service in
+            RequestVerifier(region: region, service: service, acceptsPresigned: true) {
+                keys.find($0, sessionToken: $1)
+            }
+        }
+        return SiteResponder(fallback: api, services, knownHosts: hosts)
+    }
+
+    private func serverConfiguration(_ budget: FileDescriptorBudget) -> HTTPServer.Configuration {
+        var configuration = HTTPServer.Configuration()
+        configuration.host = settings.host
+        configuration.port = settings.port
+        configuration.eventLoopCount = settings.eventLoopCount
+        configuration.connectionsMax = budget.clientConnectionsMax
+        configuration.longPollConnections = budget.dedicatedWatcherCount
+        return configuration
+    }
+
+    private func announceAPIAddress(_ server: HTTPServer, _ member: ClusterMember) throws {
+        guard let port = server.address.port else {
+            throw CommandFailure(description: "'\(settings.host)' is not an Internet address")
+        }
+        let text = SocketAddress.text(settings.host, port)
+        logger.notice(
+            "serving the Secrets Manager API",
+            metadata: ["address": "\(text)", "event_loops": "\(settings.eventLoopCount)"])
+        if let address = settings.apiAddress(port: port) { member.announce(apiAddress: address) }
+        try TextFile.write(text + "\n", to: directory.apiAddressFile)
+    }
+}
