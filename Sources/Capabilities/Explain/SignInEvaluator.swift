@@ -30,10 +30,7 @@ struct SignInEvaluator {
         var answer = AccessAnswer(
             decision: .implicitDeny, principal: query.principal, action: "SignIn", resource: trustCheck.role.arn,
             reason: "", notes: [note])
-        let grantAdvice =
-            "Admit them, with a key of account \(trustCheck.role.account): conclave sign-in grant --role \(trustCheck.role.name.asShellWord) "
-            + (person.groups.isEmpty
-                ? person.email.map { "--email \($0.asShellWord)" } ?? "--group GROUP" : "--group GROUP")
+        let grantAdvice = Self.grantAdvice(for: person, trustCheck.role)
         guard trustCheck.isAllowedByToken else {
             return answer.refused("The provider's token lists other roles.", "List this role at the provider.")
         }
@@ -42,11 +39,7 @@ struct SignInEvaluator {
                 "No Allow in \(Self.policyLabel) requires conclave:SignIn, so nobody can sign in to the role.",
                 grantAdvice)
         }
-        var contextOverrides: [ConditionKey: ContextValue] = [:]
-        for (key, texts) in query.context {
-            contextOverrides[ConditionKey(key.contains(":") ? key : "\(issuer):\(key)")] =
-                texts.count == 1 ? .text(texts[0]) : .texts(texts)
-        }
+        let contextOverrides = contextOverrides(issuer: issuer)
         let conditionValue = { (key: ConditionKey) in contextOverrides[key] ?? trustCheck.value(key) }
         let explanation = CallerPolicies.none.explain(
             trustCheck.request, resourcePolicy: trustPolicy, context: conditionValue)
@@ -66,20 +59,46 @@ struct SignInEvaluator {
             return answer
         }
         answer.reason = "No statement of \(Self.policyLabel) admits them."
+        answer.changes += Self.explainUnmatchedGrants(answer.statements, trustCheck, issuer: issuer, conditionValue)
+        answer.changes.append(grantAdvice)
+        return answer
+    }
+
+    /// The query's context values. A key without a prefix names a claim of the issuer.
+    private func contextOverrides(issuer: String) -> [ConditionKey: ContextValue] {
+        var overrides: [ConditionKey: ContextValue] = [:]
+        for (key, texts) in query.context {
+            overrides[ConditionKey(key.contains(":") ? key : "\(issuer):\(key)")] =
+                texts.count == 1 ? .text(texts[0]) : .texts(texts)
+        }
+        return overrides
+    }
+
+    private static func grantAdvice(for person: Person, _ role: SignInRole) -> String {
+        "Admit them, with a key of account \(role.account): conclave sign-in grant --role \(role.name.asShellWord) "
+            + (person.groups.isEmpty
+                ? person.email.map { "--email \($0.asShellWord)" } ?? "--group GROUP" : "--group GROUP")
+    }
+
+    /// Explains why each existing grant does not admit the person.
+    private static func explainUnmatchedGrants(
+        _ statements: [AccessAnswer.Statement], _ trustCheck: RoleTrustCheck, issuer: String,
+        _ conditionValue: (ConditionKey) -> ContextValue?
+    ) -> [String] {
+        var changes: [String] = []
         for otherIssuer in trustCheck.otherIssuers {
-            answer.changes.append(
+            changes.append(
                 "The role has a grant for the issuer \(otherIssuer), but people now sign in through \(issuer). Grant it again."
             )
         }
-        for statement in answer.statements where statement.effect == "Allow" {
+        for statement in statements where statement.effect == "Allow" {
             guard let condition = statement.condition else { continue }
             let valueDescription = DecisionExplainer.describeValue(testedBy: condition, conditionValue)
-            answer.changes.append(
+            changes.append(
                 "\(statement.place) admits them only if this holds: \(condition). \(valueDescription)"
                     .capitalizingFirstLetter)
         }
-        answer.changes.append(grantAdvice)
-        return answer
+        return changes
     }
 
     /// Returns the person with the provider's claims from their last sign-in, or else with claims derived from the name

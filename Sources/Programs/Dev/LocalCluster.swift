@@ -262,19 +262,22 @@ struct LocalCluster {
     /// `audit` setting.
     private var auditSwitchMarker: String { folder + "/follows-audit-switch" }
 
-    /// Starts a node's process. A cluster that enabled auditing through the environment variable, before the audit
-    /// switch existed, keeps auditing unless configured otherwise: a shell without the variable must not restart a node
-    /// that serves unaudited.
     private mutating func launch(_ index: Int, _ joinInfo: LocalNode.JoinInfo? = nil) throws {
+        let settings = try keepsLegacyAudit() ? ["--audit", "true"] : []
+        try nodes[index].start(joinInfo, exitsWithParent: exitsWithParent, settings: settings)
+    }
+
+    /// Whether the cluster enabled auditing through the environment variable, before the audit switch existed, and is
+    /// not configured otherwise: a shell without the variable must not restart a node that serves unaudited. Marks a
+    /// cluster without a trail as one that uses the switch.
+    private func keepsLegacyAudit() throws -> Bool {
         let hasTrail = nodes.contains { access($0.directory.auditDirectory, F_OK) == 0 }
         let auditSettings = ["audit"] + (exitsWithParent ? [] : ["config"])
         let isAuditUnset = auditSettings.allSatisfy {
             EnvironmentVariables.text(EnvironmentVariables.name(of: $0)) == nil
         }
         if isAuditUnset, !hasTrail { try TextFile.write("", to: auditSwitchMarker) }
-        let keepsLegacyAudit = isAuditUnset && access(auditSwitchMarker, F_OK) != 0
-        try nodes[index].start(
-            joinInfo, exitsWithParent: exitsWithParent, settings: keepsLegacyAudit ? ["--audit", "true"] : [])
+        return isAuditUnset && access(auditSwitchMarker, F_OK) != 0
     }
 
     // MARK: Waiting

@@ -115,28 +115,8 @@ struct SecretImporter {
         }
         if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkIsNotReplica(of: description) }
         try Self.checkLabelCount(of: description.labels.union(missingLabels), writesHistory: history != nil)
-        // A new current version moves AWS's own labels, so all other labels must be reassigned too.
-        let changedLabels = missingLabels + differingLabels
-        let writesAllVersions = changedLabels.contains(VersionPlan.currentLabel)
-        let versions = secret.versions.filter { writesAllVersions || $0.labels.contains(where: changedLabels.contains) }
-        var writes = VersionPlan(
-            versions.map { writesAllVersions ? $0.labels : $0.labels.filter(changedLabels.contains) }
-        )
-        .writes.map {
-            (version: versions[$0.place], labels: $0.labels)
-        }
-        if isNew {
-            let firstWrite = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
-            if isDryRun {
-                try await probeCreation(of: secret, name)
-            } else {
-                try await create(secret, with: firstWrite?.version, name)
-            }
-            if let (version, labels) = firstWrite {
-                let unattached = try await attach(labels.filter { $0 != VersionPlan.currentLabel }, to: version, name)
-                if !unattached.isEmpty { writes.insert((version, unattached), at: 0) }
-            }
-        }
+        var writes = Self.planWrites(of: secret, changedLabels: missingLabels + differingLabels)
+        if isNew { try await createWithFirstVersion(secret, takenFrom: &writes, name) }
         if isDryRun {
             try await probeWrites(writes.map(\.labels), name)
         } else {
@@ -145,6 +125,36 @@ struct SecretImporter {
         if let history { try await importHistory(history, name) }
         return ImportReport.Entry(
             name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten)
+    }
+
+    private typealias Write = (version: ImportedSecret.Version, labels: [String])
+
+    private static func planWrites(of secret: ImportedSecret, changedLabels: [String]) -> [Write] {
+        // A new current version moves AWS's own labels, so all other labels must be reassigned too.
+        let writesAllVersions = changedLabels.contains(VersionPlan.currentLabel)
+        let versions = secret.versions.filter { writesAllVersions || $0.labels.contains(where: changedLabels.contains) }
+        return VersionPlan(
+            versions.map { writesAllVersions ? $0.labels : $0.labels.filter(changedLabels.contains) }
+        )
+        .writes.map {
+            (version: versions[$0.index], labels: $0.labels)
+        }
+    }
+
+    /// Creates the secret, and leaves in `writes` what PutSecretValue must still write.
+    private mutating func createWithFirstVersion(
+        _ secret: ImportedSecret, takenFrom writes: inout [Write], _ name: String
+    ) async throws {
+        let firstWrite = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
+        if isDryRun {
+            try await probeCreation(of: secret, name)
+        } else {
+            try await create(secret, with: firstWrite?.version, name)
+        }
+        if let (version, labels) = firstWrite {
+            let unattached = try await attach(labels.filter { $0 != VersionPlan.currentLabel }, to: version, name)
+            if !unattached.isEmpty { writes.insert((version, unattached), at: 0) }
+        }
     }
 
     /// Returns the labels that the cluster's secret lacks, and those that point to a different value there.
@@ -176,8 +186,8 @@ struct SecretImporter {
     /// certain to be allowed. With tags it is never certain, since a policy on tags applies only once the secret
     /// exists.
     private mutating func takeFirstVersion(
-        from writes: inout [(version: ImportedSecret.Version, labels: [String])], isTagged: Bool, _ name: String
-    ) async throws -> (version: ImportedSecret.Version, labels: [String])? {
+        from writes: inout [Write], isTagged: Bool, _ name: String
+    ) async throws -> Write? {
         guard let labels = writes.first?.labels, labels.contains(VersionPlan.currentLabel) else { return nil }
         if labels.count > 1, !isTagged, try await canWrite(labels, name) { return nil }
         return writes.removeFirst()

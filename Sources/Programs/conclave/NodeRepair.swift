@@ -97,6 +97,11 @@ final class NodeRepair: Sendable {
             try Self.remove(directory.newStateDirectory)
             return try open(directory.newStateDirectory)
         }
+        func recoverFromLocalData() -> DamageRecord.Source? {
+            let hasFile = PrivateFile.exists(directory.stateDirectory + "/data.mdb")
+            if hasFile, (try? open(directory.stateDirectory)).map(repair.canResume) == true { return .ownFile }
+            return (try? makeStore()).map(repair.canResume) == true ? .ownLog : nil
+        }
         let start = ContinuousClock.now
         var nextAttempt = start
         var lastForcedNode = NodeID?.none
@@ -112,12 +117,10 @@ final class NodeRepair: Sendable {
                 lastForcedNode = forcedNode
                 do { return .node(try await repair.fetch(from: forcedNode, into: makeStore).raw) } catch {
                     if isOnlyMember || error.needsBackoff || .now - start > Self.blockedGracePeriod {
-                        if forcedNode == nil, !exchange(&hasTriedLocalData, with: true) {
-                            let hasFile = PrivateFile.exists(directory.stateDirectory + "/data.mdb")
-                            if hasFile, (try? open(directory.stateDirectory)).map(repair.canResume) == true {
-                                return .ownFile
-                            }
-                            if (try? makeStore()).map(repair.canResume) == true { return .ownLog }
+                        if forcedNode == nil, !exchange(&hasTriedLocalData, with: true),
+                            let source = recoverFromLocalData()
+                        {
+                            return source
                         }
                         updateStatus(blockedReason: error.reason, in: repair.links)
                     }

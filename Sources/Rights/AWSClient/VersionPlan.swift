@@ -7,8 +7,8 @@ package struct VersionPlan {
     package static let currentLabel = "AWSCURRENT"
     package static let previousLabel = "AWSPREVIOUS"
 
-    /// The writes in order. `place` is the version's index in the initializer's `labels`.
-    package let writes: [(place: Int, labels: [String])]
+    /// The writes in order. `index` is the version's position in the initializer's `labels`.
+    package let writes: [(index: Int, labels: [String])]
     /// The version from which AWSPREVIOUS must be removed at the end; nil if no version is left holding it temporarily.
     package let removePreviousFrom: Int?
     /// The version to which AWSPREVIOUS is then restored: the current one, if it has both labels.

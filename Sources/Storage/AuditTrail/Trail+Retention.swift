@@ -20,8 +20,6 @@ package struct Retention: Sendable {
 
 /// Compression and retention. These calls block on disk I/O; use them from one thread at a time.
 extension Trail {
-    /// Compresses closed files and creates any missing spare files.
-    ///
     /// - Parameter isTimeTrusted: Whether a clock reading can be trusted. A file's age counts from its compression, so
     ///   compression waits for a trusted time.
     package func compressClosedFiles(with compression: TrailCompression, isTimeTrusted: (Int64) -> Bool = { _ in true })
@@ -33,8 +31,10 @@ extension Trail {
             guard isTimeTrusted(now) else { break }
             try directory.compressFile(file, with: compression, at: now)
         }
-        try directory.preallocateSpares()
     }
+
+    /// Creates any missing spare files.
+    package func preallocateSpares() throws { try directory.preallocateSpares() }
 
     /// The disk space that the trail uses in addition to its compressed files.
     package func uncompressedByteCount() throws -> Int { try directory.uncompressedByteCount() }

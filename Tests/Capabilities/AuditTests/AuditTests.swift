@@ -156,6 +156,7 @@ struct AuditTests {
         try trail.compressClosedFiles(with: packing, isTimeTrusted: { _ in false })
         #expect(!FileManager.default.fileExists(atPath: path + "/0000000000000001.packed"))
         try trail.compressClosedFiles(with: packing)
+        try trail.preallocateSpares()
         let magic = packing == .zlib ? "conclave-packed1" : "conclave-packed2"
         #expect(
             FileManager.default.contents(atPath: path + "/0000000000000001.packed")?.starts(with: magic.utf8) == true)

@@ -46,7 +46,7 @@ struct RefusalAuditQuotaTests {
     @Test("a role gets a quarter of the trail over the retention period")
     mutating func renewal() {
         _ = admitted("1", role: "a")
-        for _ in 0..<8_640 { _ = quota.takeSummaries() }
+        for _ in 0..<8_640 { quota.refill() }
         let count = admitted("1", role: "a")
         #expect((400...425).contains(count))
     }

@@ -17,13 +17,14 @@ struct FindingTests {
 
     private func finding(
         _ subject: String, _ severity: Finding.Severity = .warning, account: UInt64? = nil, since: Int64? = nil,
-        grace: Int = 0,
+        gracePeriod: Int = 0,
         isConfidential: Bool = false
     ) -> Finding {
         Finding(
             "some-fault", severity, subject: subject,
             owner: account.flatMap(AccountID.init(rawValue:)).map { .secret($0, arn: subject) } ?? .cluster,
-            text: "Text.", advice: "conclave fix --data-dir DIRECTORY", since: since.map(time), grace: .seconds(grace),
+            text: "Text.", advice: "conclave fix --data-dir DIRECTORY", since: since.map(time),
+            gracePeriod: .seconds(gracePeriod),
             isConfidential: isConfidential)
     }
 
@@ -36,7 +37,7 @@ struct FindingTests {
     @Test("a finding appears after an uninterrupted grace period, dated from that period's start")
     func grace() {
         var tracker = FindingTracker()
-        let found = [finding("a", grace: 10)]
+        let found = [finding("a", gracePeriod: 10)]
         #expect(
             note(found, in: &tracker, at: 0) + note([], in: &tracker, at: 8) + note(found, in: &tracker, at: 12) == [])
         #expect(note(found, in: &tracker, at: 22) == [.begins])
@@ -48,7 +49,7 @@ struct FindingTests {
     @Test("a limit shortens long grace periods and leaves short ones")
     func shortenedGrace() {
         var tracker = FindingTracker(gracePeriodMax: .seconds(3))
-        let found = [finding("long", grace: 10), finding("short", grace: 1)]
+        let found = [finding("long", gracePeriod: 10), finding("short", gracePeriod: 1)]
         #expect((0...3).map { note(found, in: &tracker, at: $0) } == [[], [.begins], [], [.begins]])
     }
 
@@ -72,7 +73,7 @@ struct FindingTests {
         let many = (0..<1_000).map { finding("\($0)", account: 1) }
         let bounded = (many + [many[0].overflow(500), finding("x", account: 2)]).truncated
         #expect(bounded.count == Finding.listedMax + 2)
-        #expect(bounded.filter(\.isRest).map(\.count) == [1_500 - Finding.listedMax])
+        #expect(bounded.filter(\.isOverflow).map(\.count) == [1_500 - Finding.listedMax])
         #expect(bounded.last == finding("x", account: 2))
     }
 

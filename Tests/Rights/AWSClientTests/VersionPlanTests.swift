@@ -8,7 +8,7 @@ struct VersionPlanTests {
         var labels = plan.writes.map { _ in Set<String>() }
         for write in plan.writes {
             for index in labels.indices { labels[index].subtract(write.labels) }
-            labels[write.place] = Set(write.labels)
+            labels[write.index] = Set(write.labels)
         }
         if let borrower = plan.removePreviousFrom { labels[borrower].remove("AWSPREVIOUS") }
         if let lender = plan.restorePreviousTo { labels[lender].insert("AWSPREVIOUS") }
@@ -17,7 +17,7 @@ struct VersionPlanTests {
 
     @Test func theCurrentVersionIsWrittenFirstAndTheOthersInTheirOrder() {
         #expect(
-            VersionPlan([[], [], ["AWSPREVIOUS"], ["AWSCURRENT"], ["NEXT"]]).writes.map(\.place) == [3, 0, 1, 2, 4])
+            VersionPlan([[], [], ["AWSPREVIOUS"], ["AWSCURRENT"], ["NEXT"]]).writes.map(\.index) == [3, 0, 1, 2, 4])
     }
 
     @Test(arguments: [

@@ -200,8 +200,8 @@ extension TrailCopier {
     private func branch(_ copy: TrailCopy, after commonHead: ChainHead?) async throws {
         guard
             let branchedChain = try await copyWriteLimiter.run({ [copies] in try copies.branch(copy, after: commonHead)
-                })?.storedChain(
-                    onNode: localNodeID)
+            })?.storedChain(
+                onNode: localNodeID)
         else { return }
         logger.warning(
             "a node no longer has some of its audit records; this node keeps its copy of them",
@@ -213,7 +213,8 @@ extension TrailCopier {
     }
 
     private func checkFreeSpace() throws {
-        let (freeByteCount, sharesStateDisk) = try copies.createDirectory(comparingDeviceWith: directory.path)
+        try copies.createDirectory()
+        let (freeByteCount, sharesStateDisk) = try copies.freeSpace(comparingDeviceWith: directory.path)
         // On the state's disk, leave twice the reserve below which the node refuses writes, so that the state has room
         // to grow before the copies trigger that limit.
         let requiredByteCount = Self.marginByteCount + (sharesStateDisk ? 2 * reserveByteCount : 0)

@@ -37,39 +37,52 @@ extension TrailCopier {
     }
 
     func findings() -> [Finding] {
+        [notCopiedFinding(lag: updateCopyLag()), failingFinding, damagedFinding].compactMap { $0 }
+    }
+
+    /// Returns how long the awaited records have lacked copies. Once they have enough, starts timing the current head.
+    private func updateCopyLag() -> Swift.Duration {
         let count = trail?.head.count ?? 0
         let copiedRecordCount = isCopyingSupported ? copiedCount : .max
-        let lag = state.withLock { state in
+        return state.withLock { state in
             if copiedRecordCount >= state.awaitingConfirmation.count { state.awaitingConfirmation = (count, .now) }
             return .now - state.awaitingConfirmation.since
         }
-        let notCopiedFinding = Finding(
+    }
+
+    private func notCopiedFinding(lag: Swift.Duration) -> Finding? {
+        guard lag > Self.lagMax else { return nil }
+        return Finding(
             "audit-not-copied", .warning, subject: "node \(localNodeID)",
             text:
                 "Too few other nodes have a copy of the newest audit records of node \(localNodeID). They would be lost with it.",
             advice:
                 "Start the nodes that are down and fix each finding audit-copy-failing: conclave status --data-dir DIRECTORY"
         )
-        let failingFinding = copyProblem.map { problem in
+    }
+
+    private var failingFinding: Finding? {
+        copyProblem.map { problem in
             Finding(
                 "audit-copy-failing", .warning, subject: "node \(localNodeID)",
                 text:
                     "Node \(localNodeID) cannot keep its copies of the other nodes' audit trails: \(problem). Calls are answered all the same.",
                 advice:
                     "Free some space, lower audit-copy-keep-bytes, or repair the disk. On that node: df -h ITS_DIRECTORY/audit-copies",
-                grace: .seconds(3))
+                gracePeriod: .seconds(3))
         }
+    }
+
+    private var damagedFinding: Finding? {
         let damagedFolders = state.withLock { $0.damagedCopies }.filter { copies[$0] != nil }.map {
             "audit-copies/\($0.directoryName)"
         }
         .sorted()
-        let damagedFinding = Finding(
+        guard !damagedFolders.isEmpty else { return nil }
+        return Finding(
             "audit-copy-damaged", .warning, subject: "node \(localNodeID)",
             text: "Node \(localNodeID) has damaged copies of audit trails: \(damagedFolders.joined(separator: ", ")).",
             advice: "On that node: conclave audit repair --data-dir ITS_DIRECTORY")
-        return [
-            lag > Self.lagMax ? notCopiedFinding : nil, failingFinding, damagedFolders.isEmpty ? nil : damagedFinding,
-        ].compactMap { $0 }
     }
 
     func addMetrics(to page: inout MetricsPage) {

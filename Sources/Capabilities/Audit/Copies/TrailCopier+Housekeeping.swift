@@ -11,7 +11,9 @@ extension TrailCopier {
     /// Housekeeping loop: opens the copies on disk, compresses and prunes their files, and checks copies of unreachable
     /// nodes against their anchors.
     func runHousekeeping() async {
-        var (hasOpenedCopies, prunedAt, comparedHeads): (Bool, Int64?, [UInt64: [ChainHead]]) = (false, nil, [:])
+        var hasOpenedCopies = false
+        var prunedAt: Int64?
+        var comparedHeads: [UInt64: [ChainHead]] = [:]
         repeat {
             do {
                 if !hasOpenedCopies {
@@ -20,21 +22,7 @@ extension TrailCopier {
                     }
                     hasOpenedCopies = true
                 }
-                for copy in copies.all where copy.chain.branch == nil && copy.reader.head != .empty {
-                    let node = copy.chain.node
-                    let anchor = try anchor(of: copy.chain.node)
-                    let tracksReachableNode =
-                        state.withLock { $0.reachableNodes.contains(node) }
-                        && !copy.storedChain(onNode: localNodeID).contradictsAnchor
-                    guard !tracksReachableNode, case let heads = [anchor, copy.reader.head],
-                        comparedHeads[node] != heads
-                    else {
-                        continue
-                    }
-                    try await copyWriteLimiter.run { try copy.checkAnchor(with: anchor) }
-                    comparedHeads[node] = heads
-                    if copy.storedChain(onNode: localNodeID).contradictsAnchor { scheduleCheck(copy.chain) }
-                }
+                try await checkAnchors(skipping: &comparedHeads)
                 if !copies.nonEmptyChains(on: localNodeID).isEmpty {
                     prunedAt = try await copyWriteLimiter.run { [self, prunedAt] in
                         try compressAndPrune(after: prunedAt)
@@ -45,6 +33,27 @@ extension TrailCopier {
                 state.withLock { $0.housekeepingProblem = "\(error)" }
             }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
+    }
+
+    /// Compares copies with their anchors, except sound copies of reachable nodes.
+    ///
+    /// - Parameter comparedHeads: By node, the anchor and the copy's head at the last comparison.
+    private func checkAnchors(skipping comparedHeads: inout [UInt64: [ChainHead]]) async throws {
+        for copy in copies.all where copy.chain.branch == nil && copy.reader.head != .empty {
+            let node = copy.chain.node
+            let anchor = try anchor(of: copy.chain.node)
+            let tracksReachableNode =
+                state.withLock { $0.reachableNodes.contains(node) }
+                && !copy.storedChain(onNode: localNodeID).contradictsAnchor
+            guard !tracksReachableNode, case let heads = [anchor, copy.reader.head],
+                comparedHeads[node] != heads
+            else {
+                continue
+            }
+            try await copyWriteLimiter.run { try copy.checkAnchor(with: anchor) }
+            comparedHeads[node] = heads
+            if copy.storedChain(onNode: localNodeID).contradictsAnchor { scheduleCheck(copy.chain) }
+        }
     }
 
     /// Compresses finished files and deletes those beyond the retention limits.

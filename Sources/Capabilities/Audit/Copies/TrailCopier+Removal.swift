@@ -22,20 +22,19 @@ extension TrailCopier {
         let isReachable = node == localNodeID || state.withLock { $0.chainsByNode[node] != nil }
         let didCatchUp = await withTaskGroup(of: Bool.self) { group in
             // Ask only the nodes that answered the refresh.
-            let present = remainingNodes.filter { other in
+            let reachableNodes = remainingNodes.filter { other in
                 other == localNodeID || state.withLock { $0.chainsByNode[other] != nil }
             }
-            for other in present { group.addTask { await self.requestCatchUp(on: other, leaving: node) } }
+            for other in reachableNodes { group.addTask { await self.requestCatchUp(on: other, leaving: node) } }
             return await group.allSatisfy { $0 }
         }
         let chainsAfter = await refreshKnownChains()
         func bestCopy(_ chain: ChainID, in chains: [StoredChain]) -> StoredChain? {
             chains.filter { $0.chain == chain && $0.holder != node }.max { $1.isBetter(than: $0) }
         }
-        // The node's current chain, as opposed to its branches.
-        let present = ChainID(node: node)
+        let currentChain = ChainID(node: node)
         guard isReachable, chainsBefore.contains(where: { $0.isOriginal && $0.holder == node }) else {
-            return try lostTrailWarning(ofLost: node, bestCopy(present, in: chainsAfter)).map { [$0] } ?? []
+            return try lostTrailWarning(ofLost: node, bestCopy(currentChain, in: chainsAfter)).map { [$0] } ?? []
         }
         let uncopiedChains = chainsBefore.filter {
             $0.holder == node && $0.head.count > bestCopy($0.chain, in: chainsAfter)?.head.count ?? 0

@@ -79,17 +79,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         let order = order ?? .newest
         let limit = limit ?? 100
-        guard (1...Self.limitMax).contains(limit) else {
-            throw CommandFailure(description: "the limit of a page is 1 to \(Self.limitMax)")
-        }
-        if let intervalSeconds,
-            !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow
-        {
-            throw CommandFailure(
-                description:
-                    "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest"
-            )
-        }
+        try validate(limit: limit, order: order)
         var query = try makeQuery(knownActions: client.trailSetting?.actions ?? [])
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
         var cursor = try nextToken.map(Cursor.init) ?? Cursor(since: query.since, until: query.until)
@@ -136,6 +126,20 @@ package struct SearchAuditRecords: TrailAdminQuery {
             page.nextToken = cursor.token
         }
         return page
+    }
+
+    private func validate(limit: Int, order: Order) throws {
+        guard (1...Self.limitMax).contains(limit) else {
+            throw CommandFailure(description: "the limit of a page is 1 to \(Self.limitMax)")
+        }
+        if let intervalSeconds,
+            !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow
+        {
+            throw CommandFailure(
+                description:
+                    "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest"
+            )
+        }
     }
 
     private func fill(

@@ -101,23 +101,28 @@ final class NodeAudit: Sendable {
             let raftStatus = clusterMember.node.board.facts
             if trail.recording.isOn, let leader = raftStatus.leader, raftStatus.term != lastRecordedTerm {
                 lastRecordedTerm = raftStatus.term
-                trail.recordEvent(
-                    AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(raftStatus.term.raw)"]).with(
-                        .ok)
-                )
-                .whenComplete { _ in self.anchorWakeups.continuation.yield() }
+                recordAndAnchorLeaderChange(to: leader, in: raftStatus.term)
             } else {
                 anchorWakeups.continuation.yield()
             }
             // Hand over the leadership only every ten seconds, since the other nodes may be unable to write their
             // trails too.
             refusingSeconds = trail.refusesCalls ? refusingSeconds + 1 : 0
-            if refusingSeconds % 10 == 1, raftStatus.role == .leader, raftStatus.membership.membership.voters.count > 1
-            {
-                logger.warning("this node hands the leadership over, because it cannot write its audit trail")
-                Task { await clusterMember.resignLeadership() }
-            }
+            if refusingSeconds % 10 == 1 { handOverLeadership() }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
+    }
+
+    private func recordAndAnchorLeaderChange(to leader: NodeID, in term: Term) {
+        let fields = AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(term.raw)"])
+        trail.recordEvent(fields.with(.ok)).whenComplete { _ in self.anchorWakeups.continuation.yield() }
+    }
+
+    /// Does nothing unless this node leads and another voter can take over.
+    private func handOverLeadership() {
+        let raftStatus = clusterMember.node.board.facts
+        guard raftStatus.role == .leader, raftStatus.membership.membership.voters.count > 1 else { return }
+        logger.warning("this node hands the leadership over, because it cannot write its audit trail")
+        Task { await clusterMember.resignLeadership() }
     }
 
     private func runAnchoring() async {
@@ -152,8 +157,7 @@ final class NodeAudit: Sendable {
         repeat {
             // Keep the anchored record, so that the next startup can find it.
             let anchoredRecord = clusterMember.node.board.featureLevel >= .v0_5 ? anchoredCountInState : .max
-            let clock = clusterMember.node.clock
-            let hour: Int64? = clock.verdict == .confirmed ? WallClock.seconds / 3_600 : nil
+            let hour: Int64? = clusterMember.node.clock.verdict == .confirmed ? WallClock.seconds / 3_600 : nil
             // While the trail is off, its files are only measured, not compressed or deleted.
             let isOn = trail.recording.isOn
             // Skip the pass unless one of these has changed. `needed` is the first record that must be kept.
@@ -164,22 +168,7 @@ final class NodeAudit: Sendable {
             if let previousInputs, previousInputs == inputs { continue }
             do {
                 try await runBlocking { [self] in
-                    func isConfirmed(_ time: Int64) -> Bool {
-                        clock.verdict(on: Timestamp(millisecondsSince1970: time)) == .confirmed
-                    }
-                    // Pruning must still run if compression fails for lack of space.
-                    let compressionResult = Result {
-                        if isOn {
-                            try trail.compressClosedFiles(
-                                with: try store.level() >= .v0_8 ? .zstd : .zlib, isTimeTrusted: isConfirmed)
-                        }
-                    }
-                    let remainingByteCount = try trail.prune(
-                        to: retention, keepingFrom: inputs.needed, on: MultiThreadedEventLoopGroup.singleton.any(),
-                        isTimeTrusted: isConfirmed)
-                    let uncompressedByteCount = try trail.uncompressedByteCount()
-                    byteCounts.withLock { $0 = (remainingByteCount, uncompressedByteCount) }
-                    try compressionResult.get()
+                    try compressAndPrune(to: retention, keepingFrom: inputs.needed, compresses: isOn)
                 }
                 wasFailing = false
                 previousInputs = inputs
@@ -190,6 +179,29 @@ final class NodeAudit: Sendable {
                 wasFailing = true
             }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
+    }
+
+    /// One housekeeping pass. Blocks on the disk.
+    private func compressAndPrune(to retention: Retention, keepingFrom firstNeededRecord: UInt64, compresses: Bool)
+        throws
+    {
+        func isConfirmed(_ time: Int64) -> Bool {
+            clusterMember.node.clock.verdict(on: Timestamp(millisecondsSince1970: time)) == .confirmed
+        }
+        // Pruning must still run if compression fails for lack of space.
+        let compressionResult = Result {
+            if compresses {
+                try trail.compressClosedFiles(
+                    with: try store.level() >= .v0_8 ? .zstd : .zlib, isTimeTrusted: isConfirmed)
+                try trail.preallocateSpares()
+            }
+        }
+        let remainingByteCount = try trail.prune(
+            to: retention, keepingFrom: firstNeededRecord, on: MultiThreadedEventLoopGroup.singleton.any(),
+            isTimeTrusted: isConfirmed)
+        let uncompressedByteCount = try trail.uncompressedByteCount()
+        byteCounts.withLock { $0 = (remainingByteCount, uncompressedByteCount) }
+        try compressionResult.get()
     }
 
     private var anchoredCountInState: UInt64 { (try? store.auditAnchor(of: clusterMember.node.id).head.count) ?? 0 }

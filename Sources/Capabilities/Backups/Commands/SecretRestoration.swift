@@ -54,10 +54,10 @@ struct SecretRestoration {
             try write(versions)
             return (arn, versions.count)
         } catch {
-            do { try submit(.deleteSecret(secretReference, .immediately)) } catch let second {
+            do { try submit(.deleteSecret(secretReference, .immediately)) } catch let rollbackError {
                 throw CommandFailure(
                     description:
-                        "'\(name.rawValue)' was only partly restored: \(error); the rollback failed too: \(second). Delete it, then try again"
+                        "'\(name.rawValue)' was only partly restored: \(error); the rollback failed too: \(rollbackError). Delete it, then try again"
                 )
             }
             throw error
@@ -110,7 +110,7 @@ struct SecretRestoration {
         }
         let cipher = ValueCipher(keyring) { [level] in level }
         for write in plan.writes {
-            let savedVersion = versions[write.place]
+            let savedVersion = versions[write.index]
             let now = WallClock.now
             if needsKeys { try setKMSKey(key: savedVersion.kmsKeyARN) }
             let version = cipher.newVersion(

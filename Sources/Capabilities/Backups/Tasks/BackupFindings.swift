@@ -63,7 +63,7 @@ extension BackupRecord {
             findings.append(
                 Finding(
                     "backup-unproved", .warning, text: text, advice: drillCommand, since: testRestoreDueAt,
-                    grace: .seconds(10)))
+                    gracePeriod: .seconds(10)))
         }
         return findings
     }

@@ -79,14 +79,7 @@ final class SharedSnapshots: Sendable {
 
     /// Saves this node's current state, reads the snapshot back, and deletes snapshots beyond the retention count.
     func save(_ backups: BackupRecord, at time: Timestamp) async throws -> SnapshotReport {
-        do {
-            // A snapshot in the wrong place is better than none.
-            if let missing = try await probeNewest(backups) { logger.warning("\(missing)") }
-        } catch let probeFailure as CommandFailure {
-            // The last snapshot may be unreadable in a store that works, for example because its key is disabled.
-            guard (try? await requireSnapshotStore().checkReachable()) != nil else { throw probeFailure }
-            logger.warning("\(probeFailure)")
-        }
+        try await requireReachableStore(backups)
         guard let schedule = backups.schedule, let names = namingScheme(backups) else {
             throw CommandFailure(description: "the schedule of snapshots has ended")
         }
@@ -117,6 +110,18 @@ final class SharedSnapshots: Sendable {
         }
         pruningFailure.withLock { $0 = (pruneFailure ?? discardFailure).map { (time, $0) } }
         return SnapshotReport(summary, file: snapshotStore.address(of: name))
+    }
+
+    /// Throws if the store does not answer. Only warns if the newest snapshot is missing or unreadable.
+    private func requireReachableStore(_ backups: BackupRecord) async throws {
+        do {
+            // A snapshot in the wrong place is better than none.
+            if let missing = try await probeNewest(backups) { logger.warning("\(missing)") }
+        } catch let probeFailure as CommandFailure {
+            // The last snapshot may be unreadable in a store that works, for example because its key is disabled.
+            guard (try? await requireSnapshotStore().checkReachable()) != nil else { throw probeFailure }
+            logger.warning("\(probeFailure)")
+        }
     }
 
     private func deleteOldSnapshots(

@@ -50,7 +50,7 @@ final class SnapshotStoreMonitor: Sendable {
                 text:
                     "The node cannot use the scheduled snapshots: \(problem)\(problem.hasSuffix("?") ? "" : ".") Fix the cause, then check there.",
                 advice: setupAdvice + "conclave operator snapshot schedule --data-dir \(dataDirectory)",
-                grace: Self.defaultInterval * 2)
+                gracePeriod: Self.defaultInterval * 2)
         ]
     }
 }

@@ -33,7 +33,7 @@ extension Call {
                 let output = try change(&identities)
                 try identities.checkGrowth(since: account.identities)
                 if let name = identities.additionalAWSPolicy(addedSince: account.identities),
-                    let reason = unavailableReason(forRecentAWSPolicy: name)
+                    let reason = unavailableReason(forAdditionalAWSPolicy: name)
                 {
                     throw IdentityFailure(.invalidInput, reason)
                 }

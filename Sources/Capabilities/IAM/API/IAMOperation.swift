@@ -78,7 +78,7 @@ extension IAMChange {
 
 extension Resource {
     /// `*`, for calls that concern the whole account. Unlike ``any``, it is named in error messages and audit records.
-    static let wholeAccount = Resource.identity(arn: "*", shown: "*")
+    static let wholeAccount = Resource.identity(arn: "*", displayName: "*")
 }
 
 extension Call {
@@ -95,13 +95,13 @@ extension Call {
     /// - Parameter displayName: The name to use in error messages; nil for the ARN.
     func resource(_ type: String, _ name: String, path: String = "/", displayName: String? = nil) -> Resource {
         let arn = iamARN("\(type)\(path)\(name)")
-        return .identity(arn: arn, shown: displayName ?? arn)
+        return .identity(arn: arn, displayName: displayName ?? arn)
     }
 
     /// Returns the resource for listing all entities of a type, which policies can restrict by path.
     func listResource(_ type: String, path: String?) -> Resource {
         let arn = iamARN("\(type)\(path ?? "/")")
-        return .identity(arn: arn, shown: arn)
+        return .identity(arn: arn, displayName: arn)
     }
 
     // MARK: The target user, which defaults to the caller (iam-api.md 5.1)
@@ -116,7 +116,7 @@ extension Call {
 
     func userResource(_ name: String?) -> Resource {
         if let name { return UserTarget.resource(name, self) }
-        return .identity(arn: principal.arn, shown: "user \(principal.callingUser?.name ?? "")")
+        return .identity(arn: principal.arn, displayName: "user \(principal.callingUser?.name ?? "")")
     }
 }
 

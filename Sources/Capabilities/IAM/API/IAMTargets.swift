@@ -77,7 +77,7 @@ enum PolicyTarget: TaggableTarget {
     static let entityType = "Policy"
     static let memberName = "PolicyArn"
     static var shape: IAMText { IAMShapes.arn }
-    static func resource(_ arn: String, _ call: Call) -> Resource { .identity(arn: arn, shown: "policy \(arn)") }
+    static func resource(_ arn: String, _ call: Call) -> Resource { .identity(arn: arn, displayName: "policy \(arn)") }
     static func taggableResource(_ arn: String) -> TaggableResource { .policy(arn: arn) }
 }
 
@@ -85,7 +85,7 @@ enum OpenIDProviderTarget: TaggableTarget {
     static let entityType = "OpenIDConnectProvider"
     static let memberName = "OpenIDConnectProviderArn"
     static var shape: IAMText { IAMShapes.arn }
-    static func resource(_ arn: String, _ call: Call) -> Resource { .identity(arn: arn, shown: arn) }
+    static func resource(_ arn: String, _ call: Call) -> Resource { .identity(arn: arn, displayName: arn) }
     static func taggableResource(_ arn: String) -> TaggableResource { .openIDProvider(arn: arn) }
 }
 

@@ -89,7 +89,7 @@ enum ListPolicies: IAMRead {
     }
 
     static func targetResource(of request: Request, _ call: Call) -> Resource {
-        .identity(arn: "*", shown: "policy path \(request.pathPage.pathPrefix ?? "/")")
+        .identity(arn: "*", displayName: "policy path \(request.pathPage.pathPrefix ?? "/")")
     }
 
     static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)

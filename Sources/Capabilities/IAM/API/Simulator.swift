@@ -28,7 +28,7 @@ enum SimulatePrincipalPolicy: IAMOperation {
     static func targetResource(of request: Request, _ call: Call) -> Resource {
         // Authorize an invalid ARN as `*`; the simulation then reports it as invalid.
         let arn = ResourceName(arn: request.principalARN) == nil ? "*" : request.principalARN
-        return .identity(arn: arn, shown: arn)
+        return .identity(arn: arn, displayName: arn)
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> {

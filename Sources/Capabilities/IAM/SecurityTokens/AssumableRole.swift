@@ -85,13 +85,22 @@ package struct AssumableRole {
             else { throw error }
             throw requester.makeDenialError(Self.setSourceIdentityAction)
         }
+        try Self.inheritTransitiveTags(from: callerSession, into: &session)
+        if !session.tags.isEmpty { try requireAllowed("sts:TagSession", session, of: requester, call) }
+        try authorizeSourceIdentity(session, requested: request.sourceIdentity, of: requester, call)
+        return session
+    }
+
+    private static func inheritTransitiveTags(from callerSession: Session?, into session: inout SessionRequest)
+        throws(APIError)
+    {
         let inheritedKeys = callerSession?.transitiveTagKeys ?? []
         let inheritedTags = (callerSession?.tags ?? []).filter { tag in
             inheritedKeys.contains { $0.lowercased() == tag.key.lowercased() }
         }
         guard
             !inheritedTags.contains(where: { tag in
-                request.tags.contains { $0.key.lowercased() == tag.key.lowercased() }
+                session.tags.contains { $0.key.lowercased() == tag.key.lowercased() }
             })
         else {
             throw APIError(
@@ -99,12 +108,17 @@ package struct AssumableRole {
                 "One of the specified transitive tag keys can't be set because it conflicts with a transitive tag key from the calling session."
             )
         }
-        session.tags = inheritedTags + request.tags
-        session.transitiveTagKeys = inheritedKeys + request.transitiveTagKeys
-        if !session.tags.isEmpty { try requireAllowed("sts:TagSession", session, of: requester, call) }
+        session.tags = inheritedTags + session.tags
+        session.transitiveTagKeys = inheritedKeys + session.transitiveTagKeys
+    }
 
-        guard let sourceIdentity = session.sourceIdentity else { return session }
-        guard request.sourceIdentity == nil || request.sourceIdentity == sourceIdentity else {
+    /// - Parameter requested: The source identity in the request, which must not differ from an inherited one.
+    private func authorizeSourceIdentity(
+        _ session: SessionRequest, requested: String?, of requester: RoleRequester, _ call: Call
+    ) throws(APIError) {
+        let callerSession = call.principal.session
+        guard let sourceIdentity = session.sourceIdentity else { return }
+        guard requested == nil || requested == sourceIdentity else {
             throw APIError(.validation, "The source identity is already set for this assume role session")
         }
         // For an inherited source identity, AWS's error names this action only if the trust policy mentions it.
@@ -112,11 +126,10 @@ package struct AssumableRole {
             callerSession?.sourceIdentity == nil || role.trustPolicy.lowercased().contains("sts:setsourceidentity")
         // A signed-in person's name is inherited by every session, and needs a permission only if the trust policy
         // mentions the action.
-        guard isActionNamed || callerSession?.signIn?.personName != sourceIdentity else { return session }
+        guard isActionNamed || callerSession?.signIn?.personName != sourceIdentity else { return }
         try requireAllowed(
             Self.setSourceIdentityAction, reportedAs: isActionNamed ? Self.setSourceIdentityAction : requester.action,
             session, of: requester, call)
-        return session
     }
 
     /// Whether the trust policy would let the requester set a source identity, but not this one. False for an untrusted

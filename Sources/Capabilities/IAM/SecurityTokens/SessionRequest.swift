@@ -98,7 +98,7 @@ struct SessionRequest: Sendable {
             throw APIError(.identity(.malformedPolicyDocument), "Policy \(arn) does not exist or is not attachable.")
         }
         for name in managedPolicyARNs.compactMap(identities.additionalAWSPolicy(ofARN:)) {
-            if let reason = call.unavailableReason(forRecentAWSPolicy: name) {
+            if let reason = call.unavailableReason(forAdditionalAWSPolicy: name) {
                 throw APIError(.identity(.malformedPolicyDocument), reason)
             }
         }

@@ -79,6 +79,23 @@ struct BootstrapCommand: AsyncParsableCommand {
             guard hasSealKey else { throw missingSealKeyError }
             return caCertificate
         }
+        try await requireEmptyVolumes(record, hasSealKey: hasSealKey, kubernetes)
+        if !hasSealKey {
+            guard createSealKey else { throw missingSealKeyError }
+            try await kubernetes.create(
+                .secret, Self.secret(sealSecret, isImmutable: true, [("seal.key", SealKey.random().secret)]))
+        }
+        if createAdminKey, try await kubernetes.get(.secret, adminSecret) == nil {
+            try await createAdminSecret(kubernetes)
+        }
+        if !record.allowsClusterCreation { try await kubernetes.updateRecord(record.allowingClusterCreation()) }
+        throw InstallWait.NotReady("all volumes are empty, and \(kubernetes.plan.name)-0 is creating the cluster")
+    }
+
+    /// Throws while any volume of the release may hold data.
+    private func requireEmptyVolumes(_ record: ReleaseRecord, hasSealKey: Bool, _ kubernetes: KubernetesClient)
+        async throws
+    {
         let unreportedPods = (0..<nodes).filter { !record.hasReportedEmptyVolume($0) }.map {
             "\(kubernetes.plan.name)-\($0)"
         }
@@ -94,23 +111,17 @@ struct BootstrapCommand: AsyncParsableCommand {
             throw InstallWait.NotReady(
                 "the claim \(volumeClaim) may hold data, and no pod has it; raise replicas, or delete the claim")
         }
-        if !hasSealKey {
-            guard createSealKey else { throw missingSealKeyError }
-            try await kubernetes.create(
-                .secret, Self.secret(sealSecret, isImmutable: true, [("seal.key", SealKey.random().secret)]))
-        }
-        if createAdminKey, try await kubernetes.get(.secret, adminSecret) == nil {
-            // The account is a placeholder; `operator init` assigns the key's real account.
-            let key = AccessKey.random(account: AccountNumber.random(), generation: 1)
-            let id = SecretBytes(copying: Array(key.id.utf8).span.bytes)
-            try await kubernetes.create(
-                .secret,
-                Self.secret(
-                    adminSecret, isImmutable: false,
-                    [(Self.accessKeyIDField, id), (Self.secretAccessKeyField, key.secret)]))
-        }
-        if !record.allowsClusterCreation { try await kubernetes.updateRecord(record.allowingClusterCreation()) }
-        throw InstallWait.NotReady("all volumes are empty, and \(kubernetes.plan.name)-0 is creating the cluster")
+    }
+
+    private func createAdminSecret(_ kubernetes: KubernetesClient) async throws {
+        // The account is a placeholder; `operator init` assigns the key's real account.
+        let key = AccessKey.random(account: AccountNumber.random(), generation: 1)
+        let id = SecretBytes(copying: Array(key.id.utf8).span.bytes)
+        try await kubernetes.create(
+            .secret,
+            Self.secret(
+                adminSecret, isImmutable: false,
+                [(Self.accessKeyIDField, id), (Self.secretAccessKeyField, key.secret)]))
     }
 
     /// Builds a Secret without an owner or release label, so that neither Helm nor Argo CD deletes it.

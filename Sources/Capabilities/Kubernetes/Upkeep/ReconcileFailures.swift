@@ -42,7 +42,7 @@ final class ReconcileFailures: Sendable {
                 "chart-not-applied", .warning, subject: part,
                 text: "The Helm chart's values are not applied (\(part)): \(failure.reason).",
                 advice: "Fix the cause, or change the values with 'helm upgrade'. The node retries every ten seconds.",
-                grace: .seconds(15))
+                gracePeriod: .seconds(15))
         }
     }
 }

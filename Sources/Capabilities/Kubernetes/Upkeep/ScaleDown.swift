@@ -1,4 +1,3 @@
-internal import ArgumentParser
 internal import CommandLine
 
 /// Chooses the next node to remove when the cluster has more nodes than the chart asks for.
@@ -28,36 +27,5 @@ enum ScaleDown {
                 description: "node \(next.id) is removed only when a majority of the nodes that stay answers")
         }
         return next.id
-    }
-}
-
-/// `conclave kubernetes leave`: runs in a pod before Kubernetes stops its node.
-struct LeaveCommand: AsyncParsableCommand {
-    /// Time for the Services and proxies on all machines to stop routing to the pod.
-    private static let drainTime = Swift.Duration.seconds(5)
-
-    static let configuration = CommandConfiguration(
-        commandName: "leave",
-        abstract:
-            "Delay the stop of a pod until it gets no new connections and, if the cluster shrinks, its node is removed.",
-        discussion: "Example:\n  conclave kubernetes leave")
-
-    /// Waits until the pod is drained and, during a scale-down, until its node is removed. Kubernetes stops all surplus
-    /// pods at once, and they may be a majority, so they must keep voting until the leader has removed them. A removed
-    /// node exits, which ends its container and this command; otherwise the end of the pod's grace period does.
-    func run() async throws {
-        let plan = try ChartPlan.required()
-        let kubernetes = KubernetesClient(plan: plan)
-        let ordinal = try plan.ownOrdinal()
-        let drainDeadline = ContinuousClock.now + Self.drainTime
-        // Failed calls are ignored: after an uninstall there is no response, and during a scale-down one failure must
-        // not stop a voter.
-        var isSurplus = false
-        while isSurplus || ContinuousClock.now < drainDeadline {
-            if let statefulSet = try? await kubernetes.statefulSet() {
-                isSurplus = statefulSet.nodeCount.map { ordinal >= $0 } ?? false
-            }
-            try await Task.sleep(for: .seconds(1))
-        }
     }
 }

@@ -49,7 +49,7 @@ private enum GetParameterTarget: Sendable {
     func resource(_ call: Call) throws(APIError) -> Resource {
         switch self {
         case .parameter(let requested): .parameter(try requested.id(call))
-        case .secret(let secret): .identity(arn: secret.arn(call), shown: secret.arn(call))
+        case .secret(let secret): .identity(arn: secret.arn(call), displayName: secret.arn(call))
         }
     }
 

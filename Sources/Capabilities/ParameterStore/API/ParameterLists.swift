@@ -31,7 +31,7 @@ enum GetParametersByPath: ReadOperation {
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         guard ParameterPath(input.path) != nil else { throw .malformedPath }
         let arn = call.services.scope.parameterARN(account: call.account, input.path)
-        return .identity(arn: arn, shown: arn)
+        return .identity(arn: arn, displayName: arn)
     }
 
     static func resourceKey(of input: Input, _ call: Call) -> ResourceKey? { nil }

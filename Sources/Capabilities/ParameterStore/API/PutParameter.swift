@@ -133,6 +133,33 @@ enum PutParameter: Operation {
         (ParameterCommand.Put, LoadedKey?)
     > {
         let permissions = try call.services.authorizer.permissions(of: call)
+        let (existingRecord, counts) = try readExisting(request, call)
+        let previousSettings = existingRecord?.currentVersion.settings
+        let settings = try request.settings(after: previousSettings, counts)
+        if request.setsExpiration {
+            try requireNoDenyOfDeletion(request.id, tags: existingRecord?.tags ?? request.tags, permissions, call)
+        }
+        return try validateValue(request, settings, replacing: existingRecord, call).map { _ throws(APIError) in
+            let arn = request.id.arn(in: call.services.scope)
+            var key: (key: LoadedKey, material: KeyMaterial)?
+            if let text = settings.keyID, let name = try call.parameterKey(named: text) {
+                key = try call.material(of: name, nil, for: settings.keyAction, parameter: arn, permissions)
+            }
+            let put = ParameterCommand.Put(
+                id: request.id, overwrites: request.input.overwrites, previousSettings: previousSettings,
+                settings: settings,
+                value: ParameterValue(
+                    encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
+                author: call.principal.arn, description: request.input.description, policies: request.policies,
+                tags: request.tags)
+            return (put, key?.key)
+        }
+    }
+
+    /// Reads the parameter and, for Intelligent-Tiering, the account's counts.
+    private static func readExisting(_ request: PutRequest, _ call: Call) throws(APIError) -> (
+        ParameterRecord?, ParameterCounts
+    ) {
         let (existingRecord, counts) = try call.store.runQuery { store in
             try store.environment.read { txn in
                 let counts =
@@ -148,37 +175,24 @@ enum PutParameter: Operation {
         {
             throw .accessChanged
         }
+        return (existingRecord, counts)
+    }
+
+    private static func validateValue(
+        _ request: PutRequest, _ settings: ParameterSettings, replacing existingRecord: ParameterRecord?, _ call: Call
+    ) throws(APIError) -> Reply<Void> {
         let previousSettings = existingRecord?.currentVersion.settings
-        let settings = try request.settings(after: previousSettings, counts)
-        if request.setsExpiration {
-            try requireNoDenyOfDeletion(request.id, tags: existingRecord?.tags ?? request.tags, permissions, call)
-        }
         let isListWithSamePattern =
             settings.type == .stringList && previousSettings?.type == .stringList
             && previousSettings?.allowedPattern == settings.allowedPattern
-        @Sendable func validateValue() throws {
+        @Sendable func validate() throws {
             let previousList =
                 isListWithSamePattern
                 ? try existingRecord?.currentVersion.plaintext(
                     of: request.id.arn(in: call.services.scope), under: nil, call.store.keyring) : nil
             try settings.validate(request.input.value, previousList: previousList)
         }
-        let validation = settings.needsValueCheck ? try call.offload(validateValue) : .now(())
-        return try validation.map { _ throws(APIError) in
-            let arn = request.id.arn(in: call.services.scope)
-            var key: (key: LoadedKey, material: KeyMaterial)?
-            if let text = settings.keyID, let name = try call.parameterKey(named: text) {
-                key = try call.material(of: name, nil, for: settings.keyAction, parameter: arn, permissions)
-            }
-            let put = ParameterCommand.Put(
-                id: request.id, overwrites: request.input.overwrites, previousSettings: previousSettings,
-                settings: settings,
-                value: ParameterValue(
-                    encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
-                author: call.principal.arn, description: request.input.description, policies: request.policies,
-                tags: request.tags)
-            return (put, key?.key)
-        }
+        return settings.needsValueCheck ? try call.offload(validate) : .now(())
     }
 
     /// An Expiration policy deletes the parameter with all its versions. AWS requires no delete permission for that, so

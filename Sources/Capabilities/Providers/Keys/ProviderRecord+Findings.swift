@@ -32,6 +32,6 @@ extension ProviderRecord {
             text: effect + (failure.map { " The last attempt failed: \($0)." } ?? ""),
             advice:
                 "Fix the cause, then run 'conclave provider refresh' with this issuer. If it is no longer in use: 'conclave provider remove'.",
-            since: staleSince, grace: fetchedAt == nil ? .seconds(15) : .zero)
+            since: staleSince, gracePeriod: fetchedAt == nil ? .seconds(15) : .zero)
     }
 }

@@ -117,7 +117,7 @@ struct ReplicaFindings: Sendable {
             return Finding(
                 "replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
                 text: "The replica in \(replica.region) has failed: \(result.reason(for: replica, of: row.key))",
-                advice: result.isRetryable ? Self.waitAdvice : retryCommand, grace: Self.gracePeriod)
+                advice: result.isRetryable ? Self.waitAdvice : retryCommand, gracePeriod: Self.gracePeriod)
         }
         return nil
     }
@@ -144,7 +144,7 @@ struct ReplicaFindings: Sendable {
             "account-replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
             text: "The replica \(association.replica) has failed: \(association.result.reason(key: nil, at: ""))",
             advice: Self.waitAdvice,
-            since: row.pendingSince, grace: Self.gracePeriod)
+            since: row.pendingSince, gracePeriod: Self.gracePeriod)
     }
 
     /// Builds findings for the first rows, and summarizes the rest as a count.

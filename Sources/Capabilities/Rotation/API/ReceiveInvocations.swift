@@ -113,15 +113,20 @@ enum ReceiveInvocations: Operation {
                     output.assignments.append(assignment)
                 }
             } catch {
-                let reason = error.message ?? ""
-                let result =
-                    invocation.secret == nil
-                    ? .failure(error.code.wire.type, reason) : InvocationResult(isError: true, text: reason)
-                completions.append(
-                    .completeInvocation(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result))
+                completions.append(completion(of: invocation, id, failingWith: error))
             }
         }
         return try call.propose(completions).map { [output] _ in output }
+    }
+
+    private static func completion(of invocation: Invocation, _ id: InvocationID, failingWith error: APIError)
+        -> FunctionCommand
+    {
+        let reason = error.message ?? ""
+        let result =
+            invocation.secret == nil
+            ? .failure(error.code.wire.type, reason) : InvocationResult(isError: true, text: reason)
+        return .completeInvocation(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)
     }
 }
 

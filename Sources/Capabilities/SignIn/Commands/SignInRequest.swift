@@ -41,9 +41,10 @@ enum SignInRequest: AdminRequest {
 
     var auditFields: AuditFields? {
         switch self {
-        case .enable(let settings, _, let reach, _):
+        case .enable(let settings, _, let connectionSettings, _):
             var fields = AuditFields(
-                .write, "EnableSignIn", ["hosts": reach.hosts.isEmpty ? nil : reach.hosts.joined(separator: " ")])
+                .write, "EnableSignIn",
+                ["hosts": connectionSettings.hosts.isEmpty ? nil : connectionSettings.hosts.joined(separator: " ")])
             fields.add(.parameters, String(decoding: JSONText.bytes(settings), as: UTF8.self))
             return fields
         case .disable: return AuditFields(.write, "DisableSignIn")
@@ -59,51 +60,73 @@ enum SignInRequest: AdminRequest {
         let providers = services.state.component(IdentityProviders.self)
         let regions = try store.pairedClusters().map(\.name)
         switch self {
-        case .enable(let settings, let secret, let reach, let isForced):
-            try settings.validate(allowsShortSessions: services.allowsShortSchedules)
-            let wrappedSecret = secret.map {
-                store.keyring.wrapCredential(
-                    SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSignInSettings.secretID, account: "")
-            }
-            let previousSettings = try store.signInSettings()
-            if let previousSettings, !previousSettings.isSameClient(as: settings), !isForced {
-                try await Self.verifyProvider(settings, secret: secret, reach, services)
-            }
-            let endedCount = previousSettings?.isSameClient(as: settings) == false ? sessions.count : 0
-            let warning =
-                previousSettings?.issuer == settings.issuer
-                ? nil : try GrantSummary(issuer: settings.issuer, services).warning
-            try await providers.allowForSignIn(settings.issuer, reach)
-            try await proposeAndPropagate(
-                .configure(StoredSignInSettings(settings: settings, wrappedSecret: wrappedSecret)), on: node)
-            try await providers.removeUnusedSignInRules(except: settings.issuer, services.identities)
+        case .enable(let settings, let secret, let connectionSettings, let isForced):
             return AdminHandler.Response(
-                json: EnableResponse(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning))
+                json: try await enable(
+                    settings, secret: secret, connectionSettings, isForced: isForced, sessionCount: sessions.count,
+                    on: node))
         case .disable:
             if try store.signInSettings() != nil { try await proposeAndPropagate(.configure(nil), on: node) }
             try await providers.removeUnusedSignInRules(except: nil, services.identities)
             return AdminHandler.Response(
                 json: EndSessionsResponse(endedSessions: sessions.count, otherRegions: regions))
         case .end(let name):
-            guard (1...255).contains(name.utf8.count) else {
-                throw OperatorError("name the person as 'conclave sign-in sessions' shows them")
-            }
-            if try store.signInSettings() != nil { try await proposeAndPropagate(.endPerson(name), on: node) }
-            let people = sessions.map(\.person).filter { $0.hasName(name) }
-            let subjects = Set(people.map(\.subject))
-            // Until the cluster upgrade is finished, `apply` matches only verified names, so the sessions are also
-            // ended by each person's `sub` claim.
-            if try store.level() < .v0_10 {
-                for subject in subjects { try await proposeAndPropagate(.endPerson(subject), on: node) }
-            }
-            var response = EndSessionsResponse(
-                endedSessions: sessions.count { subjects.contains($0.person.subject) }, otherRegions: regions)
-            response.people = Set(people.map(\.name)).sorted()
-            if subjects.isEmpty {
-                response.similarNames = try store.signInNames(similarNames: name, in: nil, at: services.now())
-            }
-            return AdminHandler.Response(json: response)
+            return AdminHandler.Response(
+                json: try await endSessions(of: name, among: sessions.map(\.person), otherRegions: regions, on: node))
         }
+    }
+
+    private func enable(
+        _ settings: SignInSettings, secret: String?, _ connectionSettings: ProviderConnectionSettings, isForced: Bool,
+        sessionCount: Int, on node: NodeContext
+    ) async throws -> EnableResponse {
+        let services = try node.services()
+        let store = node.store
+        let providers = services.state.component(IdentityProviders.self)
+        try settings.validate(allowsShortSessions: services.allowsShortSchedules)
+        let wrappedSecret = secret.map {
+            store.keyring.wrapCredential(
+                SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSignInSettings.secretID, account: "")
+        }
+        let previousSettings = try store.signInSettings()
+        if let previousSettings, !previousSettings.isSameClient(as: settings), !isForced {
+            try await Self.verifyProvider(settings, secret: secret, connectionSettings, services)
+        }
+        let endedCount = previousSettings?.isSameClient(as: settings) == false ? sessionCount : 0
+        let warning =
+            previousSettings?.issuer == settings.issuer
+            ? nil : try GrantSummary(issuer: settings.issuer, services).warning
+        try await providers.allowForSignIn(settings.issuer, connectionSettings)
+        try await proposeAndPropagate(
+            .configure(StoredSignInSettings(settings: settings, wrappedSecret: wrappedSecret)), on: node)
+        try await providers.removeUnusedSignInRules(except: settings.issuer, services.identities)
+        return EnableResponse(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning)
+    }
+
+    /// - Parameter signedInPeople: The person of each current session.
+    private func endSessions(
+        of name: String, among signedInPeople: [Person], otherRegions: [String], on node: NodeContext
+    ) async throws -> EndSessionsResponse {
+        let services = try node.services()
+        let store = node.store
+        guard (1...255).contains(name.utf8.count) else {
+            throw OperatorError("name the person as 'conclave sign-in sessions' shows them")
+        }
+        if try store.signInSettings() != nil { try await proposeAndPropagate(.endPerson(name), on: node) }
+        let people = signedInPeople.filter { $0.hasName(name) }
+        let subjects = Set(people.map(\.subject))
+        // Until the cluster upgrade is finished, `apply` matches only verified names, so the sessions are also
+        // ended by each person's `sub` claim.
+        if try store.level() < .v0_10 {
+            for subject in subjects { try await proposeAndPropagate(.endPerson(subject), on: node) }
+        }
+        var response = EndSessionsResponse(
+            endedSessions: signedInPeople.count { subjects.contains($0.subject) }, otherRegions: otherRegions)
+        response.people = Set(people.map(\.name)).sorted()
+        if subjects.isEmpty {
+            response.similarNames = try store.signInNames(similarNames: name, in: nil, at: services.now())
+        }
+        return response
     }
 
     /// Throws unless the issuer's discovery works and the issuer accepts the client. An issuer that is already allowed

@@ -9,7 +9,7 @@ package enum Resource: Sendable {
     case any
     /// A user, a role or another resource that is identified only by its ARN. `shown` is its name in AWS's
     /// access-denied messages.
-    case identity(arn: String, shown: String)
+    case identity(arn: String, displayName: String)
     /// An identity under a new name or path. `arn` is its current ARN; a nil `name` or `path` stays unchanged.
     case renamed(arn: String, name: String?, path: String?)
     /// A resource that a capability manages, such as a secret or a key.
@@ -124,6 +124,6 @@ package struct RequiredPermission: Sendable {
     package init?(_ action: String, on arn: String?) {
         guard let arn, ResourceName(arn: arn) != nil else { return nil }
         self.action = action
-        resource = .identity(arn: arn, shown: arn)
+        resource = .identity(arn: arn, displayName: arn)
     }
 }

@@ -150,7 +150,11 @@ package final class CallRecorder: Component {
 
     /// Returns summary records for the requests that were only counted since the previous call. Call it once a second.
     package func takeSummaries() -> [AuditFields] {
-        refusalQuota.withLock { $0.takeSummaries() } + [takeUnauthenticatedSummary()].compactMap { $0 }
+        let refusalSummaries = refusalQuota.withLock { quota in
+            quota.refill()
+            return quota.takeSummaries()
+        }
+        return refusalSummaries + [takeUnauthenticatedSummary()].compactMap { $0 }
     }
 
     /// Returns one summary of all unauthenticated requests since the previous call, or nil if there were none.

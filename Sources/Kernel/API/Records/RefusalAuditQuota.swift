@@ -72,12 +72,14 @@ struct RefusalAuditQuota {
         return false
     }
 
-    /// Refills the quotas by one second's worth, and resets the summaries. Call it once a second.
-    ///
-    /// - Returns: A summary record for each account whose calls were counted since the previous call.
-    mutating func takeSummaries() -> [AuditFields] {
+    /// Refills the quotas by one second's worth. Call it once a second.
+    mutating func refill() {
         usedBytes = usedBytes.compactMapValues { [bytesPerSecond] in $0 > bytesPerSecond ? $0 - bytesPerSecond : nil }
-        return exchange(&summaryByAccount, with: [:]).map { account, summary in
+    }
+
+    /// Returns a summary record for each account whose calls were counted since the previous call.
+    mutating func takeSummaries() -> [AuditFields] {
+        exchange(&summaryByAccount, with: [:]).map { account, summary in
             let callers = summary.callers.sorted()
             let addresses = summary.addresses.sorted().joined(separator: " ")
             var fields = AuditFields(

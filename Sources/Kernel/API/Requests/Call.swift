@@ -35,7 +35,7 @@ package struct Call: Sendable {
     var uploadByteCount: Int { storage.body.uploadByteCount }
     /// Whether the upload got its ``AdmissionControl`` slot before its body arrived, as the retry of a dropped upload
     /// can.
-    var hasUploadSlot: Bool { storage.body.hasUploadTurn }
+    var hasUploadSlot: Bool { storage.body.hasUploadSlot }
 
     package var principal: Principal {
         get { storage.principal }
@@ -87,7 +87,7 @@ private final class CallStorage: @unchecked Sendable {
     let referer: String?
     let client: DisconnectNotifier
     let sessionToken: String?
-    let body: (byteCount: Int, uploadByteCount: Int, hasUploadTurn: Bool)
+    let body: (byteCount: Int, uploadByteCount: Int, hasUploadSlot: Bool)
     // These properties skip run-time exclusivity checks, since they are only read or replaced as a whole.
     @exclusivity(unchecked) var principal: Principal
     @exclusivity(unchecked) var state: AccountView

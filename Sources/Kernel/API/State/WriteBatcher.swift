@@ -68,9 +68,9 @@ extension WriteBatcher: Sendable {}
 
 /// Collects the outcomes of one batch of writes. Thread-safe.
 private final class BatchOutcomes: Sendable {
-    typealias Results = [(place: Int, outcome: Outcome)]
+    typealias Results = [(index: Int, outcome: Outcome)]
 
-    private let state: Mutex<(awaitedCount: Int, known: Results)>
+    private let state: Mutex<(pendingCount: Int, results: Results)>
 
     init(expectedCount count: Int) {
         var results = Results()
@@ -82,9 +82,9 @@ private final class BatchOutcomes: Sendable {
     /// - Returns: All outcomes once the last arrives; otherwise nil.
     func add(_ outcome: Outcome?, at index: Int) -> Results? {
         state.withLock { state in
-            if let outcome { state.known.append((index, outcome)) }
-            state.awaitedCount -= 1
-            return state.awaitedCount == 0 ? state.known : nil
+            if let outcome { state.results.append((index, outcome)) }
+            state.pendingCount -= 1
+            return state.pendingCount == 0 ? state.results : nil
         }
     }
 }

@@ -36,24 +36,35 @@ extension PeerDesk {
         node.cutLog(through: rekeying.logCompactionIndex)
         guard !isRenewing, let path = configuration.keyringFile else { return }
         let keyring = store.keyring
+        if rekeying.canDestroyOldKeys, keyring.terms.lowerBound < rekeying.oldestTerm {
+            destroyOldKeys(rekeying, at: path)
+        } else if rekeying.phase == .spreading, keyring.terms.upperBound < rekeying.newestTerm {
+            fetchNewKeys(rekeying, at: path)
+        }
+    }
+
+    private func destroyOldKeys(_ rekeying: Rekeying, at path: String) {
+        let keyring = store.keyring
         let identity = identity
         let identityFile = identityFile
-        if rekeying.canDestroyOldKeys, keyring.terms.lowerBound < rekeying.oldestTerm {
-            changeKeys("this node has destroyed its old keys") {
-                try identity.write(to: identityFile, keyring: keyring)
-                try keyring.destroyKeys(before: rekeying.oldestTerm, at: path)
-            }
-        } else if rekeying.phase == .spreading, keyring.terms.upperBound < rekeying.newestTerm {
-            let peersWithKeys = freshStatuses().filter { $0.rekeyedThrough == rekeying.phaseStartIndex }.map {
-                NodeID($0.id)
-            }.filter(
-                isActive)
-            guard let sourcePeer = peersWithKeys.randomElement() else { return }
-            let answer = sendRequest(sourcePeer, .newKeys, ByteBuffer())
-            changeKeys("this node has the new keys") {
-                try keyring.importKeys(
-                    Array(try await answer.get().readableBytesView), term: rekeying.newestTerm, at: path)
-            }
+        changeKeys("this node has destroyed its old keys") {
+            try identity.write(to: identityFile, keyring: keyring)
+            try keyring.destroyKeys(before: rekeying.oldestTerm, at: path)
+        }
+    }
+
+    /// Asks a random peer that already has the new keys, if there is one.
+    private func fetchNewKeys(_ rekeying: Rekeying, at path: String) {
+        let keyring = store.keyring
+        let peersWithKeys = freshStatuses().filter { $0.rekeyedThrough == rekeying.phaseStartIndex }.map {
+            NodeID($0.id)
+        }.filter(
+            isActive)
+        guard let sourcePeer = peersWithKeys.randomElement() else { return }
+        let answer = sendRequest(sourcePeer, .newKeys, ByteBuffer())
+        changeKeys("this node has the new keys") {
+            try keyring.importKeys(
+                Array(try await answer.get().readableBytesView), term: rekeying.newestTerm, at: path)
         }
     }
 

@@ -45,7 +45,7 @@ struct ClusterFindings {
                 advice:
                     "Start the other nodes, or repair the network. If their addresses have changed, restart this node with their new peer "
                     + "addresses: --join HOST:PORT,HOST:PORT. If they are lost for good: conclave cluster recover --help",
-                grace: Self.gracePeriod)
+                gracePeriod: Self.gracePeriod)
         }
         if status.leader == nil, nodesWithLeader.isEmpty {
             return Finding(
@@ -53,7 +53,7 @@ struct ClusterFindings {
                 text: "A majority of the nodes answers, but no node leads, so reads and writes are refused.",
                 advice:
                     "Fix the findings on disks and clocks, and check that every node reaches every other. The nodes then elect a leader.",
-                grace: Self.gracePeriod)
+                gracePeriod: Self.gracePeriod)
         }
         guard status.toleratedLosses == 0 else { return nil }
         return Finding(
@@ -72,14 +72,14 @@ struct ClusterFindings {
             return Finding(
                 "node-sealed", .warning, subject: "node \(row.id)",
                 text: "Node \(row.id) (\(row.peerAddress)) waits for its keys.",
-                advice: "conclave operator open --data-dir ITS_DIRECTORY", grace: Self.gracePeriod)
+                advice: "conclave operator open --data-dir ITS_DIRECTORY", gracePeriod: Self.gracePeriod)
         }
         return Finding(
             "node-unreachable", .warning, subject: "node \(row.id)",
             text: "Node \(row.id) (\(row.peerAddress)) does not answer node \(status.node).",
             advice:
                 "Start it, or check its disk and network. If it is lost: conclave cluster remove --node \(row.id) --data-dir DIRECTORY",
-            grace: Self.gracePeriod)
+            gracePeriod: Self.gracePeriod)
     }
 
     private func logConflictFinding(_ row: ClusterStatus.NodeRow) -> Finding? {
@@ -101,16 +101,18 @@ struct ClusterFindings {
     private func findings(of row: ClusterStatus.NodeRow) -> [Finding] {
         var nodeFindings: [Finding] = []
         func add(
-            _ code: String, _ severity: Finding.Severity, _ text: String, advice: String, grace: Swift.Duration = .zero
+            _ code: String, _ severity: Finding.Severity, _ text: String, advice: String,
+            gracePeriod: Swift.Duration = .zero
         ) {
             nodeFindings.append(
-                Finding(code, severity, subject: "node \(row.id)", text: text, advice: advice, grace: grace))
+                Finding(code, severity, subject: "node \(row.id)", text: text, advice: advice, gracePeriod: gracePeriod)
+            )
         }
         guard row.state == "active" else {
             add(
                 "node-leaving", .warning,
                 "Node \(row.id) is removed, but counts as a voter until enough of the other nodes answer.",
-                advice: "Start the nodes that do not answer, or remove those that are lost.", grace: .seconds(15))
+                advice: "Start the nodes that do not answer, or remove those that are lost.", gracePeriod: .seconds(15))
             return nodeFindings
         }
         if let applied = row.applied, applied < expectedIndex, row.isInConsensus {
@@ -118,7 +120,7 @@ struct ClusterFindings {
                 "node-lagging", .warning,
                 "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
                 advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.",
-                grace: .seconds(4))
+                gracePeriod: .seconds(4))
         }
         if row.diskLow == true {
             add(
@@ -137,7 +139,7 @@ struct ClusterFindings {
                 "node-certificate-expiring", .critical,
                 "Node \(row.id) has not renewed the certificate that it shows to other nodes. Less than \(Self.certificateDaysMin) days are left.",
                 advice: "Fix the cause that the log of node \(row.id) names. The node then renews the certificate.",
-                grace: .seconds(4))
+                gracePeriod: .seconds(4))
         }
         return nodeFindings
     }
@@ -146,7 +148,7 @@ struct ClusterFindings {
         guard status.nodes.contains(where: { $0.clockVerdict == .disputed }) else { return nil }
         return Finding(
             "clocks-disputed", .critical, text: "No majority of the nodes agrees on the time, so writes are refused.",
-            advice: "Set the clocks of all nodes, for example with: chronyc makestep", grace: .seconds(4))
+            advice: "Set the clocks of all nodes, for example with: chronyc makestep", gracePeriod: .seconds(4))
     }
 
     private var keyRotationFinding: Finding? {
@@ -163,7 +165,7 @@ struct ClusterFindings {
         return Finding(
             "key-rotation-stuck", .warning,
             text: "The key rotation waits for \(unreachableNodes), and the old keys stay until it ends.",
-            advice: "Start or remove \(unreachableNodes).", grace: Self.gracePeriod)
+            advice: "Start or remove \(unreachableNodes).", gracePeriod: Self.gracePeriod)
     }
 
     private var caRotationFinding: Finding? {
@@ -176,7 +178,7 @@ struct ClusterFindings {
                 "authority-rotation-stuck", .warning, text: "The rotation of the authority waits for \(blockers).",
                 advice:
                     "Start or remove a node that is down. A region must be reachable, not paused, and on release 0.9.0 or later.",
-                grace: .seconds(15))
+                gracePeriod: .seconds(15))
         }
         guard rotation.phase == .trusting, !rotation.isWaiting else { return nil }
         return Finding(
@@ -199,7 +201,8 @@ struct ClusterFindings {
             return Finding(
                 isHeld ? "upgrade-held" : "upgrade-unfinished", .warning,
                 text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(releaseList). \(effect)",
-                advice: isHeld ? activateCommand : "Start every node with the new release.", grace: Self.gracePeriod)
+                advice: isHeld ? activateCommand : "Start every node with the new release.",
+                gracePeriod: Self.gracePeriod)
         }
         if isHeld {
             return Finding(

@@ -17,7 +17,7 @@ extension Finding {
     static let listedTotalMax = 200
 
     var identity: Identity {
-        Identity(code: code, subject: subject, owner: owner, overflowSeverity: isRest ? severity : nil)
+        Identity(code: code, subject: subject, owner: owner, overflowSeverity: isOverflow ? severity : nil)
     }
 }
 
@@ -45,7 +45,9 @@ extension [Finding] {
             findings[index].since = since
         }
         // The sort is stable, so the findings of one code keep the order of their capability.
-        return findings.sorted { ($0.severity, $0.code, $0.isRest ? 1 : 0) < ($1.severity, $1.code, $1.isRest ? 1 : 0) }
+        return findings.sorted {
+            ($0.severity, $0.code, $0.isOverflow ? 1 : 0) < ($1.severity, $1.code, $1.isOverflow ? 1 : 0)
+        }
     }
 
     /// The first findings of each code and account, plus an overflow finding that counts the omitted ones.
@@ -56,7 +58,7 @@ extension [Finding] {
         for finding in self {
             let group = OverflowGroup(code: finding.code, severity: finding.severity, account: finding.owner.account)
             let hasRoom = countByCode[group.code, default: 0] < Finding.listedTotalMax
-            if hasRoom, !finding.isRest, countByGroup[group, default: 0] < Finding.listedMax {
+            if hasRoom, !finding.isOverflow, countByGroup[group, default: 0] < Finding.listedMax {
                 countByGroup[group, default: 0] += 1
                 countByCode[group.code, default: 0] += 1
                 listedFindings.append(finding)
@@ -98,7 +100,7 @@ extension Finding: Codable {
             code: code, severity: severity, subject: subject, since: since.map(formatted),
             expires: expires.map(formatted),
             text: text, advice: advice, account: owner.account?.description, secret: secret, resource: resource,
-            count: isRest ? count : nil
+            count: isOverflow ? count : nil
         ).encode(to: encoder)
     }
 
@@ -122,6 +124,6 @@ extension Finding: Codable {
             advice: members.advice,
             since: try members.since.map(time), expires: expires)
         count = members.count ?? 1
-        isRest = members.count != nil
+        isOverflow = members.count != nil
     }
 }

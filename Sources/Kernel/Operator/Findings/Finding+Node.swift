@@ -23,17 +23,18 @@ extension Finding {
             "node-starting", .warning, subject: "node \(node)",
             text: "Node \(node) does not serve clients yet, and has not checked anything.",
             advice: "Wait until it has caught up. If it does not, check that the leader can reach its peer address.",
-            grace: .seconds(15))
+            gracePeriod: .seconds(15))
     }
 
-    static func checkFailed(_ check: String, on node: UInt64, reason: String, grace: Swift.Duration = .zero) -> Finding
+    static func checkFailed(_ check: String, on node: UInt64, reason: String, gracePeriod: Swift.Duration = .zero)
+        -> Finding
     {
         Finding(
             "check-failed", .warning, subject: "\(check) on node \(node)",
             text:
                 "Node \(node) cannot run its check '\(check)', so findings may be missing or out of date: \(reason.prefix(300)).",
             advice: "Read the log of node \(node), and check its disk. If the cause is not there, restart the node.",
-            grace: grace)
+            gracePeriod: gracePeriod)
     }
 
     /// Uses the subject "this node", since a sealed node knows neither its ID nor the other nodes.
@@ -41,7 +42,8 @@ extension Finding {
         Finding(
             "node-sealed", .warning, subject: "this node",
             text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes.",
-            advice: "conclave operator open --data-dir DIRECTORY", since: since, grace: ClusterFindings.gracePeriod)
+            advice: "conclave operator open --data-dir DIRECTORY", since: since,
+            gracePeriod: ClusterFindings.gracePeriod)
     }
 }
 

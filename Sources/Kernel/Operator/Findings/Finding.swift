@@ -60,16 +60,17 @@ package struct Finding: Hashable, Sendable {
     package var count = 1
     /// Whether this is an overflow finding, which only counts the unlisted remainder of a long list. ``overflow(_:)``
     /// creates one.
-    var isRest = false
+    var isOverflow = false
     /// How long the finding must last before it is shown. At most 15 seconds, so that every fault shows within 30.
-    let grace: Swift.Duration
+    let gracePeriod: Swift.Duration
     /// If true, the log reports only how many findings of this code exist, and no details.
     let isConfidential: Bool
 
     package init(
         _ code: String, _ severity: Severity, subject: String = "cluster", owner: Owner = .cluster, text: String,
         advice: String,
-        since: Timestamp? = nil, expires: Timestamp? = nil, grace: Swift.Duration = .zero, isConfidential: Bool = false
+        since: Timestamp? = nil, expires: Timestamp? = nil, gracePeriod: Swift.Duration = .zero,
+        isConfidential: Bool = false
     ) {
         self.code = code
         self.severity = severity
@@ -79,7 +80,7 @@ package struct Finding: Hashable, Sendable {
         self.advice = advice
         self.since = since
         self.expires = expires
-        self.grace = grace
+        self.gracePeriod = gracePeriod
         self.isConfidential = isConfidential
     }
 
@@ -96,9 +97,9 @@ package struct Finding: Hashable, Sendable {
             owner: account.map(Owner.account) ?? .cluster,
             text: "\(count) more of this kind \(count == 1 ? "is" : "are") not listed.",
             advice: "Fix those that are listed, and look again.",
-            since: isConfidential ? nil : since, grace: grace, isConfidential: isConfidential)
+            since: isConfidential ? nil : since, gracePeriod: gracePeriod, isConfidential: isConfidential)
         overflowFinding.count = count
-        overflowFinding.isRest = true
+        overflowFinding.isOverflow = true
         return overflowFinding
     }
 }

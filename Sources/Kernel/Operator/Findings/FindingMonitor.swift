@@ -106,7 +106,7 @@ package final class FindingMonitor: Sendable {
             }
             if let startedAt {
                 if .now - startedAt > checkTimeout {
-                    recordOutcome(check, failure: "the check timed out", grace: .zero)
+                    recordOutcome(check, failure: "the check timed out", gracePeriod: .zero)
                 }
             } else {
                 Task { await run(check) }
@@ -120,18 +120,18 @@ package final class FindingMonitor: Sendable {
         do {
             publish(try await check.run(), by: check.name)
             progress.withLock { _ = $0.succeededChecks.insert(check.name) }
-            recordOutcome(check, failure: nil, grace: .zero)
+            recordOutcome(check, failure: nil, gracePeriod: .zero)
         } catch {
             recordOutcome(
                 check, failure: "\(error)",
-                grace: progress.withLock { $0.succeededChecks.contains(check.name) } ? checkTimeout : .zero)
+                gracePeriod: progress.withLock { $0.succeededChecks.contains(check.name) } ? checkTimeout : .zero)
         }
         progress.withLock { $0.runningSince[check.name] = nil }
     }
 
-    private func recordOutcome(_ check: Check, failure: String?, grace: Swift.Duration) {
+    private func recordOutcome(_ check: Check, failure: String?, gracePeriod: Swift.Duration) {
         publish(
-            failure.map { [.checkFailed(check.name, on: node.id, reason: $0, grace: grace)] } ?? [],
+            failure.map { [.checkFailed(check.name, on: node.id, reason: $0, gracePeriod: gracePeriod)] } ?? [],
             by: "check of \(check.name)")
         let reportedCount = progress.withLock { progress in
             progress.reportedChecks.insert(check.name)

@@ -42,7 +42,7 @@ struct FindingTracker: Sendable {
         let now = ObservationTime(instant: instant, time: time)
         firstSeen = Dictionary(findings.map { ($0.identity, firstSeen[$0.identity] ?? now) }) { first, _ in first }
         activeFindings = findings.filter {
-            instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, gracePeriodMax ?? $0.grace)
+            instant - (firstSeen[$0.identity] ?? now).instant >= min($0.gracePeriod, gracePeriodMax ?? $0.gracePeriod)
         }.map { finding in
             var finding = finding
             finding.since = finding.since ?? firstSeenTime(of: finding)

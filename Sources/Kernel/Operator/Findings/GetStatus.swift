@@ -37,7 +37,7 @@ struct GetStatus: AdminQuery {
                 finding.owner.account == account && source.codes.contains(finding.code)
             }
             let sourceFindings = candidates.filter(isFromSource)
-            guard sourceFindings.contains(where: \.isRest) else { continue }
+            guard sourceFindings.contains(where: \.isOverflow) else { continue }
             if visibleFindings.count(where: isFromSource) == sourceFindings.count,
                 viewer.canDescribeAll(like: sourceFindings.compactMap(\.owner.arn))
             {
@@ -45,7 +45,7 @@ struct GetStatus: AdminQuery {
             }
             let (permittedFindings, totalCount) = try await call.withSlot(of: .scan) {
                 let accountFindings = try await runBlocking { try source.findings(of: account) }.filter {
-                    isFromSource($0) && !$0.isRest
+                    isFromSource($0) && !$0.isOverflow
                 }
                 return (await Self.filterDescribable(accountFindings, by: viewer), accountFindings.count)
             }

@@ -19,7 +19,7 @@ extension NodeContext {
             let (summary, reportedFindings, immediateFindings) = try await gatherFindings()
             let reportedIdentities = Set(reportedFindings.map(\.identity))
             if .now >= deadline
-                || immediateFindings.allSatisfy({ $0.grace == .zero || reportedIdentities.contains($0.identity) })
+                || immediateFindings.allSatisfy({ $0.gracePeriod == .zero || reportedIdentities.contains($0.identity) })
             {
                 let timestampedFindings = immediateFindings.map { finding in
                     var finding = finding
@@ -44,10 +44,11 @@ extension NodeContext {
         return AdminHandler.Response(json: StatusReport(findings: findings.activeFindings + [hangFinding]))
     }
 
-    /// - Returns: In `activeFindings`, the findings that the nodes report. In `unshown`, findings that say why that list may be
-    ///   incomplete; they are displayed without waiting for their grace period.
-    private func gatherFindings() async throws -> (summary: StatusReport.Summary?, shown: [Finding], unshown: [Finding])
-    {
+    /// - Returns: In `reported`, the findings that the nodes report. In `immediate`, findings that say why that list
+    ///   may be incomplete; they are displayed without waiting for their grace period.
+    private func gatherFindings() async throws -> (
+        summary: StatusReport.Summary?, reported: [Finding], immediate: [Finding]
+    ) {
         let localNodeID = member.node.id.raw
         guard findings.isComplete else { return (nil, findings.activeFindings, [.nodeStarting(localNodeID)]) }
         guard

@@ -134,6 +134,7 @@ extension ClusterFindings {
                 + (outvotedNodes.isEmpty ? "" : " The minority answers no clients: \(describeNodes(outvotedNodes))."),
             advice:
                 "The majority may be wrong. Save each side with conclave operator snapshot save FILE --local, and compare what they hold. "
-                + "Then choose: conclave cluster verify --repair-from NODE --data-dir DIRECTORY", grace: .seconds(4))
+                + "Then choose: conclave cluster verify --repair-from NODE --data-dir DIRECTORY",
+            gracePeriod: .seconds(4))
     }
 }

@@ -16,9 +16,13 @@ extension Salvage {
             of: tables.cluster,
             content: "cluster settings (audit switch, seals, snapshot schedule, identity providers, trusted pods)")
         try recreateAccountRows()
+        try recreateRekeyingRow()
+    }
+
+    /// Rebuilds a lost rotation row from the keyring's terms. Without the row, a rotation would reuse those terms.
+    private func recreateRekeyingRow() throws {
+        let tables = store.tables
         try store.environment.write { txn in
-            // Rebuilds a lost rotation row from the keyring's terms. Without the row, a rotation would reuse those
-            // terms.
             guard try !tables.cluster.raw.contains(StateKeys.rekeying.span.bytes, in: txn),
                 store.keyring.terms.upperBound > 1
             else { return }

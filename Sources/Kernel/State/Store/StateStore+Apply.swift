@@ -46,6 +46,7 @@ extension StateStore {
         case .execute: outcome = try transition.execute(in: &txn)
         }
         try transition.storeOutcome(outcome, in: &txn)
+        try transition.pruneOutcomes(in: &txn)
         saveForReuse(try transition.finish(in: &txn))
         return outcome
     }
@@ -85,7 +86,7 @@ extension Transition {
         }
     }
 
-    /// Stores the outcome for retries of the proposal, and prunes outcomes that are too old.
+    /// Stores the outcome for retries of the proposal.
     fileprivate mutating func storeOutcome(_ outcome: Outcome, in txn: inout WriteTransaction) throws {
         let id = StateKeys.proposal(mutation.id)
         buffers.encodedRow.removeAll(keepingCapacity: true)
@@ -93,7 +94,10 @@ extension Transition {
         let row = buffers.encodedRow
         try put(tables.proposals, key: id.span.bytes, value: row.span.bytes, in: &txn)
         try append(tables.proposalOrder, key: StateKeys.number(index).span.bytes, value: id.span.bytes, in: &txn)
-        // Prunes in batches, since each search for old outcomes has a cost.
+    }
+
+    /// Deletes outcomes that are too old. Works in batches, since each search for them has a cost.
+    fileprivate mutating func pruneOutcomes(in txn: inout WriteTransaction) throws {
         guard mutation.level < .v0_3 || index.isMultiple(of: Self.pruneInterval) else { return }
         let pruneUpToIndex = StateLimits.deduplicationWindow.pruneUpToIndex(at: index)
         guard pruneUpToIndex > 0 else { return }

@@ -123,7 +123,15 @@ struct ValkeyServer {
     /// Fails if the servers report a primary, replica or cluster node that is not in `servers`. Reported addresses are
     /// never connected to.
     static func checkAllServersListed(_ servers: [ValkeyServer]) throws(Failure) {
-        let advice = "users are not replicated, so name every server in \"servers\" of the administrator's secret"
+        try checkDistinct(servers)
+        try checkReplicationGroups(servers)
+        try checkClusterNodes(servers)
+    }
+
+    private static let listingAdvice =
+        "users are not replicated, so name every server in \"servers\" of the administrator's secret"
+
+    private static func checkDistinct(_ servers: [ValkeyServer]) throws(Failure) {
         var serverNameByRunID: [String: String] = [:]
         for server in servers {
             guard let id = server.infoFields["run_id"] else {
@@ -133,6 +141,9 @@ struct ValkeyServer {
                 throw Failure(.secret, "\(other) and \(server.name) are the same server")
             }
         }
+    }
+
+    private static func checkReplicationGroups(_ servers: [ValkeyServer]) throws(Failure) {
         // A primary and all its replicas, including chained ones, share one replication ID.
         for server in servers {
             let group = servers.filter { $0.infoFields["master_replid"] == server.infoFields["master_replid"] }
@@ -141,7 +152,7 @@ struct ValkeyServer {
                 let primary = "\(server.infoFields["master_host"] ?? ""):\(server.infoFields["master_port"] ?? "")"
                 throw Failure(
                     .secret,
-                    "\(server.name) is a replica of \(primary), which is not named or not copied yet; \(advice)")
+                    "\(server.name) is a replica of \(primary), which is not named or not copied yet; \(listingAdvice)")
             }
             let connectedReplicaCount = group.reduce(0) {
                 $0 + Int(UInt16($1.infoFields["connected_slaves"] ?? "") ?? 0)
@@ -150,10 +161,13 @@ struct ValkeyServer {
             guard named >= connectedReplicaCount else {
                 throw Failure(
                     .secret,
-                    "\(server.name) has replicas that are not named or not in sync yet (\(connectedReplicaCount - named)); \(advice)"
+                    "\(server.name) has replicas that are not named or not in sync yet (\(connectedReplicaCount - named)); \(listingAdvice)"
                 )
             }
         }
+    }
+
+    private static func checkClusterNodes(_ servers: [ValkeyServer]) throws(Failure) {
         var clusterNodes: [(id: Substring, address: Substring, isItself: Bool)] = []
         for server in servers where server.infoFields["cluster_enabled"] == "1" {
             for line in (try server.connection.run("CLUSTER", "NODES").text ?? "").split(separator: "\n") {
@@ -168,7 +182,7 @@ struct ValkeyServer {
         }
         let named = Set(clusterNodes.filter(\.isItself).map(\.id))
         if let other = clusterNodes.first(where: { !named.contains($0.id) }) {
-            throw Failure(.secret, "the cluster has the node \(other.address), which is not named; \(advice)")
+            throw Failure(.secret, "the cluster has the node \(other.address), which is not named; \(listingAdvice)")
         }
     }
 }

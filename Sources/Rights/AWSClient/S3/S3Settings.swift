@@ -36,15 +36,7 @@ package struct S3Settings: Sendable {
         let endpoint = endpointSetting?.endpoint
         basePath = endpointSetting?.path ?? ""
         isVirtualHosted = try source.read("s3-addressing-style") { text throws(InvalidValue) in
-            guard ["path", "virtual"].contains(text) else { throw InvalidValue("is neither path nor virtual") }
-            let isIPAddress =
-                endpoint.map {
-                    $0.address.host.contains(":") || $0.address.host.allSatisfy { $0.isNumber || $0 == "." }
-                } ?? false
-            guard text == "path" || !isIPAddress else {
-                throw InvalidValue("needs a DNS name in s3-endpoint-url, not an IP address")
-            }
-            return text == "virtual"
+            try Self.parseIsVirtualHosted(text, endpoint: endpoint)
         }
         encryptionHeaders = try Self.encryptionHeaders(source)
         // Ignore AWS variables that are set for another server, such as this cluster, so that its credentials are not
@@ -61,6 +53,33 @@ package struct S3Settings: Sendable {
             try (source.rawSetting("s3-region") ?? awsVariable("AWS_REGION") ?? awsVariable("AWS_DEFAULT_REGION"))?
             .parse(Self.parseRegion) ?? "us-east-1"
         let caFile = try source.read("s3-ca-file", SettingParser.outputFile)
+        let (identity, role) = try Self.identity(source, awsVariable, isForOtherServer: isForOtherServer)
+        let stsEndpoint = try source.read("s3-sts-endpoint-url", Self.parseEndpoint)
+        let awsSTS = try Self.endpoint(of: "sts", in: region)
+        var credentialSettings = ClientSettings(
+            endpoint: stsEndpoint ?? endpoint ?? awsSTS, region: region, caFile: caFile, identity: identity)
+        credentialSettings.roleARN = try role?.parse(ClientSettings.parseRoleARN)
+        awsEndpoint = try Self.endpoint(of: "s3", in: region)
+        self.endpoint = endpoint
+        self.region = region
+        self.credentialSettings = credentialSettings
+        tls = ClientTLS(caPath: caFile, unknownCAAdvice: "name the store's certificate authority in s3-ca-file")
+    }
+
+    /// Returns a bucket's endpoint and path prefix. By default, AWS buckets use virtual-hosted style if a certificate
+    /// can match the resulting host name, and other stores use path style.
+    func location(of bucket: String) -> (endpoint: APIEndpoint, path: String) {
+        let base = endpoint ?? awsEndpoint
+        guard isVirtualHosted ?? (endpoint == nil && bucket.allSatisfy(Self.isDNSLabelCharacter)),
+            let bucketEndpoint = try? APIEndpoint.parse("https://\(bucket).\(base.hostHeader)")
+        else { return (base, "\(basePath)/\(bucket)") }
+        return (bucketEndpoint, basePath)
+    }
+
+    /// Chooses the source of the credentials, and the role to assume with them.
+    private static func identity(
+        _ source: SettingsSource, _ awsVariable: (String) -> RawSetting?, isForOtherServer: Bool
+    ) throws(CommandFailure) -> (ClientIdentity, role: RawSetting?) {
         let credentialsFile = try source.read("s3-credentials-file", SettingParser.outputFile)
         let tokenFile = try source.read("s3-web-identity-token-file", SettingParser.outputFile)
         var role = source.rawSetting("s3-role-arn")
@@ -87,26 +106,7 @@ package struct S3Settings: Sendable {
         if role == nil, case .webIdentity(let file) = identity {
             throw CommandFailure(description: "no role for the token in '\(file)': give s3-role-arn")
         }
-        let stsEndpoint = try source.read("s3-sts-endpoint-url", Self.parseEndpoint)
-        let awsSTS = try Self.endpoint(of: "sts", in: region)
-        var credentialSettings = ClientSettings(
-            endpoint: stsEndpoint ?? endpoint ?? awsSTS, region: region, caFile: caFile, identity: identity)
-        credentialSettings.roleARN = try role?.parse(ClientSettings.parseRoleARN)
-        awsEndpoint = try Self.endpoint(of: "s3", in: region)
-        self.endpoint = endpoint
-        self.region = region
-        self.credentialSettings = credentialSettings
-        tls = ClientTLS(caPath: caFile, unknownCAAdvice: "name the store's certificate authority in s3-ca-file")
-    }
-
-    /// Returns a bucket's endpoint and path prefix. By default, AWS buckets use virtual-hosted style if a certificate
-    /// can match the resulting host name, and other stores use path style.
-    func location(of bucket: String) -> (endpoint: APIEndpoint, path: String) {
-        let base = endpoint ?? awsEndpoint
-        guard isVirtualHosted ?? (endpoint == nil && bucket.allSatisfy(Self.isDNSLabelCharacter)),
-            let bucketEndpoint = try? APIEndpoint.parse("https://\(bucket).\(base.hostHeader)")
-        else { return (base, "\(basePath)/\(bucket)") }
-        return (bucketEndpoint, basePath)
+        return (identity, role)
     }
 
     private static func encryptionHeaders(_ source: SettingsSource) throws(CommandFailure) -> [(
@@ -162,6 +162,18 @@ package struct S3Settings: Sendable {
                 "is not an address like https://s3.example.org:9000 or https://example.org/storage/s3; it needs https")
         }
         return (endpoint, segments.map { "/" + $0 }.joined())
+    }
+
+    private static func parseIsVirtualHosted(_ text: String, endpoint: APIEndpoint?) throws(InvalidValue) -> Bool {
+        guard ["path", "virtual"].contains(text) else { throw InvalidValue("is neither path nor virtual") }
+        let isIPAddress =
+            endpoint.map {
+                $0.address.host.contains(":") || $0.address.host.allSatisfy { $0.isNumber || $0 == "." }
+            } ?? false
+        guard text == "path" || !isIPAddress else {
+            throw InvalidValue("needs a DNS name in s3-endpoint-url, not an IP address")
+        }
+        return text == "virtual"
     }
 
     /// Validates a region name, which becomes part of a host name.

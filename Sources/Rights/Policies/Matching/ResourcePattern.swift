@@ -2,8 +2,8 @@
 enum ResourcePattern: Hashable, Sendable {
     /// `*`
     case everything
-    /// `head` is the first five fields with their colons, in lower case; `rest` is the last field.
-    case arn(head: Pattern, rest: Pattern)
+    /// `head` is the first five fields with their colons, in lower case; `lastField` is the remainder.
+    case arn(head: Pattern, lastField: Pattern)
 
     /// Fails if the text cannot match any resource.
     init?(_ text: String, variables: Pattern.Features, use: PolicyUse) {
@@ -20,7 +20,7 @@ enum ResourcePattern: Hashable, Sendable {
         }
         self = .arn(
             head: Pattern(text.utf8.prefix(headByteCount).map(PolicyASCII.lowerCased), .wildcards),
-            rest: Pattern(text.utf8.dropFirst(headByteCount), variables.union(.wildcards)))
+            lastField: Pattern(text.utf8.dropFirst(headByteCount), variables.union(.wildcards)))
     }
 
     /// The literal prefix of the last ARN field, shared by every matching resource.

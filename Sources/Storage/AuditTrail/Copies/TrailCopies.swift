@@ -56,11 +56,13 @@ package final class TrailCopies: Sendable {
         }
     }
 
-    /// Creates the parent directory of all copies.
-    ///
-    /// - Returns: The free bytes on its file system, and whether `otherPath` is on the same file system.
-    package func createDirectory(comparingDeviceWith otherPath: String) throws -> (freeByteCount: Int, isShared: Bool) {
+    /// Creates the parent directory of all copies, if it is missing.
+    package func createDirectory() throws {
         if access(path, F_OK) != 0 { _ = try DurableFile.makeDirectory(path) }
+    }
+
+    /// Returns the free bytes on the copies' file system, and whether `otherPath` is on the same one.
+    package func freeSpace(comparingDeviceWith otherPath: String) throws -> (freeByteCount: Int, isShared: Bool) {
         var space = statvfs()
         var ownStatus = stat()
         var otherStatus = stat()

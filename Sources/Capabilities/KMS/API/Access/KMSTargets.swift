@@ -127,7 +127,7 @@ extension Call {
     fileprivate func require(_ action: Action, on arn: String, _ permissions: CallerPermissions, _ use: KeyUse)
         throws(APIError)
     {
-        let check = try AccessCheck(self, permissions, on: .identity(arn: arn, shown: arn)) { key in
+        let check = try AccessCheck(self, permissions, on: .identity(arn: arn, displayName: arn)) { key in
             key == .other("kms:calleraccount") ? .text(principal.account) : use.value(key)
         }
         try check.require(action)

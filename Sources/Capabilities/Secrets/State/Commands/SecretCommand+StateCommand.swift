@@ -130,7 +130,7 @@ extension Transition {
         case .untagResource(let secret, let keys): try untagResource(secret, keys, in: &txn)
         case .putResourcePolicy(let secret, let policy): try putResourcePolicy(policy, on: secret, in: &txn)
         case .deleteResourcePolicy(let secret): try deleteResourcePolicy(of: secret, in: &txn)
-        case .recordAccess(let marks, let day): try recordAccess(marks, on: day, in: &txn)
+        case .recordAccess(let accessMarks, let day): try recordAccess(accessMarks, on: day, in: &txn)
         case .purgeDeletedSecret(let secret): try purgeDeletedSecret(secret, in: &txn)
         case .changeSecretKey(let command): try changeSecretKey(command, in: &txn)
         }
