@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
-from pathlib import Path
 
 import pytest
 
@@ -101,12 +99,3 @@ def test_damage_is_detected_automatically_and_by_verify_and_export(tmp_path, req
         corrupt_oldest_file()
         run_admin(first, "audit", command)
         repair()
-
-
-def test_search_knows_every_event_listed_in_the_manual():
-    root = Path(__file__).parents[2]
-    section = (root / "docs/run/audit.md").read_text().split("\n## What is on record\n")[1].split("\n#")[0]
-    rows = "\n".join(line for line in section.splitlines() if line.startswith("|"))
-    listed = set(re.findall(r"`((?:[A-Z][a-z]+){2,})`", rows))
-    known = set(re.findall(r'"(\w+)"', (root / "Sources/Capabilities/Audit/Queries/KnownActions.swift").read_text()))
-    assert listed and not listed - known

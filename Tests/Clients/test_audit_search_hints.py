@@ -21,7 +21,7 @@ def test_empty_search_gives_hints_only_for_the_filters_used(own_node):
         "No record matches.\n'GetSecretValu' is not an action that Conclave knows. Did you mean GetSecretValue?\n"
     )
     assert "GetSecretValue?" in search("--action", "GetSecret") and "Give a whole name" in search("--action", "read")
-    for known in ("RotationFailed", "restore-secret", "Nothing*"):
+    for known in ("RotationFailed", "PromoteRegion", "restore-secret", "Nothing*"):
         assert search("--action", known) == "No record matches.\n"
     for given, other in (("--principal", "--secret"), ("--secret", "--principal")):
         assert given in (hint := search(given, "anne")) and other not in hint

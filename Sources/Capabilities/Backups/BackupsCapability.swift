@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+package import AuditRecords
 package import CommandLine
 internal import Logging
 internal import Node
@@ -11,6 +12,7 @@ internal import Telemetry
 package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner {
     package static var stateDescription: StateDescription { BackupsState.description }
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
+    package static var auditActions: [any AuditAction] { BackupsAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [SnapshotCommands.Group<Main>.self] }
 

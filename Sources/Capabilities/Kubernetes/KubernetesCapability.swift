@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+package import AuditRecords
 package import CommandLine
 internal import NIOCore
 package import Operator
@@ -10,6 +11,7 @@ package import State
 package struct KubernetesCapability: Capability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [] }
+    package static var auditActions: [any AuditAction] { [] }
     package static var commands: [any ParsableCommand.Type] { [KubernetesCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+package import AuditRecords
 import Node
 package import Operator
 import Processes
@@ -10,6 +11,7 @@ package import State
 package struct ParameterStoreCapability: SimpleCapability {
     package static var stateDescription: StateDescription { ParameterState.description }
     package static var services: [Service] { [.parameterStore, .parameterSearch] }
+    package static var auditActions: [any AuditAction] { ParameterStoreAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+package import AuditRecords
 internal import NIOPosix
 internal import Node
 package import Operator
@@ -12,6 +13,7 @@ internal import Telemetry
 package struct ReplicasCapability: Capability {
     package static var stateDescription: StateDescription { ReplicasState.description }
     package static var services: [Service] { [.adminQueries(ListRegions.self)] }
+    package static var auditActions: [any AuditAction] { ReplicasAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {

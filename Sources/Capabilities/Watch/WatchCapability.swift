@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+package import AuditRecords
 internal import Node
 package import Operator
 internal import Secrets
@@ -10,6 +11,7 @@ package import State
 package struct WatchCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(observers: [LogHistory()]) }
     package static var services: [Service] { [.watch] }
+    package static var auditActions: [any AuditAction] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -1,5 +1,6 @@
 package import API
 package import ArgumentParser
+package import AuditRecords
 package import CommandLine
 package import State
 
@@ -18,6 +19,9 @@ package protocol Capability: Sendable {
     static var stateDescription: StateDescription { get }
     /// The AWS services that the capability offers to clients.
     static var services: [Service] { get }
+
+    /// The operator commands and system events that the capability records in the audit trail.
+    static var auditActions: [any AuditAction] { get }
     /// Subcommands of `conclave`.
     static var commands: [any ParsableCommand.Type] { get }
     /// Subcommands of `conclave operator`.

@@ -1,4 +1,5 @@
 package import API
+package import AuditRecords
 package import AuditTrail
 package import CommandLine
 package import Logging
@@ -16,6 +17,7 @@ package final class NodeContext: Sendable {
     package let counters: RequestCounters
     package let logger: Logger
     package let findings: FindingRegistry
+    package let auditActions: [any AuditAction]
     let statusFlags: [StatusFlag]
     let isCompacting = Atomic(false)
     private let startedCapabilities = Mutex<[any Capability]>([])
@@ -23,7 +25,7 @@ package final class NodeContext: Sendable {
 
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
-        statusFlags: [StatusFlag],
+        statusFlags: [StatusFlag], auditActions: [any AuditAction],
         findings: FindingRegistry, logger: Logger
     ) {
         self.member = member
@@ -32,6 +34,7 @@ package final class NodeContext: Sendable {
         self.trail = trail
         self.counters = counters
         self.statusFlags = statusFlags
+        self.auditActions = auditActions
         self.findings = findings
         self.logger = logger
     }

@@ -1,4 +1,6 @@
 package import API
+package import AuditRecords
+internal import AuditTrail
 package import FoundationEssentials
 package import State
 
@@ -15,6 +17,10 @@ package protocol Program: Sendable {
 extension Program {
     package static var schema: Schema { Schema(capabilities.map { $0.stateDescription }) }
     package static var services: [Service] { capabilities.flatMap { $0.services } + [KernelQueries.service] }
+
+    package static var auditActions: [any AuditAction] {
+        capabilities.flatMap { $0.auditActions } + KernelAuditAction.allCases + TrailAuditAction.allCases
+    }
 
     /// Whether the line is an ``AdminRequest`` of the kernel or of a capability.
     package static func isKnownRequest(_ line: Data) -> Bool {

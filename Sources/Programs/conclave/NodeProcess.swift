@@ -145,6 +145,7 @@ struct NodeProcess {
         let node = NodeContext(
             member: member, store: store, directory: directory, trail: startingNode.member.node.trail,
             counters: RequestCounters(services: Conclave.services), statusFlags: Conclave.statusFlags,
+            auditActions: Conclave.auditActions,
             findings: findings, logger: logger)
         for start in starts { node.add(await start(node)) }
         return node

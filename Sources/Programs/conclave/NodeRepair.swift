@@ -84,7 +84,8 @@ final class NodeRepair: Sendable {
         findings.update([], by: "repair", at: WallClock.now)
         logger.notice("the state is repaired", metadata: ["source": "\(source)"])
         return AuditRecord(
-            AuditFields(.act, "StateRepaired", ["source": "\(source)", "cause": damageRecord.cause]).with(.ok),
+            AuditFields(.act, KernelAuditAction.stateRepaired, ["source": "\(source)", "cause": damageRecord.cause])
+                .with(.ok),
             at: WallClock.milliseconds)
     }
 

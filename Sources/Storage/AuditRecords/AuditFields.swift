@@ -10,12 +10,20 @@ package struct AuditFields: Equatable, Sendable {
     package init(capacity: Int = 0) { bytes = [UInt8](capacity: capacity) }
 
     package init(
-        _ kind: AuditKind, _ action: String, of service: String = "conclave",
+        _ kind: AuditKind, _ action: some AuditAction, of service: String = "conclave",
+        _ details: KeyValuePairs<String, String?> = [:]
+    ) {
+        self.init(kind, operation: action.rawValue, of: service, details)
+    }
+
+    /// Only for an API operation or an admin query, whose name a service lists. Anything else is an ``AuditAction``.
+    package init(
+        _ kind: AuditKind, operation: String, of service: String = "conclave",
         _ details: KeyValuePairs<String, String?> = [:]
     ) {
         bytes = []
         add(.service, service)
-        add(.action, action)
+        add(.action, operation)
         add(.kind, kind.rawValue)
         for case (let name, let value?) in details { add(.detail, "\(name)=\(value)") }
     }

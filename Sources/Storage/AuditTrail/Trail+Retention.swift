@@ -5,8 +5,7 @@ internal import Synchronization
 
 /// Age and size limits for an audit trail.
 package struct Retention: Sendable {
-    /// The system event that records a deletion, and the name of its detail that holds the last deleted record number.
-    static let deletionAction = "AuditRecordsDeleted"
+    /// The detail of ``TrailAuditAction/auditRecordsDeleted`` that holds the last deleted record number.
     static let lastDeletedDetail = "through"
 
     package var days = 400
@@ -81,7 +80,7 @@ extension Trail {
         }
         guard !isFailing else { return total }
         let deletionEvent = AuditFields(
-            .act, Retention.deletionAction,
+            .act, TrailAuditAction.auditRecordsDeleted,
             [
                 Retention.lastDeletedDetail: "\(last)", "from": "\(first)",
                 "reason": total > retention.byteCount ? "size" : "age",

@@ -207,8 +207,11 @@ package final class Trail: Sendable {
         if let unreportedCount {
             records.append(
                 AuditRecord(
-                    AuditFields(.act, "AuditGap", ["count": "\(unreportedCount)", "onFailure": failureMode.rawValue])
-                        .with(.failed),
+                    AuditFields(
+                        .act, TrailAuditAction.auditGap,
+                        ["count": "\(unreportedCount)", "onFailure": failureMode.rawValue]
+                    )
+                    .with(.failed),
                     at: clock()))
         }
         do {

@@ -94,7 +94,7 @@ struct AuditTests {
         let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) { 0 }
         defer { try? FileManager.default.removeItem(atPath: path) }
         let calls = [(AuditKind.write, AuditOutcome.ok), (.write, .unknown), (.act, .ok)].map {
-            AuditRecord(AuditFields($0, "X").with($1), at: 1)
+            AuditRecord(AuditFields($0, operation: "X").with($1), at: 1)
         }
         for call in calls { #expect(try trail.append(call, on: loop).wait()) }
         trail.close()

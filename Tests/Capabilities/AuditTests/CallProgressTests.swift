@@ -10,7 +10,7 @@ struct CallProgressTests {
     private func progress(
         at time: Int64, age: Int64, after count: UInt64 = 11, by caller: String = "Root", hasMissed: Bool = false
     ) -> CallProgress {
-        var fields = AuditFields(.write, "X")
+        var fields = AuditFields(.write, operation: "X")
         fields.add(.callerType, caller)
         return CallProgress(
             of: AuditRecord(fields, at: time), after: count, trailAtStartup: (10, 1_000_000),

@@ -7,7 +7,7 @@ import Testing
 struct ConsoleSearchTests {
     private func call(_ name: String, _ kind: AuditKind = .read, agent: String = "Mozilla/5.0") -> AuditFields {
         let parts = name.split(separator: ":").map(String.init)
-        var fields = AuditFields(kind, parts[1], of: parts[0])
+        var fields = AuditFields(kind, operation: parts[1], of: parts[0])
         fields.add(.userAgent, agent)
         fields.add(.sessionStart, "1")
         return fields

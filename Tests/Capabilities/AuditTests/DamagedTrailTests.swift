@@ -17,7 +17,7 @@ struct DamagedTrailTests {
         var starts = [Int]()
         for number in 1...count {
             var record: [UInt8] = []
-            let fields = AuditFields(.read, "X", ["text": String(repeating: "x", count: detailByteCount)])
+            let fields = AuditFields(.read, operation: "X", ["text": String(repeating: "x", count: detailByteCount)])
             AuditRecord(fields, at: Int64(number), requestID: AuditID(high: 1, low: UInt64(number))).write(to: &record)
             starts.append(bytes.count)
             head = record.withUnsafeBytes { RecordFrame.write($0.part(from: 4), after: head, key, to: &bytes) }

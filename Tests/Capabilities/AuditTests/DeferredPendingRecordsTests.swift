@@ -31,7 +31,7 @@ struct DeferredPendingRecordsTests {
             account: StoreFixture.account, at: StoreFixture.start, keyTerm: 1, level: level, command: command)
         mutation.origin = MutationOrigin(
             node: node, trailLength: 7,
-            callRecord: call.map { AuditRecord(AuditFields(.write, "X"), at: 1, requestID: request($0)) })
+            callRecord: call.map { AuditRecord(AuditFields(.write, operation: "X"), at: 1, requestID: request($0)) })
         return mutation
     }
 

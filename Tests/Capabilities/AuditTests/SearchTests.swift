@@ -35,8 +35,8 @@ struct SearchTests {
         #expect(try members(query(secret: "prod/*")) == (0, true))
         #expect(try members(query(action: "rotationfailed")) == (0, true))
         #expect(try members(query(action: "get-secret-value")) == (1, false))
-        #expect(try query(action: "rotationfailed").matches(AuditFields(.act, "RotationFailed")))
-        #expect(try !query(action: "get-secret-value").matches(AuditFields(.read, "GetSecret")))
+        #expect(try query(action: "rotationfailed").matches(AuditFields(.act, operation: "RotationFailed")))
+        #expect(try !query(action: "get-secret-value").matches(AuditFields(.read, operation: "GetSecret")))
     }
 
     @Test("days begin at midnight UTC")

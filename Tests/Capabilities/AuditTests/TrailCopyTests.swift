@@ -26,8 +26,9 @@ final class TrailCopyTests {
         var writer = ChainWriter(original, after: head)
         for _ in 0..<count {
             var record: [UInt8] = []
-            AuditRecord(AuditFields(.read, "X", ["text": String(repeating: "x", count: byteCount)]), at: 5).write(
-                to: &record)
+            AuditRecord(AuditFields(.read, operation: "X", ["text": String(repeating: "x", count: byteCount)]), at: 5)
+                .write(
+                    to: &record)
             try record.withUnsafeBytes { try writer.write([$0.part(from: 4)]) }
         }
         return ChainReader(directory: original, firstRecord: 1, head: writer.head)

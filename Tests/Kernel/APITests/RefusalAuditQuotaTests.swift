@@ -20,7 +20,7 @@ struct RefusalAuditQuotaTests {
     /// Submits 2,000 refusals of about 1,000 bytes each, and returns how many are recorded.
     private mutating func admitted(_ account: String, role: String) -> Int {
         (0..<2_000).count { session in
-            var fields = AuditFields(.read, "ListSecrets", ["padding": String(repeating: "x", count: 940)])
+            var fields = AuditFields(.read, operation: "ListSecrets", ["padding": String(repeating: "x", count: 940)])
             fields.add(.account, account)
             fields.add(.role, role)
             fields.add(.caller, "\(role)/\(1_000 + session)")

@@ -32,7 +32,8 @@ struct AnchorTests {
         trail.receipts.endAnchor(at: .empty)
 
         func call(_ number: UInt64) async throws {
-            let record = AuditRecord(AuditFields(.write, "X"), at: 1, requestID: AuditID(high: 0, low: number))
+            let record = AuditRecord(
+                AuditFields(.write, operation: "X"), at: 1, requestID: AuditID(high: 0, low: number))
             var mutation = cluster.mutation(number)
             mutation.origin = MutationOrigin(AuditRecordBuilder(record))
             let result = await withCheckedContinuation { continuation in

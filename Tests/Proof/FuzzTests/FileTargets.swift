@@ -64,7 +64,7 @@ extension FuzzTarget {
     private static let chainKey = HMACKey([UInt8](repeating: 7, count: 32).span.bytes)
 
     private static var record: [UInt8] {
-        var fields = AuditFields(.write, "PutSecretValue", of: "secretsmanager", ["a": "b"])
+        var fields = AuditFields(.write, operation: "PutSecretValue", of: "secretsmanager", ["a": "b"])
         var bytes = [UInt8]()
         fields.add(.resource, "arn:aws:secretsmanager:us-east-1:111122223333:secret:a-AbCdEf")
         for field in [AuditField.secret, .sessionStart, .role, .issuedKey, .versionWritten, .label, .denied] {

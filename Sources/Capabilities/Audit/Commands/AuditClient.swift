@@ -119,27 +119,6 @@ struct SecretListCursor: Codable, Sendable {
     var after: [UInt8]?
 }
 
-/// What a reader of the trails needs to know from the node that it queries: whether auditing is off, and which actions
-/// exist.
-struct TrailSetting: Codable, Sendable {
-    enum Request: AdminRequest {
-        case trailSetting
-
-        static var envelope: String? { nil }
-        var timeoutSeconds: Int { 10 }
-        var auditFields: AuditFields? { nil }
-    }
-
-    let isOff: Bool
-    /// The names of the API's operations, as they appear in records.
-    let actions: [String]
-
-    init(on node: NodeContext) throws {
-        isOff = try node.trail?.recording.isOn != true && node.store.auditSwitch()?.isOn != true
-        actions = (try? node.services())?.offeredServices.flatMap(\.operations).map { $0.name } ?? []
-    }
-}
-
 extension SecretSummary {
     init(_ record: SecretRecord, in store: StateStore) {
         self.init(

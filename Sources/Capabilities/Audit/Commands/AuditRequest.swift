@@ -24,7 +24,7 @@ enum AuditRequest: AdminRequest {
 
     var auditFields: AuditFields? {
         switch self {
-        case .overview(let command): AuditFields(.read, "ReadAuditTrail", ["command": command])
+        case .overview(let command): AuditFields(.read, AuditCapabilityAction.readAuditTrail, ["command": command])
         case .secrets, .ask: nil
         }
     }

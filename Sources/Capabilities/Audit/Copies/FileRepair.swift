@@ -23,10 +23,12 @@ enum RepairRequest: AdminRequest {
         case .begin: nil
         case .rebuild(let chain, let finding, let start):
             AuditFields(
-                .write, "RepairAuditTrail",
+                .write, AuditCapabilityAction.repairAuditTrail,
                 ["node": "\(chain.node)", "record": "\(start ?? finding.record)", "problem": finding.problem])
         case .accept(let chain, let record, _, let reason):
-            AuditFields(.write, "AcceptAuditLoss", ["node": "\(chain.node)", "record": "\(record)", "reason": reason])
+            AuditFields(
+                .write, AuditCapabilityAction.acceptAuditLoss,
+                ["node": "\(chain.node)", "record": "\(record)", "reason": reason])
         }
     }
 }
@@ -82,7 +84,8 @@ struct FileRepair {
         return trail
     }
 
-    private func recordEvent(_ action: String, _ details: KeyValuePairs<String, String?>, in trail: Trail) async throws
+    private func recordEvent(_ action: some AuditAction, _ details: KeyValuePairs<String, String?>, in trail: Trail)
+        async throws
     {
         guard try await trail.recordEvent(AuditFields(.act, action, details).with(.ok)).get() else {
             throw CommandFailure(description: "this node cannot write its audit trail; fix that first")
@@ -141,7 +144,7 @@ struct FileRepair {
         guard try await extent().isNewest else { return try await extent().records }
         if let trail = try localTrail(of: chain) {
             trail.closeNewestFile()
-            try await recordEvent("AuditFileClosed", ["reason": "repair"], in: trail)
+            try await recordEvent(AuditCapabilityAction.auditFileClosed, ["reason": "repair"], in: trail)
         } else {
             let copy = try copier.copy(of: chain)
             try await copier.copyWriteLimiter.run { copy.closeNewestFile() }

@@ -85,7 +85,7 @@ extension TrailCopier {
                 "node": "\(chain.node)", "from": "\(records.lowerBound)", "through": "\(records.upperBound)",
                 "reason": reason,
             ]
-            trail.recordEvent(AuditFields(.act, "AuditCopiesDeleted", details).with(.ok))
+            trail.recordEvent(AuditFields(.act, AuditCapabilityAction.auditCopiesDeleted, details).with(.ok))
         }
         state.withLock { $0.copyByteCount = remainingByteCount }
         _ = try compressionResult.get()

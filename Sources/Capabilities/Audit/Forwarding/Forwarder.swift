@@ -124,7 +124,8 @@ final class Forwarder: Sendable {
         if nextRecord + UInt64(events.count) < page.next {
             trail.recordEvent(
                 AuditFields(
-                    .act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(nextRecord) to \(page.next - 1)"]
+                    .act, AuditCapabilityAction.auditRecordsNotForwarded,
+                    ["to": sink.name, "among": "\(nextRecord) to \(page.next - 1)"]
                 ).with(.failed))
         }
         position.store(page.next, ordering: .relaxed)

@@ -109,10 +109,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
         if order == .oldest, nextToken == nil { await search.excludeFutureRecords() }
         await fill(&page, from: &search, query, limit: limit, for: viewer, in: client.overview.region)
 
-        if nextToken == nil, page.records.isEmpty, let action, let operations = client.trailSetting?.actions,
-            !operations.isEmpty
-        {
-            if let hint = KnownActions.typoHint(about: action, operations: operations) { page.gaps.notes.append(hint) }
+        if nextToken == nil, page.records.isEmpty, let action, let hint = client.trailSetting?.typoHint(about: action) {
+            page.gaps.notes.append(hint)
         }
         for (node, reason) in search.failures.sorted(by: <) { page.gaps.add(failure: reason, of: node, for: viewer) }
         for (node, note) in search.gapMessages.sorted(by: <) { page.gaps.add(note: note, on: node, for: viewer) }

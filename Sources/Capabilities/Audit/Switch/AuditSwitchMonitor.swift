@@ -68,7 +68,7 @@ final class AuditSwitchMonitor: Sendable {
             "forwardsTo": settings.sinks.map(\.name).joined(separator: " "),
             "switchedOnBy": auditSwitch?.changedBy,
         ]
-        let writeResult = trail.recordEvent(AuditFields(.act, "StartLogging", details).with(.ok))
+        let writeResult = trail.recordEvent(AuditFields(.act, AuditCapabilityAction.startLogging, details).with(.ok))
         trail.recording.switchOn()
         _ = try? await writeResult.get()
     }
@@ -100,7 +100,8 @@ final class AuditSwitchMonitor: Sendable {
     {
         if trail.recording.isOn {
             _ = try? await trail.recordEvent(
-                AuditFields(.act, "StopLogging", ["switchedOffBy": auditSwitch?.changedBy]).with(.ok)
+                AuditFields(.act, AuditCapabilityAction.stopLogging, ["switchedOffBy": auditSwitch?.changedBy])
+                    .with(.ok)
             ).get()
             logger.warning("the audit trail is switched off", metadata: ["by": "\(auditSwitch?.changedBy ?? "")"])
         }

@@ -18,7 +18,7 @@ enum SwitchRequest: AdminRequest {
 
     var auditFields: AuditFields? {
         switch self {
-        case .set(let isOn): AuditFields(.write, isOn ? "SwitchAuditOn" : "SwitchAuditOff")
+        case .set(let isOn): AuditFields(.write, isOn ? AuditCapabilityAction.switchAuditOn : .switchAuditOff)
         case .wait: nil
         }
     }

@@ -76,7 +76,9 @@ final class NodeAudit: Sendable {
     /// anchored, and up to five seconds for the last records to be archived.
     func close() async {
         for summary in recorder.takeSummaries() { trail.recordEvent(summary) }
-        if trail.recording.isOn { _ = try? await trail.recordEvent(AuditFields(.act, "StopLogging").with(.ok)).get() }
+        if trail.recording.isOn {
+            _ = try? await trail.recordEvent(AuditFields(.act, AuditCapabilityAction.stopLogging).with(.ok)).get()
+        }
         anchorWakeups.continuation.yield()
         for forwarder in forwarders { forwarder.flushForShutdown() }
         func isUnanchored() -> Bool { anchoredCount.load(ordering: .relaxed) < trail.head.count }
@@ -113,7 +115,8 @@ final class NodeAudit: Sendable {
     }
 
     private func recordAndAnchorLeaderChange(to leader: NodeID, in term: Term) {
-        let fields = AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(term.raw)"])
+        let fields = AuditFields(
+            .act, AuditCapabilityAction.leaderChanged, ["leader": "\(leader)", "term": "\(term.raw)"])
         trail.recordEvent(fields.with(.ok)).whenComplete { _ in self.anchorWakeups.continuation.yield() }
     }
 
@@ -140,7 +143,7 @@ final class NodeAudit: Sendable {
                     metadata: ["records": "\(lostRecords)"])
                 trail.recordEvent(
                     AuditFields(
-                        .act, "AuditRecordsLost",
+                        .act, AuditCapabilityAction.auditRecordsLost,
                         ["from": "\(lostRecords.lowerBound)", "through": "\(lostRecords.upperBound)"]
                     ).with(.failed))
             } catch {

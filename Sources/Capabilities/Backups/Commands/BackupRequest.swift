@@ -24,8 +24,9 @@ enum BackupRequest: AdminRequest {
         switch self {
         case .status, .seals: nil
         case .schedule(let seconds, let count):
-            AuditFields(.write, "ScheduleSnapshots", ["intervalSeconds": "\(seconds)", "keep": "\(count)"])
-        case .drill: AuditFields(.write, "DrillSnapshot")
+            AuditFields(
+                .write, BackupsAuditAction.scheduleSnapshots, ["intervalSeconds": "\(seconds)", "keep": "\(count)"])
+        case .drill: AuditFields(.write, BackupsAuditAction.drillSnapshot)
         }
     }
 }
@@ -38,7 +39,7 @@ enum RestoreRequest: AdminRequest {
 
     static var envelope: String? { nil }
     var timeoutSeconds: Int { 60 }
-    var auditFields: AuditFields? { AuditFields(.write, "RestoreSecretFromSnapshot") }
+    var auditFields: AuditFields? { AuditFields(.write, BackupsAuditAction.restoreSecretFromSnapshot) }
 }
 
 /// The backup schedule and its latest results. Times are in seconds since 1970.

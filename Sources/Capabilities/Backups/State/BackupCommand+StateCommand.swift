@@ -3,6 +3,7 @@ package import ByteCodec
 package import Crypto
 package import LMDB
 internal import Raft
+internal import Seals
 package import State
 
 extension State.Command {
@@ -43,7 +44,8 @@ extension BackupCommand: StateCommand {
         case .setSchedule: break
         case .succeeded(let work): transition.recordSystemEvent(work.action)
         case .failed(let work, let reason): transition.recordSystemEvent(work.action, error: reason)
-        case .registerSeal(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
+        case .registerSeal(let node, _):
+            transition.recordSystemEvent(SealsAuditAction.sealRegistered, ["node": "\(node)"])
         }
     }
 
@@ -52,5 +54,5 @@ extension BackupCommand: StateCommand {
 
 extension BackupJob {
     /// The action name in the audit trail.
-    fileprivate var action: String { self == .save ? "ScheduledSnapshot" : "SnapshotProof" }
+    fileprivate var action: BackupsAuditAction { self == .save ? .scheduledSnapshot : .snapshotProof }
 }

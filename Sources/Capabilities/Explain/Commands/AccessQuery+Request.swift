@@ -6,6 +6,7 @@ extension AccessQuery: AdminRequest {
     package static var envelope: String? { "explainAccess" }
     package var timeoutSeconds: Int { 60 }
     package var auditFields: AuditFields? {
-        AuditFields(.read, "ExplainAccess", ["principal": principal, "action": action, "resource": resource])
+        AuditFields(
+            .read, operation: ExplainAccess.name, ["principal": principal, "action": action, "resource": resource])
     }
 }

@@ -18,12 +18,13 @@ enum AccountRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .list: nil
-        case .create(let number, let alias): AuditFields(.write, "CreateAccount", ["account": number, "alias": alias])
+        case .create(let number, let alias):
+            AuditFields(.write, IAMAuditAction.createAccount, ["account": number, "alias": alias])
         case .setDisabled(let isDisabled, let account):
-            AuditFields(.write, isDisabled ? "DisableAccount" : "EnableAccount", ["account": account])
-        case .createRootKey(let account): AuditFields(.write, "CreateRootKey", ["account": account])
+            AuditFields(.write, isDisabled ? IAMAuditAction.disableAccount : .enableAccount, ["account": account])
+        case .createRootKey(let account): AuditFields(.write, IAMAuditAction.createRootKey, ["account": account])
         case .disableRootKey(let id, let account):
-            AuditFields(.write, "DisableRootKey", ["account": account, "accessKeyId": id])
+            AuditFields(.write, IAMAuditAction.disableRootKey, ["account": account, "accessKeyId": id])
         }
     }
 }
@@ -42,8 +43,10 @@ enum ProviderRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .providerKeys(_, nil): nil
-        case .providerKeys(let provider, _?): AuditFields(.write, "SetProviderKeys", ["provider": provider])
-        case .removeProviderKeys(let provider): AuditFields(.write, "RemoveProviderKeys", ["provider": provider])
+        case .providerKeys(let provider, _?):
+            AuditFields(.write, IAMAuditAction.setProviderKeys, ["provider": provider])
+        case .removeProviderKeys(let provider):
+            AuditFields(.write, IAMAuditAction.removeProviderKeys, ["provider": provider])
         }
     }
 }

@@ -26,7 +26,7 @@ extension Transition {
         case .material(let generation, let wrapped):
             let reference = generation.reference
             try seal(tables.keyMaterial, key: reference.utf8.span.bytes, plaintext: wrapped.span.bytes, in: &txn)
-            if generation.number > 1 { recordSystemEvent("RotateKey", onKey: generation.key) }
+            if generation.number > 1 { recordSystemEvent(.rotateKey, onKey: generation.key) }
         }
     }
 
@@ -40,11 +40,11 @@ extension Transition {
             try delete(tables.keyMaterial, key: reference.utf8.span.bytes, in: &txn)
         }
         try delete(keyRow: KeyRowKind.key.rowKey(id), in: &txn)
-        recordSystemEvent("DeleteKey", onKey: id)
+        recordSystemEvent(.deleteKey, onKey: id)
         try requestKeyRotation(in: &txn)
     }
 
-    private mutating func recordSystemEvent(_ action: String, onKey key: KeyID) {
+    private mutating func recordSystemEvent(_ action: KMSAuditAction, onKey key: KeyID) {
         let scope = store.scope
         recordSystemEvent(action, of: "kms") { $0.add(key: .key(key), in: scope) }
     }

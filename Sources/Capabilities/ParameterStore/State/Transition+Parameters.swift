@@ -104,11 +104,11 @@ extension Transition {
             if case .expiration = policy.rule {
                 expiration = policy
             } else {
-                recordPolicyEvent("NotifyParameterPolicy", policy, of: record)
+                recordPolicyEvent(.notifyParameterPolicy, policy, of: record)
             }
         }
         if let expiration {
-            recordPolicyEvent("ExpireParameter", expiration, of: record)
+            recordPolicyEvent(.expireParameter, expiration, of: record)
             try remove(record, in: &txn)
         } else if record.currentVersion != version {
             // Only `isFinished` changed, so watchers are not notified.
@@ -116,7 +116,9 @@ extension Transition {
         }
     }
 
-    private mutating func recordPolicyEvent(_ action: String, _ policy: ParameterPolicy, of record: ParameterRecord) {
+    private mutating func recordPolicyEvent(
+        _ action: ParameterStoreAuditAction, _ policy: ParameterPolicy, of record: ParameterRecord
+    ) {
         let id = record.id
         let scope = store.scope
         let details: KeyValuePairs<String, String?> = [

@@ -22,14 +22,14 @@ enum IssuerRequest: AdminRequest {
         case .list: nil
         case .allow(let rule):
             AuditFields(
-                .write, "AllowProvider",
+                .write, ProvidersAuditAction.allowProvider,
                 [
                     "issuer": rule.issuer, "hosts": rule.addresses.map(\.description).joined(separator: " "),
                     "keysUrl": rule.keysURL,
                     "tokenFile": rule.tokenFile, "ownCa": "\(rule.authorities != nil)",
                 ])
-        case .refresh(let issuer): AuditFields(.write, "RefreshProviderKeys", ["issuer": issuer])
-        case .remove(let issuer): AuditFields(.write, "RemoveProvider", ["issuer": issuer])
+        case .refresh(let issuer): AuditFields(.write, ProvidersAuditAction.refreshProviderKeys, ["issuer": issuer])
+        case .remove(let issuer): AuditFields(.write, ProvidersAuditAction.removeProvider, ["issuer": issuer])
         }
     }
 

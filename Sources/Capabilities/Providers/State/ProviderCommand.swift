@@ -96,7 +96,7 @@ extension ProviderCommand: StateCommand {
         case .storeDocuments(let name, let basis, let published):
             var record = try transition.requireProviderRecord(name, at: basis, in: txn)
             if record.published?.keySet != published.keySet {
-                transition.recordSystemEvent("ProviderKeysChanged", ["issuer": record.issuer])
+                transition.recordSystemEvent(ProvidersAuditAction.providerKeysChanged, ["issuer": record.issuer])
             }
             record.revision = transition.index
             record.published = published

@@ -35,23 +35,24 @@ enum RegionRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .list, .accounts: nil
-        case .createToken(let seconds): AuditFields(.write, "CreateRegionToken", ["validSeconds": "\(seconds)"])
-        case .add(let pairing): AuditFields(.write, "AddRegion", ["region": pairing.region])
+        case .createToken(let seconds):
+            AuditFields(.write, ReplicasAuditAction.createRegionToken, ["validSeconds": "\(seconds)"])
+        case .add(let pairing): AuditFields(.write, ReplicasAuditAction.addRegion, ["region": pairing.region])
         case .setPaused(let isPaused, let region):
-            AuditFields(.write, isPaused ? "PauseRegion" : "ResumeRegion", ["region": region])
-        case .remove(let region): AuditFields(.write, "RemoveRegion", ["region": region])
+            AuditFields(.write, isPaused ? ReplicasAuditAction.pauseRegion : .resumeRegion, ["region": region])
+        case .remove(let region): AuditFields(.write, ReplicasAuditAction.removeRegion, ["region": region])
         case .promote(let region, let isMeant, _):
-            AuditFields(isMeant ? .write : .read, "PromoteRegion", ["from": region])
+            AuditFields(isMeant ? .write : .read, ReplicasAuditAction.promoteRegion, ["from": region])
         case .rejoin(let region, let isMeant, let discardsHistory, _):
             AuditFields(
-                isMeant ? .write : .read, "RejoinRegion",
+                isMeant ? .write : .read, ReplicasAuditAction.rejoinRegion,
                 ["region": region, "discardHistory": discardsHistory == true ? "true" : nil])
-        case .replacedSecrets: AuditFields(.read, "ListReplacedSecrets")
-        case .restoreReplaced(let arn): AuditFields(.write, "RestoreReplacedSecret", ["secret": arn])
-        case .shareAccounts(let region): AuditFields(.write, "ShareAccounts", ["with": region])
-        case .followAccounts(let region): AuditFields(.write, "FollowAccounts", ["of": region])
-        case .replaceAccount(let account): AuditFields(.write, "ReplaceAccount", ["account": account])
-        case .leaveAccounts: AuditFields(.write, "LeaveAccounts")
+        case .replacedSecrets: AuditFields(.read, ReplicasAuditAction.listReplacedSecrets)
+        case .restoreReplaced(let arn): AuditFields(.write, ReplicasAuditAction.restoreReplacedSecret, ["secret": arn])
+        case .shareAccounts(let region): AuditFields(.write, ReplicasAuditAction.shareAccounts, ["with": region])
+        case .followAccounts(let region): AuditFields(.write, ReplicasAuditAction.followAccounts, ["of": region])
+        case .replaceAccount(let account): AuditFields(.write, ReplicasAuditAction.replaceAccount, ["account": account])
+        case .leaveAccounts: AuditFields(.write, ReplicasAuditAction.leaveAccounts)
         }
     }
 }

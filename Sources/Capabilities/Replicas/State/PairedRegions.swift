@@ -43,7 +43,7 @@ struct PairedRegions: PairedClusterRegistry {
         guard Digest(ofBundle: record.region.caPEM) == expectedDigest else { throw StoreFailure.expired }
         record.region.caPEM = pem
         try transition.save(record, in: &txn)
-        transition.recordSystemEvent("RegionAuthorityChanged", ["region": name])
+        transition.recordSystemEvent(ReplicasAuditAction.regionAuthorityChanged, ["region": name])
     }
 
     func downstreamClusters(below level: FeatureLevel, in store: StateStore) throws -> [String] {

@@ -123,18 +123,20 @@ extension RegionCommand: StateCommand {
         let scope = transition.store.scope
         let account = transition.mutation.account
         switch self {
-        case .pair(let region, _, _): transition.recordSystemEvent("RegionPaired", ["region": region.name])
+        case .pair(let region, _, _):
+            transition.recordSystemEvent(ReplicasAuditAction.regionPaired, ["region": region.name])
         case .takeOver(let secret):
-            transition.auditSecretEvent("ReplicaTakenOver", on: scope.arn(account: account, secret))
+            transition.auditSecretEvent(ReplicasAuditAction.replicaTakenOver, on: scope.arn(account: account, secret))
         case .deliver(let region, _, let copies):
             guard case .deliveries(let results)? = outcome.regionAnswer else { break }
             for (copy, result) in zip(copies, results) where !copy.isReadNotification {
                 transition.recordDeliveryEvent(
-                    "ReplicationReceived", on: scope.arn(account: copy.account, copy.secret), region: region, result)
+                    .replicationReceived, on: scope.arn(account: copy.account, copy.secret), region: region, result)
             }
         case .accounts(.storePart(let part, let region, _)):
             if part.isLast, outcome == .deliveries([.done]) {
-                transition.recordSystemEvent("AccountReceived", ["account": account.description, "region": region])
+                transition.recordSystemEvent(
+                    ReplicasAuditAction.accountReceived, ["account": account.description, "region": region])
             }
         case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .removeRegion, .beginPromotion,
             .accounts(.share), .accounts(.follow),
@@ -155,8 +157,9 @@ extension RegionCommand: StateCommand {
 
 extension Transition {
     /// Records the result of a delivery in the audit trail.
-    mutating func recordDeliveryEvent(_ action: String, on secret: SecretARN, region: String, _ result: DeliveryResult)
-    {
+    mutating func recordDeliveryEvent(
+        _ action: ReplicasAuditAction, on secret: SecretARN, region: String, _ result: DeliveryResult
+    ) {
         auditSecretEvent(action, on: secret, ["region": region], error: result == .done ? nil : "\(result)")
     }
 }

@@ -38,11 +38,11 @@ extension Transition {
             let secret = store.scope.arn(
                 account: originalRow.key.account,
                 SecretReference(name: originalRow.key.name, suffix: originalRow.suffix))
-            recordDeliveryEvent("ReplicationSent", on: secret, region: region, settlement.result)
+            recordDeliveryEvent(.replicationSent, on: secret, region: region, settlement.result)
             // An orphaned replica is kept, since it may be the last copy: it was promoted after the snapshot, or the
             // primary's region was restored too.
             if originalRow.kind == .resendRequested, settlement.result == .detached {
-                auditSecretEvent("ReplicaOrphaned", on: secret, ["region": region])
+                auditSecretEvent(ReplicasAuditAction.replicaOrphaned, on: secret, ["region": region])
             }
         }
         var row = originalRow

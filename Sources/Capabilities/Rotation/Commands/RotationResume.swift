@@ -57,7 +57,7 @@ enum RotationRequest: AdminRequest {
 
     static var envelope: String? { nil }
     var timeoutSeconds: Int { 60 }
-    var auditFields: AuditFields? { AuditFields(.write, "ResumeRotations") }
+    var auditFields: AuditFields? { AuditFields(.write, RotationAuditAction.resumeRotations) }
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Response {
         let store = node.store

@@ -214,15 +214,15 @@ extension Transition {
         of rotation: SecretRotation, since oldRotation: SecretRotation, _ record: SecretRecord
     ) {
         for event in rotation.events.reversed().prefix(while: { $0 != oldRotation.events.last }).reversed() {
-            let action: String
+            let action: RotationAuditAction
             switch event.kind {
-            case .started: action = "RotationStarted"
-            case .succeeded: action = "RotationSucceeded"
-            case .stepFailed: action = "RotationFailed"
-            case .abandoned: action = "RotationAbandoned"
-            case .testStarted: action = "TestRotationStarted"
-            case .testSucceeded: action = "TestRotationSucceeded"
-            case .testFailed: action = "TestRotationFailed"
+            case .started: action = .rotationStarted
+            case .succeeded: action = .rotationSucceeded
+            case .stepFailed: action = .rotationFailed
+            case .abandoned: action = .rotationAbandoned
+            case .testStarted: action = .testRotationStarted
+            case .testSucceeded: action = .testRotationSucceeded
+            case .testFailed: action = .testRotationFailed
             case .stepDone, .paused: continue
             }
             let hasFailed = event.kind == .stepFailed || event.kind == .testFailed

@@ -49,12 +49,13 @@ enum SealRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .list, .state: nil
-        case .add(let name, let spec): AuditFields(.write, "AddSeal", ["seal": name, "source": spec.summary])
-        case .test(let name): AuditFields(.read, "TestSeal", ["seal": name])
-        case .remove(let name, _): AuditFields(.write, "RemoveSeal", ["seal": name])
-        case .lendRootKey: AuditFields(.read, "LendRootKey")
-        case .close: AuditFields(.write, "CloseCluster")
-        case .open(let share): AuditFields(.write, share == nil ? "OpenNode" : "EnterShare")
+        case .add(let name, let spec):
+            AuditFields(.write, SealsAuditAction.addSeal, ["seal": name, "source": spec.summary])
+        case .test(let name): AuditFields(.read, SealsAuditAction.testSeal, ["seal": name])
+        case .remove(let name, _): AuditFields(.write, SealsAuditAction.removeSeal, ["seal": name])
+        case .lendRootKey: AuditFields(.read, SealsAuditAction.lendRootKey)
+        case .close: AuditFields(.write, SealsAuditAction.closeCluster)
+        case .open(let share): AuditFields(.write, share == nil ? SealsAuditAction.openNode : .enterShare)
         }
     }
 }

@@ -37,7 +37,8 @@ extension SealCommand: StateCommand {
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
-        case .setOwnSeals(let node, _): transition.recordSystemEvent("SealRegistered", ["node": "\(node)"])
+        case .setOwnSeals(let node, _):
+            transition.recordSystemEvent(SealsAuditAction.sealRegistered, ["node": "\(node)"])
         case .addShared, .removeShared, .close: break
         }
     }

@@ -70,7 +70,9 @@ package struct NodeCloser: Sendable {
             logger.error("the node cannot be closed; stop it", metadata: ["error": "\(error)"])
             return false
         }
-        if let trail, trail.recording.isOn { trail.recordEvent(AuditFields(.act, "NodeClosed").with(.ok)) }
+        if let trail, trail.recording.isOn {
+            trail.recordEvent(AuditFields(.act, SealsAuditAction.nodeClosed).with(.ok))
+        }
         return true
     }
 

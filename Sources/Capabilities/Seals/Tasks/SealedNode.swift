@@ -114,7 +114,7 @@ package final class SealedNode: Unsealer {
         let shareNumbers = state.shareCollector.progress.flatMap {
             $0.seal == seal ? $0.entered.map { "\($0)" }.joined(separator: " ") : nil
         }
-        let fields = AuditFields(.act, "NodeOpened", ["seal": seal, "shares": shareNumbers]).with(.ok)
+        let fields = AuditFields(.act, SealsAuditAction.nodeOpened, ["seal": seal, "shares": shareNumbers]).with(.ok)
         state.auditRecords.append(AuditRecord(fields, at: WallClock.milliseconds))
         state.keyring = keyring
         state.shareCollector = ShareCollector(for: sealedKeyring.labels)

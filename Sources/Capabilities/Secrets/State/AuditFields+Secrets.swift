@@ -1,4 +1,4 @@
-internal import AuditRecords
+package import AuditRecords
 internal import KMS
 internal import Keyring
 package import State
@@ -46,7 +46,8 @@ extension AuditFields {
 extension Transition {
     /// Audits a system event: something that Secrets Manager did on its own.
     package mutating func auditSecretEvent(
-        _ action: String, on secret: SecretARN, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil
+        _ action: some AuditAction, on secret: SecretARN, _ details: KeyValuePairs<String, String?> = [:],
+        error: String? = nil
     ) {
         recordSystemEvent(action, of: "secretsmanager", details, error: error) { $0.add(secret: secret) }
     }

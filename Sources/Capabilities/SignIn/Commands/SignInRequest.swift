@@ -43,12 +43,12 @@ enum SignInRequest: AdminRequest {
         switch self {
         case .enable(let settings, _, let connectionSettings, _):
             var fields = AuditFields(
-                .write, "EnableSignIn",
+                .write, SignInAuditAction.enableSignIn,
                 ["hosts": connectionSettings.hosts.isEmpty ? nil : connectionSettings.hosts.joined(separator: " ")])
             fields.add(.parameters, String(decoding: JSONText.bytes(settings), as: UTF8.self))
             return fields
-        case .disable: return AuditFields(.write, "DisableSignIn")
-        case .end(let person): return AuditFields(.write, "EndSignInSessions", ["person": person])
+        case .disable: return AuditFields(.write, SignInAuditAction.disableSignIn)
+        case .end(let person): return AuditFields(.write, operation: EndSignInSessions.name, ["person": person])
         }
     }
 

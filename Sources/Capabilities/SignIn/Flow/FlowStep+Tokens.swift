@@ -33,7 +33,7 @@ extension FlowStep {
                 id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
             return try response(grant, client, settings, idToken: idToken(grant, client, settings))
         case "refresh_token":
-            guard let id = try await sessionID(ofRefreshTokenIn: members, client, settings, for: "RenewSignIn") else {
+            guard let id = try await sessionID(ofRefreshTokenIn: members, client, settings, for: .renewSignIn) else {
                 throw SignInFailure.ended
             }
             let grant = try await signInService.renew(
@@ -48,7 +48,7 @@ extension FlowStep {
         let members = try jsonBody()
         let settings = try await currentSettings()
         let id = try await sessionID(
-            ofRefreshTokenIn: members, try FlowClient.named(members["clientId"]?.text), settings, for: "SignOut")
+            ofRefreshTokenIn: members, try FlowClient.named(members["clientId"]?.text), settings, for: .signOut)
         if let id {
             try await signInService.signOut(
                 id, binding: try thumbprint(for: FlowPath.revoke, settings), from: request.origin)
@@ -90,7 +90,7 @@ extension FlowStep {
         guard let code = try await openTicket(CodeTicket.self, text, settings) else {
             throw SignInFailure.usedOrExpired
         }
-        auditContext = (code.sessionID, "SignIn")
+        auditContext = (code.sessionID, .signIn)
         guard code.client == client, code.redirectDigest == redirect.sha256 else {
             throw FlowRefusal.invalidRequest("The code is for another client or redirect.")
         }
@@ -102,7 +102,8 @@ extension FlowStep {
     }
 
     private mutating func sessionID(
-        ofRefreshTokenIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings, for action: String
+        ofRefreshTokenIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings,
+        for action: SignInAuditAction
     ) async throws -> [UInt8]? {
         guard let text = members["refreshToken"]?.text else {
             throw FlowRefusal.invalidRequest("The request must have a refreshToken.")

@@ -14,7 +14,7 @@ struct FlowStep {
     /// The client's request, once parsed. Kept for the error page in case the step fails.
     var authorization: OAuthAuthorizationRequest?
     /// The session that the request concerns, once known, and the action to audit if the step fails.
-    var auditContext: (id: [UInt8], action: String)?
+    var auditContext: (id: [UInt8], action: SignInAuditAction)?
 
     var signInService: SignInService { SignInService(services) }
 

@@ -58,7 +58,7 @@ package struct SignInService: Sendable {
                     roles.append(trustCheck.role)
                 }
             }
-            if roles.isEmpty { auditRefusal("SignIn", of: person, role: nil, from: origin) }
+            if roles.isEmpty { auditRefusal(.signIn, of: person, role: nil, from: origin) }
             return (roles, false)
         }
     }
@@ -78,7 +78,7 @@ package struct SignInService: Sendable {
                 throw SignInFailure.usedOrExpired
             }
             let session = SignInSession(
-                person: person, role: try authorize(person, to: roleARN, for: "SignIn", from: origin, settings).role,
+                person: person, role: try authorize(person, to: roleARN, for: .signIn, from: origin, settings).role,
                 client: client,
                 address: origin.address, keyNumber: try store.sessionKeys().keys.current.number, binding: nil,
                 startedAt: now,
@@ -103,10 +103,10 @@ package struct SignInService: Sendable {
             guard let pendingSession = try validSession(id), pendingSession.binding == nil else {
                 throw SignInFailure.usedOrExpired
             }
-            let trustCheck = try authorize(pendingSession, for: "SignIn", from: origin, settings)
+            let trustCheck = try authorize(pendingSession, for: .signIn, from: origin, settings)
             try await propose(.redeemCode(id, role: pendingSession.role.id, binding: binding))
             guard let session = try validSession(id), session.binding == binding else { throw SignInFailure.ended }
-            do { return try await issueCredentials(session, trustCheck, as: "SignIn", from: origin) } catch {
+            do { return try await issueCredentials(session, trustCheck, as: .signIn, from: origin) } catch {
                 // The client never received the session, and its code cannot be used again.
                 try? await propose(.endSession(id))
                 throw error
@@ -121,7 +121,7 @@ package struct SignInService: Sendable {
             guard let session = try validSession(id), session.binding != nil else { throw SignInFailure.ended }
             guard session.binding == binding else { throw SignInFailure.wrongBinding }
             return try await issueCredentials(
-                session, try authorize(session, for: "RenewSignIn", from: origin, settings), as: "RenewSignIn",
+                session, try authorize(session, for: .renewSignIn, from: origin, settings), as: .renewSignIn,
                 from: origin
             )
         }
@@ -135,7 +135,7 @@ package struct SignInService: Sendable {
             guard session.binding == binding else { throw SignInFailure.wrongBinding }
             try await propose(.endSession(id))
             _ = await writeAuditRecord(
-                auditFields("SignOut", of: session.person, role: session.role.arn, from: origin).with(.ok))
+                auditFields(.signOut, of: session.person, role: session.role.arn, from: origin).with(.ok))
         }
     }
 
@@ -166,14 +166,14 @@ package struct SignInService: Sendable {
     }
 
     private func authorize(
-        _ session: SignInSession, for action: String, from origin: SignInOrigin, _ settings: SignInSettings
+        _ session: SignInSession, for action: SignInAuditAction, from origin: SignInOrigin, _ settings: SignInSettings
     ) throws -> RoleTrustCheck {
         try authorize(session.person, to: session.role.arn, id: session.role.id, for: action, from: origin, settings)
     }
 
     /// - Parameter id: If given, the unique ID that the role must have.
     private func authorize(
-        _ person: Person, to arn: String, id: String? = nil, for action: String, from origin: SignInOrigin,
+        _ person: Person, to arn: String, id: String? = nil, for action: SignInAuditAction, from origin: SignInOrigin,
         _ settings: SignInSettings
     ) throws -> RoleTrustCheck {
         let account = try ResourceName(arn: arn).flatMap { AccountID($0.account) }.flatMap(services.identities.account)
@@ -190,7 +190,7 @@ package struct SignInService: Sendable {
     }
 
     private func issueCredentials(
-        _ signIn: SignInSession, _ trustCheck: RoleTrustCheck, as action: String, from origin: SignInOrigin
+        _ signIn: SignInSession, _ trustCheck: RoleTrustCheck, as action: SignInAuditAction, from origin: SignInOrigin
     ) async throws -> Grant {
         let now = services.now().millisecondsSince1970 / 1_000
         let reference = signIn.reference
@@ -206,7 +206,7 @@ package struct SignInService: Sendable {
         let principal = Principal(
             .session(session), in: reference.account, accessKeyID: accessKeyID, partition: services.scope.partition)
         // Renewals count against their role's quota, like every other call by its sessions.
-        guard action == "SignIn" || services.quota.tryAcquire(principal, at: services.now()) else {
+        guard action == .signIn || services.quota.tryAcquire(principal, at: services.now()) else {
             throw SignInFailure.unavailable
         }
         let credentials = try services.sessionKeys.tokens().issue(
@@ -222,7 +222,7 @@ package struct SignInService: Sendable {
 
     // MARK: Auditing
 
-    private func auditFields(_ action: String, of person: Person, role: String?, from origin: SignInOrigin)
+    private func auditFields(_ action: SignInAuditAction, of person: Person, role: String?, from origin: SignInOrigin)
         -> AuditFields
     {
         var fields = AuditFields(.write, action, of: "signin", ["secondFactor": "\(person.hasSecondFactor)"])
@@ -242,7 +242,9 @@ package struct SignInService: Sendable {
     ///
     /// - Returns: False if the session no longer exists, in which case there is no person to name and nothing is
     ///   recorded.
-    func auditRefusal(_ action: String, ofSession id: [UInt8], _ message: String, from origin: SignInOrigin) -> Bool {
+    func auditRefusal(_ action: SignInAuditAction, ofSession id: [UInt8], _ message: String, from origin: SignInOrigin)
+        -> Bool
+    {
         guard let session = try? store.signIn(id) else { return false }
         auditRefusal(action, of: session.person, role: session.role.arn, message, from: origin)
         return true
@@ -251,7 +253,8 @@ package struct SignInService: Sendable {
     /// Anyone with an account at the provider can trigger these records, so they share the audit rate limit of callers
     /// without permissions.
     private func auditRefusal(
-        _ action: String, of person: Person, role: String?, _ message: String? = nil, from origin: SignInOrigin
+        _ action: SignInAuditAction, of person: Person, role: String?, _ message: String? = nil,
+        from origin: SignInOrigin
     ) {
         guard let recorder = services.recorder, recorder.trail.recording.isRecordingCalls else { return }
         var fields = auditFields(action, of: person, role: role, from: origin).with(.denied)

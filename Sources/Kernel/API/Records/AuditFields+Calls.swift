@@ -5,7 +5,7 @@ internal import State
 /// Fills in the audit fields that describe an API call.
 extension AuditFields {
     init(_ operation: any Operation.Type, of service: Service) {
-        self.init(operation.isAuditedAsRead ? .read : .write, operation.name, of: service.name)
+        self.init(operation.isAuditedAsRead ? .read : .write, operation: operation.name, of: service.name)
     }
 
     mutating func add(caller: Principal, in scope: ARNScope) {

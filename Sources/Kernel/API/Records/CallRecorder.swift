@@ -162,7 +162,7 @@ package final class CallRecorder: Component {
         let requests = unauthenticated.withLock { exchange(&$0, with: UnauthenticatedRequests()) }
         guard !requests.countByError.isEmpty else { return nil }
         var fields = AuditFields(
-            .read, "UnidentifiedRequests",
+            .read, KernelAuditAction.unidentifiedRequests,
             [
                 "count": "\(requests.countByError.values.reduce(0, +))",
                 "addresses": requests.addresses.sorted().joined(separator: " "),

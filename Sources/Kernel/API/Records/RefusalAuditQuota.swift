@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import AuditTrail
+internal import State
 
 /// Limits how much of the audit trail unprivileged calls can fill. Any caller with an access key can make such calls,
 /// and must not be able to push other records out.
@@ -83,7 +84,7 @@ struct RefusalAuditQuota {
             let callers = summary.callers.sorted()
             let addresses = summary.addresses.sorted().joined(separator: " ")
             var fields = AuditFields(
-                .read, "RefusedRequests",
+                .read, KernelAuditAction.refusedRequests,
                 ["count": "\(summary.callCount)", "callers": callers.joined(separator: " "), "addresses": addresses])
             for (call, count) in summary.countByAction.sorted(by: <) { fields.add(.detail, "calls=\(call): \(count)") }
             for viewer in [account] + summary.otherAccounts.sorted() { fields.add(.account, viewer) }

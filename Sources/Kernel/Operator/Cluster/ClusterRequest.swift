@@ -44,21 +44,25 @@ package enum ClusterRequest: AdminRequest {
     package var auditFields: AuditFields? {
         switch self {
         case .status, .findings, .pods(.show), .verify, .repairStates(_, false): nil
-        case .repairStates(let source, true): AuditFields(.write, "RepairStates", ["source": "\(source)"])
-        case .compact: AuditFields(.write, "CompactState")
-        case .createToken(let seconds): AuditFields(.write, "CreateJoinToken", ["validSeconds": "\(seconds)"])
-        case .pods(.trust(let trust)): AuditFields(.write, "TrustPods", ["issuer": trust.issuer])
+        case .repairStates(let source, true):
+            AuditFields(.write, KernelAuditAction.repairStates, ["source": "\(source)"])
+        case .compact: AuditFields(.write, KernelAuditAction.compactState)
+        case .createToken(let seconds):
+            AuditFields(.write, KernelAuditAction.createJoinToken, ["validSeconds": "\(seconds)"])
+        case .pods(.trust(let trust)): AuditFields(.write, KernelAuditAction.trustPods, ["issuer": trust.issuer])
         case .pods(.trustByFetchedKeys(let issuer, _, _)):
-            AuditFields(.write, "TrustPods", ["issuer": issuer, "keys": "fetched"])
-        case .pods(.distrust): AuditFields(.write, "DistrustPods")
-        case .rotateKeys: AuditFields(.write, "RotateClusterKeys")
-        case .rotateKeysAndEndSessions: AuditFields(.write, "RotateClusterKeys", ["endSessions": "true"])
+            AuditFields(.write, KernelAuditAction.trustPods, ["issuer": issuer, "keys": "fetched"])
+        case .pods(.distrust): AuditFields(.write, KernelAuditAction.distrustPods)
+        case .rotateKeys: AuditFields(.write, KernelAuditAction.rotateClusterKeys)
+        case .rotateKeysAndEndSessions:
+            AuditFields(.write, KernelAuditAction.rotateClusterKeys, ["endSessions": "true"])
         case .rotateAuthority(let finishing):
-            AuditFields(.write, finishing ? "FinishAuthorityRotation" : "BeginAuthorityRotation")
-        case .removeNode(let id): AuditFields(.write, "RemoveNode", ["node": "\(id)"])
-        case .transferLeadership(let id): AuditFields(.write, "TransferLeadership", ["node": id?.description])
-        case .snapshot(let isLocal): AuditFields(.read, "SaveSnapshot", ["local": "\(isLocal)"])
-        case .holdUpgrade(let isHeld): AuditFields(.write, isHeld ? "HoldUpgrade" : "ActivateUpgrade")
+            AuditFields(.write, finishing ? KernelAuditAction.finishAuthorityRotation : .beginAuthorityRotation)
+        case .removeNode(let id): AuditFields(.write, KernelAuditAction.removeNode, ["node": "\(id)"])
+        case .transferLeadership(let id):
+            AuditFields(.write, KernelAuditAction.transferLeadership, ["node": id?.description])
+        case .snapshot(let isLocal): AuditFields(.read, KernelAuditAction.saveSnapshot, ["local": "\(isLocal)"])
+        case .holdUpgrade(let isHeld): AuditFields(.write, isHeld ? KernelAuditAction.holdUpgrade : .activateUpgrade)
         }
     }
 }

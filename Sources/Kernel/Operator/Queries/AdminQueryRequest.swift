@@ -10,7 +10,7 @@ struct AdminQueryRequest<Query: AdminQuery>: AdminRequest {
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
-        var fields = AuditFields(.read, Query.name)
+        var fields = AuditFields(.read, operation: Query.name)
         fields.add(.parameters, String(decoding: JSONText.bytes(question), as: UTF8.self))
         return fields
     }

@@ -16,7 +16,8 @@ package enum ClusterAccountRequest: AdminRequest {
 
     package var auditFields: AuditFields? {
         guard case .set(let account) = self else { return nil }
-        return AuditFields(.write, account == nil ? "UnsetClusterAccount" : "SetClusterAccount", ["account": account])
+        return AuditFields(
+            .write, account == nil ? KernelAuditAction.unsetClusterAccount : .setClusterAccount, ["account": account])
     }
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Response {

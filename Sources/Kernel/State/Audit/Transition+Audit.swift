@@ -51,7 +51,7 @@ extension Transition {
 
     /// Audits a system event of the cluster itself.
     package mutating func recordSystemEvent(
-        _ action: String, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil
+        _ action: some AuditAction, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil
     ) {
         recordSystemEvent(action, of: "conclave", details, error: error) { _ in }
     }
@@ -60,8 +60,8 @@ extension Transition {
     ///
     /// - Parameter addResource: Adds the fields that identify the affected resource.
     package mutating func recordSystemEvent(
-        _ action: String, of service: String, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil,
-        addResource: (inout AuditFields) -> Void
+        _ action: some AuditAction, of service: String, _ details: KeyValuePairs<String, String?> = [:],
+        error: String? = nil, addResource: (inout AuditFields) -> Void
     ) {
         guard mutation.origin != nil else { return }
         var fields = AuditFields(.act, action, of: service, details)

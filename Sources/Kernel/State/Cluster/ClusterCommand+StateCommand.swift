@@ -62,16 +62,17 @@ extension ClusterCommand: StateCommand {
         switch self {
         case .admitNode(_, let newNode):
             if case .node(let id) = outcome {
-                transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "address": "\(newNode.peerAddress)"])
+                transition.recordSystemEvent(
+                    KernelAuditAction.nodeJoined, ["node": "\(id)", "address": "\(newNode.peerAddress)"])
             }
         case .updateNode(let update):
             transition.recordSystemEvent(
-                update.keys == nil ? "NodeUpdated" : "NodeKeyChanged",
+                update.keys == nil ? KernelAuditAction.nodeUpdated : .nodeKeyChanged,
                 ["node": "\(update.id)", "address": update.peerAddress?.description, "version": update.version])
         case .refound(let founder):
             if case .node(let id) = outcome {
                 transition.recordSystemEvent(
-                    founder.isNewcomer ? "ClusterRestored" : "ClusterRecovered", ["node": "\(id)"])
+                    founder.isNewcomer ? KernelAuditAction.clusterRestored : .clusterRecovered, ["node": "\(id)"])
             }
         case .createCluster, .createJoinToken, .removeNode, .authority: break
         }

@@ -74,7 +74,8 @@ extension PodsCommand: StateCommand {
         case .admit(let pod):
             if case .node(let id) = outcome {
                 transition.recordSystemEvent(
-                    "NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.replacedNode?.description])
+                    KernelAuditAction.nodeJoined,
+                    ["node": "\(id)", "pod": pod.node.name, "replaces": pod.replacedNode?.description])
             }
         }
     }

@@ -16,7 +16,7 @@ extension Transition {
                 throw StoreFailure.expired
             }
             record.rotation = CARotation(phase: .trusting(nextPEM: next, sealedNextKey: key), phaseStartIndex: index)
-            recordSystemEvent("NewAuthorityTrusted")
+            recordSystemEvent(KernelAuditAction.newAuthorityTrusted)
         case .advancePhase(let since, let nextNode):
             guard let rotation = record.rotation, rotation.phaseStartIndex == since, record.nextNodeID == nextNode,
                 try store.pairedClusters(in: txn).allSatisfy(rotation.isConfirmed)
@@ -52,11 +52,11 @@ extension Transition {
             // Revoke the unused tokens: they pin the old CA, and an old snapshot contains enough to use such a token or
             // to deceive its holder.
             try revokeUnusedTokens(in: &txn)
-            recordSystemEvent("NewAuthorityInUse")
+            recordSystemEvent(KernelAuditAction.newAuthorityInUse)
         case .switching: record.rotation = CARotation(phase: .dropping, phaseStartIndex: index)
         case .dropping:
             record.rotation = nil
-            recordSystemEvent("OldAuthorityDropped")
+            recordSystemEvent(KernelAuditAction.oldAuthorityDropped)
         }
     }
 

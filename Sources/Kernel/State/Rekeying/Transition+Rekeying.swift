@@ -20,7 +20,7 @@ extension Transition {
             }
             (state.sweepCursor, state.undecryptableRow) = try sweep(from: cursor, in: &txn)
             if let obstacle = state.undecryptableRow {
-                recordSystemEvent("KeyRotationStopped", error: "\(obstacle) does not open")
+                recordSystemEvent(KernelAuditAction.keyRotationStopped, error: "\(obstacle) does not open")
             }
         case .advancePhase(let since, let nextNode):
             let endedPhase = state.phase
@@ -28,10 +28,12 @@ extension Transition {
             guard isCurrent, state.advancePhase(at: index, time: mutation.at) else { throw StoreFailure.expired }
             if endedPhase == .spreading {
                 useKeys(of: state.newestTerm)
-                recordSystemEvent("NewKeysInUse", ["term": "\(state.newestTerm)"])
+                recordSystemEvent(KernelAuditAction.newKeysInUse, ["term": "\(state.newestTerm)"])
             }
             try advanceSessionKeys(after: endedPhase, term: state.newestTerm, in: &txn)
-            if endedPhase == .forgetting { recordSystemEvent("OldKeysDestroyed", ["term": "\(state.newestTerm)"]) }
+            if endedPhase == .forgetting {
+                recordSystemEvent(KernelAuditAction.oldKeysDestroyed, ["term": "\(state.newestTerm)"])
+            }
         }
         try save(state, in: &txn)
         return .done

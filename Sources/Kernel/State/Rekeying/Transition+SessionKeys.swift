@@ -23,7 +23,7 @@ extension Transition {
         if phase == .rewrapping { keys.switchToNextKey(at: mutation.at) }
         if keys != previousKeys { try save(sessionKeys: keys, in: &txn) }
         if keys.current != previousKeys.current {
-            recordSystemEvent("SessionKeyReplaced", ["sessionsEnded": "\(keys.retired.isEmpty)"])
+            recordSystemEvent(KernelAuditAction.sessionKeyReplaced, ["sessionsEnded": "\(keys.retired.isEmpty)"])
         }
     }
 

@@ -21,7 +21,9 @@ package struct Verification: Codable, Sendable {
     /// The system event by which an operator accepts that records are permanently lost, and the detail names that carry
     /// the first lost record: one for damage in a file, one for records that an anchor covers but the node no longer
     /// has. The two are separate because an intact file starts with the number of the first such missing record.
-    package static let acceptanceEvent = (action: "AuditLossAccepted", damage: "record", loss: "lostFrom")
+    package static let acceptanceEvent = (
+        action: TrailAuditAction.auditLossAccepted, damage: "record", loss: "lostFrom"
+    )
     private static let findingsMax = 100
 
     /// The chain head that the cluster has anchored.
@@ -118,10 +120,10 @@ package struct Verification: Codable, Sendable {
                 addFinding(anchor.count, "this record or an earlier one does not match the cluster's anchor", in: name)
             }
             guard let action = frame.fields[.action] else { return }
-            if action.equals(Retention.deletionAction) {
+            if action.equals(TrailAuditAction.auditRecordsDeleted.rawValue) {
                 deletedThrough = max(deletedThrough, frame.number(inDetail: Retention.lastDeletedDetail) ?? 0)
             }
-            guard action.equals(Self.acceptanceEvent.action) else { return }
+            guard action.equals(Self.acceptanceEvent.action.rawValue) else { return }
             if let record = frame.number(inDetail: Self.acceptanceEvent.damage) { recordAcceptedLoss(record) }
             if let record = frame.number(inDetail: Self.acceptanceEvent.loss) {
                 acceptedLosses = (acceptedLosses ?? []) + [record]
@@ -176,7 +178,7 @@ extension ChainReader {
     /// The chain itself records the acceptance, so it also holds for copies that were made later.
     func acceptedLosses() throws -> Set<UInt64> {
         var query = AuditQuery()
-        query.require(Verification.acceptanceEvent.action, in: .action)
+        query.require(Verification.acceptanceEvent.action.rawValue, in: .action)
         var losses = Set(lossesAcceptedInCopy)
         for file in try files() where try directory.summary(of: file).map(query.mayMatch) ?? true {
             try directory.content(of: file).withReadableFrames(directory.key) { frames, _ in

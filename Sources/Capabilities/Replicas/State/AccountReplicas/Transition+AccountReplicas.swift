@@ -56,7 +56,8 @@ extension Transition {
             record, .primary(AccountLink.Association(replica: replicaARN, role: role, minimumLogIndex: index)), in: &txn
         )
         try enqueueForAccountReplica(of: record, in: &txn)
-        auditSecretEvent("AcceptCrossAccountReplication", on: replicaARN, ["primary": arn(record).description])
+        auditSecretEvent(
+            ReplicasAuditAction.acceptCrossAccountReplication, on: replicaARN, ["primary": arn(record).description])
         return .secret(arn(record))
     }
 
@@ -141,10 +142,12 @@ extension Transition {
         let primaryARN = arn(pair.primary)
         let error = result == .done ? nil : "\(result)"
         auditSecretEvent(
-            "ReplicationSent", on: primaryARN, ["replica": association.replica.description, "role": association.role],
+            ReplicasAuditAction.replicationSent, on: primaryARN,
+            ["replica": association.replica.description, "role": association.role],
             error: error)
         auditSecretEvent(
-            "ReplicationReceived", on: association.replica, ["primary": primaryARN.description], error: error)
+            ReplicasAuditAction.replicationReceived, on: association.replica, ["primary": primaryARN.description],
+            error: error)
     }
 
     // MARK: Hooks for other secret commands

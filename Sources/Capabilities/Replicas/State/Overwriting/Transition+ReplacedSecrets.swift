@@ -15,7 +15,7 @@ extension Transition {
         try remove(record, keepingVersions: true, in: &txn)
         let key = replaced.key
         try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
-        auditSecretEvent("SecretReplaced", on: arn(record), ["region": region])
+        auditSecretEvent(ReplicasAuditAction.secretReplaced, on: arn(record), ["region": region])
         do {
             // Rewraps the data keys now, because a running cluster key rotation that has swept the table `regions` but
             // not yet `secrets` would miss this secret.
@@ -64,6 +64,6 @@ extension Transition {
         for version in record.versions { try remove(version, in: &txn) }
         let key = expiredSecret.key
         try delete(tables.regions, key: key.span.bytes, in: &txn)
-        auditSecretEvent("EndSecretVersionDelete", on: arn(record))
+        auditSecretEvent(SecretsAuditAction.endSecretVersionDelete, on: arn(record))
     }
 }

@@ -46,7 +46,7 @@ extension Transition {
         try pruneExpiredTombstones(in: &txn)
         for follower in store.secretObservers { try follower.purge(secret, in: &self, &txn) }
         guard let record = try find(secret, in: txn), let deletion = record.deletion, deletion.date <= mutation.at else { return .done }
-        auditSecretEvent("EndSecretVersionDelete", on: arn(record))
+        auditSecretEvent(SecretsAuditAction.endSecretVersionDelete, on: arn(record))
         try remove(record, in: &txn)
         return .done
     }
