@@ -16,16 +16,19 @@ struct ParameterSearchTests {
         where isVisible: ((ParameterRecord) -> Bool)? = nil
     ) throws -> [[String]] {
         var pages: [[String]] = []
-        var cursor: String? = nil
+        var query = NameQuery(parametersOf: StoreFixture.account, prefix: prefix, text: text)
+        query.folderGrouping = hasFolders ? .countedFolders : .none
+        query.limit = 3
+        var cursor: [UInt8]? = nil
         repeat {
-            var search = ParameterSearch(
-                in: StoreFixture.account, prefix: prefix, text: text, groupsByFolder: hasFolders, limit: 3, from: cursor
-            )
+            var search = NameScan(query, in: ParameterNameIndex(), from: cursor ?? [])
             while !search.isDone {
-                try search.step(within: Set(reach.map { Array($0.utf8) }), of: fixture.store, where: isVisible)
+                try search.step(
+                    within: Set(reach.map { Array($0.utf8) }), of: fixture.store,
+                    where: isVisible.map { isVisible in { record, _ in isVisible(record) } })
             }
             pages.append(search.folders.map { "\($0.name) \($0.count)" } + search.records.map(\.id.name.path))
-            cursor = search.cursor
+            cursor = search.nextCursor
         } while cursor != nil
         return pages
     }

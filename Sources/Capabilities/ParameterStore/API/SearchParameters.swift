@@ -2,6 +2,7 @@ internal import API
 internal import Access
 internal import AuditRecords
 internal import JSON
+internal import LMDB
 internal import Policies
 internal import Secrets
 internal import State
@@ -54,11 +55,12 @@ enum SearchParameters: Operation {
         let cursor = try input.token.map { token throws(APIError) in
             try tokens.hiddenCursor(in: token, scope, now: call.now)
         }
-        let search = ParameterSearch(
-            in: call.account, prefix: input.prefix, text: input.text, groupsByFolder: input.groupsByFolder,
-            limit: input.limit, from: cursor)
+        var query = NameQuery(parametersOf: call.account, prefix: input.prefix, text: input.text)
+        query.folderGrouping = input.groupsByFolder ? .countedFolders : .none
+        query.limit = input.limit
+        let scan = NameScan(query, in: ParameterNameIndex(), from: Array((cursor ?? "").utf8))
         return try call.whenCurrent().flatMap { call throws(APIError) in
-            try call.waitUntilVisible().flatMap { _ throws(APIError) in try runToCompletion(search, call) }
+            try search(scan, call)
         }.map { page, entries in
             let count = page.records.count + page.folders.count
             if count > 0 { call.state.audit?.add { $0.add(.detail, resultCountDetailPrefix + "\(count)") } }
@@ -66,31 +68,21 @@ enum SearchParameters: Operation {
                 json.array("Folders", page.folders) { json, folder in
                     json.object {
                         $0.member("Name", folder.name)
-                        $0.member("ParameterCount", folder.count)
+                        $0.member("ParameterCount", Int64(folder.count))
                     }
                 }
-                json.member("NextToken", ifPresent: page.cursor.map { tokens.token(hiding: $0, scope, now: call.now) })
+                let cursor = page.nextCursor.map { String(decoding: $0, as: UTF8.self) }
+                json.member("NextToken", ifPresent: cursor.map { tokens.token(hiding: $0, scope, now: call.now) })
                 json.member("Parameters", objects: entries)
             }
         }
     }
 
-    /// Runs the search to completion off the event loop, in steps so that other calls can run in between.
-    private static func runToCompletion(_ search: ParameterSearch, _ call: Call) throws(APIError) -> Reply<
-        (ParameterSearch, [ClosureOutput])
-    > {
-        try call.offload(extraByteCount: search.byteCount) { try runStep(search, call) }.flatMap {
-            search, entries throws(APIError) in
-            search.isDone ? .now((search, entries)) : try runToCompletion(search, call)
-        }
-    }
-
-    /// Runs one step. The step is discarded if the caller's permissions change meanwhile, since its results may be
-    /// newer than the permissions that were checked.
-    private static func runStep(_ previousSearch: ParameterSearch, _ call: Call) throws(APIError) -> (
-        ParameterSearch, [ClosureOutput]
-    ) {
-        try call.services.authorizer.withStablePermissions(of: call) { permissions throws(APIError) in
+    /// Completes the scan with the parameters that the caller may see, and builds their entries.
+    private static func search(_ scan: NameScan<ParameterNameIndex>, _ call: Call) throws(APIError)
+        -> Reply<(NameScan<ParameterNameIndex>, [ClosureOutput])>
+    {
+        try call.search(scan) { scan, permissions throws(APIError) in
             let reader = ParameterReader(call, permissions)
             let check = try AccessCheck(call, permissions, on: .any) { _ in nil }
             // A caller that is explicitly denied listing parameters must not be able to list them this way either.
@@ -99,13 +91,13 @@ enum SearchParameters: Operation {
             }
             let canDescribe = try check.isAllowed(.describeParameters)
             let allowedPrefixes = canDescribe ? [[]] : permissions.readableParameterPrefixes
-            var search = previousSearch
-            try call.store.runQuery {
-                try search.step(
-                    within: allowedPrefixes, of: $0,
-                    where: canDescribe ? nil : { try reader.canRead($0.id, tags: $0.tags) })
+            func canRead(_ record: ParameterRecord, _: borrowing ReadTransaction) throws -> Bool {
+                try reader.canRead(record.id, tags: record.tags)
             }
-            return (search, search.isDone ? search.records.map { entry(of: $0, reader, canDescribe: canDescribe) } : [])
+            try call.store.runQuery {
+                try scan.step(within: allowedPrefixes, of: $0, where: canDescribe ? nil : canRead)
+            }
+            return scan.isDone ? (scan, scan.records.map { entry(of: $0, reader, canDescribe: canDescribe) }) : nil
         }
     }
 
@@ -135,12 +127,5 @@ enum SearchParameters: Operation {
                 }
             }
         }
-    }
-}
-
-extension ParameterSearch {
-    /// The approximate memory held by the records found so far, including their values.
-    fileprivate var byteCount: Int {
-        records.reduce(0) { $0 + 4_096 + $1.currentVersion.settings.tier.charactersMax + 512 * $1.tags.count }
     }
 }

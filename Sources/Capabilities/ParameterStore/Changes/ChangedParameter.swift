@@ -85,7 +85,9 @@ package struct WatchedParameters: WatchedResources {
         -> [[UInt8]]
     {
         prefixes.flatMap { prefix in
-            ParameterSearch.ranges(within: reach ?? [[]], under: Array(prefix.name.utf8)).map {
+            let query = NameQuery(account: prefix.account, prefix: prefix.name, text: "")
+            let readablePrefixes = ParameterNameIndex.namePrefixes(within: reach ?? [[]], for: query, in: store)
+            return ParameterNameIndex.ranges(readablePrefixes, under: query.prefix).map {
                 StateKeys.account(prefix.account).array + $0
             }
         }

@@ -38,8 +38,9 @@ package struct WatchedSecrets: WatchedResources {
             return prefixes.map(StateKeys.secrets(startingWith:))
         }
         let query = NameQuery(account: account, prefix: prefixes.count == 1 ? prefixes[0].name : "", text: "")
-        let readablePrefixes = try store.nameRanges(for: query, allowedPrefixes: allowedPrefixes).prefixes
-        return prefixes.flatMap { NameRanges(readablePrefixes, under: Array($0.name.utf8)).prefixes }.map {
+        let readablePrefixes = SecretNameIndex.ranges(
+            try SecretNameIndex.namePrefixes(within: allowedPrefixes, for: query, in: store), under: query.prefix)
+        return prefixes.flatMap { SecretNameIndex.ranges(readablePrefixes, under: Array($0.name.utf8)) }.map {
             StateKeys.secrets(startingWith: ResourceKey(account: account, name: String(decoding: $0, as: UTF8.self)))
         }
     }

@@ -62,9 +62,10 @@ package enum SearchSecrets: Operation {
             throw APIError(.invalidParameter, "Counts applies to folders, so set Folders too.")
         }
         var query = NameQuery(account: call.account, prefix: input.prefix, text: input.text, names: input.names)
-        query.includesScheduled = input.includesPlannedDeletion
         query.folderGrouping = input.includesCounts ? .countedFolders : input.includesFolders ? .folders : .none
         query.limit = Int(input.maxResults)
+        // Counting is limited because it decrypts each record.
+        query.folderCountLimits = (first: 1_000, laterFrom: 5_000, later: 100)
         let parameters = [
             input.prefix, input.text, input.includesFolders ? "folders" : "flat",
             input.includesPlannedDeletion ? "planned" : "live",
@@ -74,11 +75,13 @@ package enum SearchSecrets: Operation {
         let cursor = try input.nextToken.map { token throws(APIError) in
             try tokens.cursor(in: token, scope, now: call.now)
         }
+        let index = SecretNameIndex(includesScheduled: input.includesPlannedDeletion)
+        let scan = NameScan(query, in: index, from: cursor ?? [])
         return try call.whenCurrent().flatMap { call throws(APIError) in
             try requireNoDeny(call)
             return call.withAccessDates()
-        }.flatMap { [query] call throws(APIError) in
-            try call.search(query, from: cursor ?? [])
+        }.flatMap { call throws(APIError) in
+            try call.searchSecrets(scan)
         }.flatMap { page throws(APIError) in
             let count = page.records.count + page.folders.count
             if count > 0 { call.state.audit?.add { $0.add(.detail, foundDetailPrefix + "\(count)") } }
@@ -104,7 +107,8 @@ package enum SearchSecrets: Operation {
         }
     }
 
-    private static func encodePage(_ page: NameScan, nextToken: String?, _ input: Input, _ call: Call) throws(APIError)
+    private static func encodePage(_ page: NameScan<SecretNameIndex>, nextToken: String?, _ input: Input, _ call: Call)
+        throws(APIError)
         -> ByteBuffer
     {
         let secrets = try page.records.map { record throws(APIError) in
@@ -123,7 +127,7 @@ package enum SearchSecrets: Operation {
         let folders = page.folders.map { folder in
             ClosureOutput { json in
                 json.member("Name", folder.name)
-                if input.includesCounts { json.member("SecretCount", Int64(folder.secretCount)) }
+                if input.includesCounts { json.member("SecretCount", Int64(folder.count)) }
                 if folder.hasMore { json.member("HasMoreSecrets", true) }
             }
         }

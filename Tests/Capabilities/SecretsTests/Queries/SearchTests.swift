@@ -17,16 +17,18 @@ struct SearchTests {
 
     private func page(
         _ query: NameQuery, from cursor: [UInt8] = [], reach: [String] = [""],
-        where isVisible: (String) -> Bool = { _ in true }
-    ) throws -> NameScan {
-        let ranges = try fixture.store.nameRanges(for: query, allowedPrefixes: Set(reach.map { Array($0.utf8) }))
-        var walk = NameScan(query, from: cursor)
-        while !walk.isDone { try walk.step(through: ranges, of: fixture.store) { isVisible($0.arn.name.rawValue) } }
+        where isVisible: @escaping (String) -> Bool = { _ in true }
+    ) throws -> NameScan<SecretNameIndex> {
+        let allowedPrefixes = Set(reach.map { Array($0.utf8) })
+        var walk = NameScan(query, in: SecretNameIndex(includesScheduled: false), from: cursor)
+        while !walk.isDone {
+            try walk.step(within: allowedPrefixes, of: fixture.store) { record, _ in isVisible(record.name.rawValue) }
+        }
         return walk
     }
 
-    private func entries(_ walk: NameScan) -> [String] {
-        (walk.records.map(\.name.rawValue) + walk.folders.map { "\($0.name) \($0.secretCount)" }).sorted()
+    private func entries(_ walk: NameScan<SecretNameIndex>) -> [String] {
+        (walk.records.map(\.name.rawValue) + walk.folders.map { "\($0.name) \($0.count)" }).sorted()
     }
 
     @Test(
@@ -93,8 +95,8 @@ struct SearchTests {
         var counted = query()
         counted.folderGrouping = .countedFolders
         counted.folderCountLimits.first = count
-        var walk = NameScan(counted, from: [])
-        try walk.step(through: NameRanges([[]], under: []), of: fixture.store) { _ in true }
+        var walk = NameScan(counted, in: SecretNameIndex(includesScheduled: false), from: [])
+        try walk.step(within: [[]], of: fixture.store) { _, _ in true }
         #expect(!walk.isDone && walk.decryptedCount < count)
         #expect(entries(try page(counted)) == ["many/ \(count)", "z"])
         let last = try page(query()) { $0 == "z" }
@@ -111,10 +113,10 @@ struct SearchTests {
         counted.folderCountLimits = (first: 4, laterFrom: 8, later: 2)
         let walk = try page(counted)
         #expect(
-            walk.folders.map(\.secretCount) == [4, 4, 2, 2]
+            walk.folders.map(\.count) == [4, 4, 2, 2]
                 && walk.folders.map(\.hasMore) == [true, false, true, false])
         #expect(walk.decryptedCount == 5 + 4 + 3 + 2)
-        #expect(try page(counted) { $0 < "a/4" }.folders == [SecretFolder(name: "a/", secretCount: 4)])
+        #expect(try page(counted) { $0 < "a/4" }.folders == [NameFolder(name: "a/", count: 4)])
     }
 
     @Test("exact names match only themselves, and only if accessible")
@@ -143,7 +145,7 @@ struct SearchTests {
             ("secret:a-b/", "a-b/"),
         ] as [(String, String?)])
     func namePrefixes(literal: String, name: String?) {
-        #expect(NameRanges.namePrefix(ofNamesIn: Array(literal.utf8)) == name.map { Array($0.utf8) })
+        #expect(SecretNameIndex.namePrefix(ofNamesIn: Array(literal.utf8)) == name.map { Array($0.utf8) })
     }
 
     @Test("a version keeps its author when it loses its labels, and a command with an author needs release 0.9")
