@@ -158,7 +158,7 @@ let package = Package(
             module("Replicas", on: ["Rotation"], small),
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
-            module("Watch", on: ["ParameterStore"], small),
+            module("Watch", on: ["Operator"], small),
             module("Audit", on: ["Secrets"], small),
             module("Backups", on: ["Replicas", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
@@ -177,7 +177,7 @@ let package = Package(
             module("Everyday", on: ["AWSClient"], unoptimized),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             program(
-                "conclave", on: ["Agent", "Backups", "Console", "Dev", "Everyday", "Explain", "Import", "Kubernetes", "Launcher", "Login", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Backups", "Console", "Dev", "Everyday", "Explain", "Import", "Kubernetes", "Launcher", "Login", "ParameterStore", "Watch"], unoptimized),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
         ]),

@@ -1,106 +1,113 @@
 internal import API
-internal import ParameterStore
-internal import Secrets
+internal import Policies
 internal import State
 
-/// The secrets and parameters that one call watches.
+/// The resources that one call watches.
 struct WatchSet: Sendable {
-    let secrets: WatchedSecrets
-    let parameters: WatchedParameters
-    /// The combined filter for secrets and parameters. A secret and a parameter with the same name wake each other's
-    /// watchers, which then find nothing.
+    /// One element for each of ``WatchKindProvider/watchKinds``.
+    let kinds: [any WatchableResources]
+    /// The combined filter of all kinds. Resources of different kinds with the same name wake each other's watchers,
+    /// which then find nothing.
     let filter: ResourceFilter
 
-    init(_ secrets: WatchedSecrets, _ parameters: WatchedParameters) {
-        self.secrets = secrets
-        self.parameters = parameters
-        let secretFilter = secrets.filter
-        let parameterFilter = parameters.filter
-        filter = ResourceFilter(
-            names: secretFilter.names.union(parameterFilter.names),
-            prefixes: secretFilter.prefixes + parameterFilter.prefixes)
+    init(_ kinds: [any WatchableResources]) {
+        self.kinds = kinds
+        filter = ResourceFilter(names: kinds.flatMap(\.filter.names), prefixes: kinds.flatMap(\.filter.prefixes))
     }
 
     /// The memory that a watcher holds for these resources. Its other memory, such as its connection, is bounded by the
     /// `watchers-max` setting.
-    var byteCount: Int { secrets.filter.byteCount + parameters.filter.byteCount + secrets.suffixByteCount }
+    var byteCount: Int { kinds.reduce(0) { $0 + $1.byteCount } }
 }
 
 /// The changes in a range of the log that a watcher's caller is allowed to see.
 struct VisibleChanges: Sendable {
+    /// A change, and the position of its kind in ``WatchSet/kinds``.
+    private typealias Entry = (kind: Int, change: any WatchableChange)
+
     /// The maximum number of changes per response. It can be exceeded because the changes of one log entry are never
     /// split.
     static let changesMax = 250
 
-    var secrets: [ChangedSecret] = []
-    var parameters: [ChangedParameter] = []
-    /// The log index up to which both lists are complete.
-    var position: UInt64
+    /// In log order.
+    private var entries: [Entry] = []
+    /// The log index up to which the changes are complete.
+    private(set) var position: UInt64
     /// Set if the changes in the range have been pruned, so the client must read its resources again.
-    var mustReadAgain = false
+    let mustReadAgain: Bool
 
-    var count: Int { secrets.count + parameters.count }
+    init(position: UInt64, mustReadAgain: Bool = false) {
+        self.position = position
+        self.mustReadAgain = mustReadAgain
+    }
+
+    var count: Int { entries.count }
+    func changes(ofKind kind: Int) -> [any WatchableChange] { entries.filter { $0.kind == kind }.map(\.change) }
 
     /// Finds the changes and only then loads the caller's permissions. The permissions are therefore at least as new as
     /// each change, and a caller who lost access before a change does not learn of it. Runs on any thread.
     ///
     /// - Parameters:
     ///   - end: At most ``Applier/visibleIndex``.
-    ///   - limit: The maximum number of changes to authorize.
-    /// - Returns: Nil if the search would take more than about `costMax` microseconds.
+    ///   - limit: The maximum number of changes of each kind to authorize.
+    /// - Returns: Nil if the search of a kind would take more than about `costMax` microseconds.
     static func search(
         _ watched: WatchSet, after position: UInt64, through end: UInt64, limit: Int, costMax: Int, _ call: Call
     ) throws(APIError) -> VisibleChanges? {
         // An unbounded scan skips what the caller cannot read. These permissions are also at least as new as `end`.
-        let permissions = costMax == .max ? try WatchSecrets.currentPermissions(of: call) : nil
-        let readablePrefixes = (
-            secrets: permissions?.readableSecretPrefixes, parameters: permissions?.readableParameterPrefixes
-        )
-        let results = try call.store.runQuery { store in
-            (
-                try store.changes(
-                    of: watched.secrets, after: position, through: end, limit: limit,
-                    readablePrefixes: readablePrefixes.secrets,
-                    costMax: costMax),
-                try store.changes(
-                    of: watched.parameters, after: position, through: end, limit: limit,
-                    readablePrefixes: readablePrefixes.parameters,
-                    costMax: costMax)
-            )
+        let permissions = costMax == .max ? try call.watchPermissions() : nil
+        var found: [Entry] = []
+        var foundThrough = UInt64.max
+        var isPruned = false
+        var isTooCostly = false
+        func search<Resources: WatchableResources>(_ resources: Resources, kind: Int, in store: StateStore) throws {
+            switch try store.changes(
+                of: resources, after: position, through: end, limit: limit,
+                readablePrefixes: permissions.flatMap(Resources.readablePrefixes), costMax: costMax)
+            {
+            case .pruned: isPruned = true
+            case .tooCostly: isTooCostly = true
+            case .found(let changes, let through):
+                found += changes.map { (kind, $0) }
+                foundThrough = min(foundThrough, through)
+            }
         }
-        switch results {
-        case (.pruned, _), (_, .pruned): return VisibleChanges(position: end, mustReadAgain: true)
-        case (.tooCostly, _), (_, .tooCostly): return nil
-        case (.found(let secrets, let secretsEnd), .found(let parameters, let parametersEnd)):
-            return try filterReadable(secrets[...], parameters[...], through: min(secretsEnd, parametersEnd), call)
+        try call.store.runQuery { store in
+            for (kind, resources) in watched.kinds.enumerated() { try search(resources, kind: kind, in: store) }
         }
+        if isPruned { return VisibleChanges(position: end, mustReadAgain: true) }
+        return isTooCostly ? nil : try filterReadable(found, through: foundThrough, call)
     }
 
-    /// Merges both lists in log order and keeps the changes that the caller may read.
-    private static func filterReadable(
-        _ secrets: ArraySlice<ChangedSecret>, _ parameters: ArraySlice<ChangedParameter>, through end: UInt64,
-        _ call: Call
-    ) throws(APIError) -> VisibleChanges {
+    /// Puts the changes in log order and keeps those that the caller may read.
+    private static func filterReadable(_ found: [Entry], through end: UInt64, _ call: Call) throws(APIError)
+        -> VisibleChanges
+    {
         var visible = VisibleChanges(position: end)
-        var secrets = secrets
-        var parameters = parameters
-        guard !secrets.isEmpty || !parameters.isEmpty else { return visible }
-        let permissions = try WatchSecrets.currentPermissions(of: call)
-        while case let index = min(secrets.first?.index ?? .max, parameters.first?.index ?? .max), index <= end {
-            while secrets.first?.index == index {
-                if let readableSecret = try call.filterReadable(secrets.removeFirst(), by: permissions) {
-                    visible.secrets.append(readableSecret)
-                }
+        guard !found.isEmpty else { return visible }
+        let permissions = try call.watchPermissions()
+        // The sort is stable, so the changes of one log entry keep their order.
+        for (kind, change) in found.sorted(by: { $0.change.index < $1.change.index }) {
+            guard change.index <= visible.position else { break }
+            if let readable = try change.filterReadable(by: permissions, call) {
+                visible.entries.append((kind, readable))
             }
-            while parameters.first?.index == index {
-                let parameter = parameters.removeFirst()
-                if try call.mayRead(parameter, by: permissions) { visible.parameters.append(parameter) }
-            }
-            guard visible.count < changesMax else {
-                visible.position = index
-                break
-            }
+            if visible.count >= changesMax { visible.position = change.index }
         }
         return visible
+    }
+}
+
+extension Call {
+    /// Returns the caller's current permissions.
+    ///
+    /// - Throws: UnrecognizedClientException if the caller no longer exists; AccessDeniedException if a policy denies
+    ///   the call itself.
+    func watchPermissions() throws(APIError) -> CallerPermissions {
+        let permissions = try services.authorizer.permissions(of: self)
+        let action = Action(endpoint.action)
+        let check = try AccessCheck(self, permissions, on: .any) { _ in nil }
+        if try check.isDenied(action) { try check.require(action) }
+        return permissions
     }
 }

@@ -3,14 +3,20 @@ package import ArgumentParser
 package import AuditRecords
 internal import Node
 package import Operator
-internal import Secrets
 package import State
+
+/// Implemented by the executable, which knows the capabilities whose resources can be watched.
+package protocol WatchKindProvider: Sendable {
+    /// The kinds, in the order of their members in requests and responses. A response always has the first kind's list
+    /// of changes, and the others only if they are not empty.
+    static var watchKinds: [any WatchKind.Type] { get }
+}
 
 /// Provides the long-poll call that waits for changes. The data that `apply` keeps for it belongs to the capabilities
 /// whose resources change.
-package struct WatchCapability: SimpleCapability {
+package struct WatchCapability<Main: WatchKindProvider>: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(observers: [LogHistory()]) }
-    package static var services: [Service] { [.watch] }
+    package static var services: [Service] { [service] }
     package static var auditActions: [any AuditAction] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
@@ -34,14 +40,13 @@ package struct WatchCapability: SimpleCapability {
 
     package func findings() async throws -> [Finding] { [] }
     package func close() async { await watchers.finishSearches() }
-}
 
-extension Service {
-    /// The watch operation of the `conclave` service. A call's audit record names the secrets in its response, not
+    /// The watch operation of the `conclave` service. A call's audit record names the resources in its response, not
     /// everything that it watched.
-    static let watch = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [WatchSecrets.self],
-        writeMode: .afterBarrier,
-        recordedParameters: RecordedParameters(""), secretMembers: [],
-        requiredComponents: secretComponents + [WatcherRegistry.self])
+    private static var service: Service {
+        Service(
+            name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [WatchSecrets<Main>.self],
+            writeMode: .afterBarrier, recordedParameters: RecordedParameters(""), secretMembers: [],
+            requiredComponents: Main.watchKinds.flatMap { $0.requiredComponents } + [WatcherRegistry.self])
+    }
 }

@@ -1,3 +1,4 @@
+internal import API
 internal import AWSClient
 internal import ArgumentParser
 internal import Audit
@@ -18,7 +19,7 @@ internal import SecretsManager
 internal import SignIn
 internal import Watch
 
-extension Conclave: Program, SecretObserverProvider {
+extension Conclave: Program, SecretObserverProvider, WatchKindProvider {
     /// All capabilities of the program. A node starts them in this order and closes them in reverse order.
     static var capabilities: [any Capability.Type] {
         [
@@ -33,7 +34,7 @@ extension Conclave: Program, SecretObserverProvider {
             ReplicasCapability.self,
             SecretsManagerCapability.self,
             ParameterStoreCapability.self,
-            WatchCapability.self,
+            WatchCapability<Conclave>.self,
             BackupsCapability<Conclave>.self,
             SignInCapability.self,
             ExplainCapability.self,
@@ -45,6 +46,7 @@ extension Conclave: Program, SecretObserverProvider {
     static var unsealer: any Unsealer.Type { SealedNode.self }
     static var statusFlags: [StatusFlag] { [RotationCapability.pauseFlag] }
     static var secretObservers: [any SecretObserver] { [RotationSecretObserver(), ReplicasSecretObserver()] }
+    static var watchKinds: [any WatchKind.Type] { [SecretWatchKind.self, ParameterWatchKind.self] }
 }
 
 /// The flags of the capabilities' settings. ArgumentParser finds flags only in properties, so they cannot come from

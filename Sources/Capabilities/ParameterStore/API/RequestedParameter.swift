@@ -1,4 +1,4 @@
-package import API
+internal import API
 internal import Access
 internal import Policies
 internal import State
@@ -112,7 +112,7 @@ extension ParameterID {
     }
 
     /// Parses the name or ARN in a watch request. Returns nil if it cannot be a parameter of the caller's account.
-    package init?(watched text: String, _ call: Call) {
+    init?(watched text: String, _ call: Call) {
         guard let id = try? RequestedParameter(text, .nameOrARN).id(call), !id.name.begins(with: "aws") else {
             return nil
         }

@@ -1,4 +1,5 @@
 package import API
+package import AuditRecords
 package import ByteCodec
 package import JSON
 package import LMDB
@@ -7,7 +8,7 @@ package import State
 
 /// A parameter's state after its last change, with everything needed to authorize watchers. It does not contain the
 /// value.
-package struct ChangedParameter: ChangedResource {
+package struct ChangedParameter: WatchableChange {
     struct State: Equatable {
         let type: ParameterType
         let version: Int64
@@ -25,7 +26,15 @@ package struct ChangedParameter: ChangedResource {
 
     package var resource: ResourceKey { id.resource }
 
-    /// Writes the members of one entry in a watch response.
+    /// A caller may read the change if GetParameter, GetParameters or GetParametersByPath would return the parameter.
+    package func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> ChangedParameter? {
+        try ParameterReader(call, permissions).canRead(id, tags: tags) ? self : nil
+    }
+
+    package func addAuditFields(to fields: inout AuditFields, in scope: ARNScope) {
+        fields.add(.resource, id.arn(in: scope))
+    }
+
     package func write(to json: inout JSONWriter, in scope: ARNScope) {
         json.member("ARN", id.arn(in: scope))
         json.member("Name", id.name.displayName)
@@ -67,10 +76,11 @@ extension ChangedParameter {
 }
 
 /// The parameters that a watch request covers.
-package struct WatchedParameters: WatchedResources {
+package struct WatchedParameters: WatchableResources {
     package static var table: TableDescription { .parameters }
 
     package let filter: ResourceFilter
+    package var byteCount: Int { filter.byteCount }
 
     package init(_ ids: [ParameterID], paths: [ParameterPath], in account: AccountID) {
         filter = ResourceFilter(
@@ -93,6 +103,10 @@ package struct WatchedParameters: WatchedResources {
         }
     }
 
+    package static func readablePrefixes(by permissions: CallerPermissions) -> Set<[UInt8]>? {
+        permissions.readableParameterPrefixes
+    }
+
     package func includes(_ removedParameter: ChangedParameter) -> Bool { filter.matches(removedParameter.resource) }
 
     package func changeIndex(ofRow row: RawSpan) throws(DecodingFailure) -> UInt64? {
@@ -113,19 +127,11 @@ package struct WatchedParameters: WatchedResources {
     }
 }
 
-extension Call {
-    /// Whether GetParameter, GetParameters or GetParametersByPath would return the parameter to the caller, or would
-    /// have before its deletion.
-    package func mayRead(_ parameter: ChangedParameter, by permissions: CallerPermissions) throws(APIError) -> Bool {
-        try ParameterReader(self, permissions).canRead(parameter.id, tags: parameter.tags)
-    }
-}
-
 extension CallerPermissions {
     /// The resource prefixes under which the caller's policies may allow reading parameters, as
     /// ``CallerPolicies/allowedResourcePrefixes(of:)`` computes them. Root gets the empty prefix, which covers
     /// everything.
-    package var readableParameterPrefixes: Set<[UInt8]> {
+    var readableParameterPrefixes: Set<[UInt8]> {
         caller.kind == .root
             ? [[]]
             : Set(

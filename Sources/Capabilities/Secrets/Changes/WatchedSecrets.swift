@@ -5,7 +5,7 @@ internal import Policies
 package import State
 
 /// The set of secrets that a watch covers.
-package struct WatchedSecrets: WatchedResources {
+package struct WatchedSecrets: WatchableResources {
     package static var table: TableDescription { .secrets }
 
     package let filter: ResourceFilter
@@ -45,8 +45,11 @@ package struct WatchedSecrets: WatchedResources {
         }
     }
 
-    /// The memory used by the suffixes. ``ResourceFilter/byteCount`` accounts for the rest.
-    package var suffixByteCount: Int { suffixes.values.reduce(0) { $0 + 192 + 48 * $1.count } }
+    package static func readablePrefixes(by permissions: CallerPermissions) -> Set<[UInt8]>? {
+        permissions.caller.kind == .root ? nil : permissions.policies.allowedResourcePrefixes(of: .getSecretValue)
+    }
+
+    package var byteCount: Int { suffixes.values.reduce(filter.byteCount) { $0 + 192 + 48 * $1.count } }
 
     package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws
         -> ChangedSecret?
@@ -92,12 +95,5 @@ extension Transition {
 
     mutating func pruneExpiredTombstones(in txn: inout WriteTransaction) throws {
         try pruneExpiredRemovals(of: ChangedSecret.self, in: &txn)
-    }
-}
-
-extension CallerPermissions {
-    /// The resource prefixes under which the caller's own policies may allow reading secrets; nil if unrestricted.
-    package var readableSecretPrefixes: Set<[UInt8]>? {
-        caller.kind == .root ? nil : policies.allowedResourcePrefixes(of: .getSecretValue)
     }
 }

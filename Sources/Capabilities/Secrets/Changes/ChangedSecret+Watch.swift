@@ -1,8 +1,34 @@
 package import API
+package import AuditRecords
+package import JSON
 internal import KMS
 internal import Keyring
 internal import Policies
-internal import State
+package import State
+
+extension ChangedSecret: WatchableChange {
+    package func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> ChangedSecret? {
+        try call.filterReadable(self, by: permissions)
+    }
+
+    package func addAuditFields(to fields: inout AuditFields, in _: ARNScope) { fields.add(secret: arn) }
+
+    package func write(to json: inout JSONWriter, in _: ARNScope) {
+        json.member("ARN", arn.description)
+        json.member("Name", arn.name.rawValue)
+        json.member("ChangedDate", changedAt)
+        guard !isDeleted else { return json.member("Deleted", true) }
+        json.member("VersionId", ifPresent: versions.first { $0.labels.contains(.current) }?.id.rawValue)
+        json.object("VersionIdsToStages") { json in
+            for version in versions {
+                json.name(version.id.rawValue)
+                json.beginArray()
+                for label in version.labels { json.string(label.rawValue) }
+                json.endArray()
+            }
+        }
+    }
+}
 
 extension Call {
     /// Filters the secret's versions to those that GetSecretValue would return to the caller, or would have returned
@@ -11,7 +37,7 @@ extension Call {
     /// Nothing is decrypted, and nothing is audited.
     ///
     /// - Returns: Nil if the caller may read none.
-    package func filterReadable(_ secret: ChangedSecret, by permissions: CallerPermissions) throws(APIError)
+    fileprivate func filterReadable(_ secret: ChangedSecret, by permissions: CallerPermissions) throws(APIError)
         -> ChangedSecret?
     {
         let arn = secret.arn
