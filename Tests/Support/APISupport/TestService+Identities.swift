@@ -137,16 +137,6 @@ extension TestService {
         try await call(operation, json: jsonText(members), as: signer, token: token)
     }
 
-    /// Creates a secret and returns its ARN.
-    func makeSecret(_ name: String, _ more: [String: any Sendable] = [:]) async throws -> String {
-        try await create(name, "value", more)
-        return try #require(try await ok("DescribeSecret", ["SecretId": name]).string("ARN"))
-    }
-
-    /// Sets a secret's resource policy as the root user.
-    func attach(_ policy: String, to secret: String) async throws {
-        try await ok("PutResourcePolicy", ["SecretId": secret, "ResourcePolicy": policy])
-    }
 }
 
 /// Builds policy documents and statements.

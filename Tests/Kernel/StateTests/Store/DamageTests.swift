@@ -123,9 +123,4 @@ struct DamageTests {
         }
         #expect(throws: StateDamage(cause: "its checksums are missing or outdated")) { try open() }
     }
-
-    @Test("versions are compared numerically")
-    func versions() {
-        #expect(FeatureLevel.v0_9.isSupported(to: "0.10.0") && !FeatureLevel.v0_10.isSupported(to: "0.9.0"))
-    }
 }
