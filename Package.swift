@@ -200,8 +200,10 @@ let package = Package(
         folder("Tests/Support", [
             .target(name: "CTestConcurrency"),
             tests("HTTPSupport", on: ["API", nioEmbedded]),
-            tests("StateSupport", on: ["MemoryLog", "SeededRandom", "conclave"]),
-            tests("APISupport", on: ["HTTPSupport", "MemoryLog", "conclave"]),
+            tests("StateSupport", on: ["MemoryLog", "SeededRandom"]),
+            tests("APISupport", on: ["HTTPSupport", "MemoryLog"]),
+            tests("SecretsSupport", on: ["Secrets", "StateSupport"]),
+            tests("SecretsManagerSupport", on: ["APISupport", "SecretsManager"]),
         ]),
 
         folder("Tests/Base", [
@@ -235,27 +237,27 @@ let package = Package(
         ]),
 
         folder("Tests/Kernel", [
-            tests("StateTests", on: ["StateSupport"]),
+            tests("StateTests", on: ["Backups", "SecretsSupport"]),
             tests("PeerLinksTests", on: ["PeerLinks", "SeededRandom"]),
-            tests("ClusterIdentityTests", on: ["IdentityProvider", "StateSupport"]),
-            tests("NodeTests", on: ["StateSupport"], plantedFaults),
-            tests("APITests", on: ["APISupport"]),
+            tests("ClusterIdentityTests", on: ["ClusterIdentity", "IdentityProvider"]),
+            tests("NodeTests", on: ["Audit"], plantedFaults),
+            tests("APITests", on: ["SecretsManagerSupport"]),
         ]),
 
         folder("Tests/Capabilities", [
-            tests("ProvidersTests", on: ["StateSupport"]),
-            tests("IAMTests", on: ["APISupport", "IdentityProvider"]),
-            tests("KMSTests", on: ["APISupport"]),
-            tests("SealsTests", on: ["StateSupport"]),
-            tests("SecretsTests", on: ["APISupport", "StateSupport"]),
-            tests("RotationTests", on: ["APISupport", "StateSupport"]),
-            tests("ReplicasTests", on: ["APISupport", "StateSupport"]),
-            tests("SecretsManagerTests", on: ["APISupport", "SeededRandom"]),
-            tests("ParameterStoreTests", on: ["StateSupport"]),
-            tests("AuditTests", on: ["StateSupport"]),
-            tests("BackupsTests", on: ["StateSupport"]),
-            tests("SignInTests", on: ["StateSupport"]),
-            tests("ExplainTests", on: ["APISupport"]),
+            tests("ProvidersTests", on: ["Providers", "StateSupport"]),
+            tests("IAMTests", on: ["IdentityProvider", "SecretsManagerSupport"]),
+            tests("KMSTests", on: ["SecretsManagerSupport"]),
+            tests("SealsTests", on: ["Backups", "StateSupport"]),
+            tests("SecretsTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
+            tests("RotationTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
+            tests("ReplicasTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
+            tests("SecretsManagerTests", on: ["SecretsManagerSupport", "SeededRandom"]),
+            tests("ParameterStoreTests", on: ["ParameterStore", "StateSupport"]),
+            tests("AuditTests", on: ["Audit", "SecretsSupport"]),
+            tests("BackupsTests", on: ["Backups", "StateSupport"]),
+            tests("SignInTests", on: ["SignIn", "StateSupport"]),
+            tests("ExplainTests", on: ["Explain", "SecretsManagerSupport"]),
             tests("KubernetesTests", on: ["Kubernetes"]),
         ]),
 
@@ -265,7 +267,7 @@ let package = Package(
             tests("ImportTests", on: ["Import"]),
             tests("LoginTests", on: ["Login"]),
             tests("LauncherTests", on: ["Launcher"]),
-            tests("ConclaveTests", on: ["conclave"]),
+            tests("ConclaveTests", on: ["StateSupport", "conclave"]),
         ]),
 
         folder("Tests/Proof", [

@@ -22,6 +22,8 @@ VALUE_FOLDERS = (
     "Sources/Capabilities/ParameterStore/Values",
     "Sources/Capabilities/Secrets/Values",
 )
+# The only test targets that may import the executable, since a change to any module rebuilds them.
+EXECUTABLE_TESTS = ("ConclaveTests", "FuzzTests")
 # Constructs that would give the consensus core its own clock, I/O, thread or randomness.
 IMPURE = re.compile(
     r"\bimport |\b(Continuous|Suspending)Clock\b|\bTask\b|\basync\b|\.(random|shuffle)\w*\(|SystemRandom"
@@ -123,6 +125,13 @@ def purity_violations(root: Path) -> Iterator[str]:
                 )
 
 
+def stray_executable_imports(root: Path) -> Iterator[str]:
+    for file in sorted(root.glob("Tests/*/*/**/*.swift")):
+        path = file.relative_to(root)
+        if path.parts[2] not in EXECUTABLE_TESTS and "conclave" in IMPORT.findall(file.read_text()):
+            yield f"{path}: only {' and '.join(EXECUTABLE_TESTS)} may import conclave"
+
+
 def problems(root: Path) -> Iterator[str]:
     modules = read_modules(root)
     picture = list(read_diagram((root / PAGE).read_text()))
@@ -136,6 +145,7 @@ def problems(root: Path) -> Iterator[str]:
             yield f"{name} must not depend on NIO: {' imports '.join(chain)}"
     yield from stray_value_calls(root)
     yield from purity_violations(root)
+    yield from stray_executable_imports(root)
 
 
 if __name__ == "__main__":

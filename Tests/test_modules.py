@@ -25,9 +25,10 @@ SOURCES = {
 }
 
 
-def check(more: dict[str, str], picture: str = PICTURE) -> str:
+def check(more: dict[str, str], picture: str = PICTURE, tests: dict[str, str] | None = None) -> str:
     with tempfile.TemporaryDirectory() as folder:
         files = {f"Sources/{path}": text for path, text in {**SOURCES, **more}.items()}
+        files |= {f"Tests/{path}": text for path, text in (tests or {}).items()}
         for path, text in {**files, PAGE: f"# Architecture\n\n```text\n{picture}```\n"}.items():
             Path(folder, path).parent.mkdir(parents=True, exist_ok=True)
             Path(folder, path).write_text(text)
@@ -76,6 +77,17 @@ class ModulesTest(unittest.TestCase):
             "Secrets/API/A.swift:1: only",
             check({"Capabilities/Secrets/API/A.swift": "let value = keyring.decrypt(stored)"}),
         )
+
+    def test_only_tests_of_the_whole_program_import_the_executable(self) -> None:
+        line = "@testable import conclave"
+        for path in ("Support/StateSupport/A.swift", "Kernel/StateTests/Store/A.swift"):
+            self.assertIn(f"Tests/{path}: only ConclaveTests and FuzzTests", check({}, tests={path: line}))
+        allowed = {
+            "Programs/ConclaveTests/A.swift": line,
+            "Proof/FuzzTests/A.swift": line,
+            "Proof/ConclaveCheckTests/A.swift": "@testable import conclave_check",
+        }
+        self.assertEqual(check({}, tests=allowed), "")
 
 
 if __name__ == "__main__":

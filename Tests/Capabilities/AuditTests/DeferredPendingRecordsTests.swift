@@ -14,6 +14,7 @@ import struct Raft.NodeID
 @testable import AuditTrail
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport
@@ -130,7 +131,7 @@ struct DeferredPendingRecordsTests {
         var configuration = Environment.Configuration(path: directory.path)
         configuration.mapSizeBytes = 256 << 10
         let store = try StateStore(
-            environment: try Environment(configuration), keyring: keyring, scope: StoreFixture.scope)
+            environment: try Environment(configuration), keyring: keyring, scope: StoreFixture.scope, schema: .tested)
         try store.environment.write { txn in try store.setLevel(.newest, in: &txn) }
         // Every tenth entry clears the five calls before it.
         let log = (1...1_500).map { number in

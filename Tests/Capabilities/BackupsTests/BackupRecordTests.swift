@@ -4,6 +4,7 @@ import Testing
 import struct Raft.NodeID
 
 @testable import Backups
+@testable import Seals
 
 @testable import State
 @testable import StateSupport
@@ -48,7 +49,7 @@ struct BackupRecordTests {
 
     @Test("a restored cluster does not inherit the schedule")
     func restored() throws {
-        let fixture = try StoreFixture()
+        let fixture = try StoreFixture(schema: Schema([SealsState.description, BackupsState.description]))
         _ = try fixture.createCluster()
         try fixture.apply(.backups(.setSchedule(BackupSchedule(intervalSeconds: 60, keptCount: 2))))
         _ = try fixture.cluster(.refound(by: .newcomer(.of("new"))))
@@ -57,7 +58,7 @@ struct BackupRecordTests {
 
     @Test("the latest seal of each current member is kept")
     func seals() throws {
-        let fixture = try StoreFixture()
+        let fixture = try StoreFixture(schema: Schema([SealsState.description, BackupsState.description]))
         _ = try fixture.createCluster()
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")

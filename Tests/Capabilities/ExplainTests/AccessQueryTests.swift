@@ -7,6 +7,7 @@ import Testing
 @testable import Explain
 
 @testable import IAM
+@testable import SecretsManagerSupport
 
 @Suite("Explaining access decisions", .timeLimit(.minutes(5)))
 struct AccessQueryTests {

@@ -5,6 +5,7 @@ import Testing
 
 @testable import APISupport
 @testable import IAM
+@testable import SecretsManagerSupport
 
 /// Tests IAM as clients see it: form requests and XML responses.
 @Suite("IAM", .timeLimit(.minutes(5)))

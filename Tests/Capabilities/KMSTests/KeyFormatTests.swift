@@ -6,11 +6,9 @@ import Testing
 
 @testable import KMS
 
-@testable import Operator
 @testable import Secrets
 
 @testable import State
-@testable import conclave
 
 @Suite("Encodings of KMS keys")
 struct KeyFormatTests {
@@ -27,7 +25,7 @@ struct KeyFormatTests {
         let bytes = mutation.encode()
         let expected = expectedHex.filter { !$0.isWhitespace }
         #expect(String(hex(bytes).suffix(expected.count)) == expected)
-        let decoded = try Mutation(decoding: bytes.span.bytes, schema: Conclave.schema)
+        let decoded = try Mutation(decoding: bytes.span.bytes, schema: Schema([KMSState.description]))
         #expect(decoded == mutation)
     }
 

@@ -12,6 +12,7 @@ import Testing
 @testable import KMS
 
 @testable import Secrets
+@testable import SecretsManagerSupport
 
 @testable import State
 

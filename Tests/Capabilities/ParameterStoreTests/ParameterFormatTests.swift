@@ -101,7 +101,7 @@ struct ParameterFormatTests {
         #expect(answers.map { bytes($0)[1] } == [1, 2, 3, 4] && failures.map { bytes($0)[1] } == Array(1...9))
         for outcome in answers.map(Outcome.answered) + failures.map(Outcome.refused) {
             let encoded = outcome.encode()
-            #expect(try Outcome(decoding: encoded.span.bytes, schema: .shipped) == outcome)
+            #expect(try Outcome(decoding: encoded.span.bytes, schema: .tested) == outcome)
         }
     }
 }

@@ -13,7 +13,7 @@ struct ProviderStateTests {
     private let fixture: StoreFixture
 
     init() throws {
-        fixture = try StoreFixture()
+        fixture = try StoreFixture(schema: Schema([ProvidersCapability.stateDescription]))
         #expect(try apply(.allow("i", rule, old)) == .done)
     }
 

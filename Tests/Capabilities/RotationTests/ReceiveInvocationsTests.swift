@@ -6,6 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import MemoryLog
 @testable import Rotation
+@testable import SecretsManagerSupport
 @testable import State
 
 @Suite("Runners polling for work", .timeLimit(.minutes(5)))

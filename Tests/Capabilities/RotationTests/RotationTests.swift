@@ -7,6 +7,7 @@ import Testing
 @testable import Rotation
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

@@ -55,7 +55,7 @@ struct SealRecordTests {
 
     @Test("a node's seals replace its wrapped root key, and are removed with the node")
     func nodes() throws {
-        let fixture = try StoreFixture()
+        let fixture = try StoreFixture(schema: Schema([SealsState.description, BackupsState.description]))
         _ = try fixture.createCluster()
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Authorizing operations on secrets", .timeLimit(.minutes(5)))
 struct AccessTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Calls that need several permissions", .timeLimit(.minutes(5)))
 struct AdditionalPermissionsTests {

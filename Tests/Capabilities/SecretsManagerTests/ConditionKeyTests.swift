@@ -2,6 +2,7 @@ import Access
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Condition keys of requests", .timeLimit(.minutes(5)))
 struct ConditionKeyTests {

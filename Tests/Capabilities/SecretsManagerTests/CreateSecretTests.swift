@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 @testable import State
 
 @Suite("CreateSecret", .timeLimit(.minutes(5)))

@@ -2,6 +2,7 @@ import Identities
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Hiding whether a secret exists", .timeLimit(.minutes(5)))
 struct ExistenceTests {

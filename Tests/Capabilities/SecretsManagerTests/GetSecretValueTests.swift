@@ -2,6 +2,7 @@ import Foundation
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("GetSecretValue", .timeLimit(.minutes(5)))
 struct GetSecretValueTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("ListSecrets", .timeLimit(.minutes(5)))
 struct ListSecretsTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 @testable import State
 
 @Suite("DescribeSecret, ListSecretVersionIds, tags, deletion and restoration", .timeLimit(.minutes(5)))

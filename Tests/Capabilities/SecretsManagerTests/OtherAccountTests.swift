@@ -2,6 +2,7 @@ import Access
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Secrets of another account", .timeLimit(.minutes(5)))
 struct OtherAccountTests {

@@ -3,6 +3,7 @@ import Testing
 
 @testable import APISupport
 @testable import Secrets
+@testable import SecretsManagerSupport
 
 @testable import State
 

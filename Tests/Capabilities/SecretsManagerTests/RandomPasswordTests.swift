@@ -5,6 +5,7 @@ import Testing
 @testable import Crypto
 
 @testable import SecretsManager
+@testable import SecretsManagerSupport
 
 @Suite("GetRandomPassword", .timeLimit(.minutes(5)))
 struct RandomPasswordTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Refusals of rotation and replication, and replicas in other accounts", .timeLimit(.minutes(5)))
 struct RefusedOperationsTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 private let syntaxError = TestRefusal.malformedPolicy("This resource policy contains a syntax error.")
 private let unsupportedPrincipal = TestRefusal.malformedPolicy(

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("PutSecretValue, UpdateSecret and UpdateSecretVersionStage", .timeLimit(.minutes(5)))
 struct WritingTests {

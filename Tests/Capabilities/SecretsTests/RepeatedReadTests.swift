@@ -10,6 +10,7 @@ import Testing
 
 @testable import JSON
 @testable import Secrets
+@testable import SecretsManagerSupport
 
 @testable import State
 

@@ -1,17 +1,19 @@
 import Testing
 
 @testable import Access
+@testable import Providers
 @testable import SignIn
 @testable import State
 @testable import StateSupport
 
 @Suite("Sign-in sessions in the state")
 struct SignInStateTests {
+    private let schema = Schema([ProvidersCapability.stateDescription, SignInState.description])
     private let settings = SignInSettings(issuer: "https://i.example", clientId: "c", publicUrl: "https://p.example")
     private let fixture: StoreFixture
 
     init() throws {
-        fixture = try StoreFixture()
+        fixture = try StoreFixture(schema: schema)
         #expect(try apply(.configure(StoredSignInSettings(settings: settings))) == .done)
     }
 
@@ -180,7 +182,7 @@ struct SignInStateTests {
         ] {
             let mutation = Mutation.fixed(Command(command))
             let encoded = mutation.encode()
-            #expect(try Mutation(decoding: encoded.span.bytes).command == mutation.command)
+            #expect(try Mutation(decoding: encoded.span.bytes, schema: schema).command == mutation.command)
         }
     }
 }

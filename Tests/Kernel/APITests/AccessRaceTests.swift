@@ -17,6 +17,7 @@ import Testing
 @testable import Secrets
 
 @testable import SecretsManager
+@testable import SecretsManagerSupport
 @testable import State
 
 @Suite("Permissions revoked during a call", .timeLimit(.minutes(5)))

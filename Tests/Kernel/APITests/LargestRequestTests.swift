@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 @testable import State
 
 /// JSON lets a client write each character as an escape sequence of six bytes, and Python's `json.dumps` does so for

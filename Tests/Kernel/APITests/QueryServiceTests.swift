@@ -2,6 +2,7 @@ import Foundation
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Services of the Query protocol", .timeLimit(.minutes(5)))
 struct QueryServiceTests {

@@ -2,6 +2,7 @@ import Synchronization
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("The shared request path", .timeLimit(.minutes(5)))
 struct RequestPathTests {

@@ -8,6 +8,7 @@ import Testing
 @testable import APISupport
 @testable import HTTPSupport
 @testable import SecretsManager
+@testable import SecretsManagerSupport
 
 @Suite("What is refused before anybody is asked who they are", .timeLimit(.minutes(5)))
 struct RoutingTests {

@@ -4,6 +4,7 @@ import Testing
 
 @testable import APISupport
 @testable import HTTPServer
+@testable import SecretsManagerSupport
 
 @Suite("Reads that may be stale", .timeLimit(.minutes(5)))
 struct StaleReadTests {

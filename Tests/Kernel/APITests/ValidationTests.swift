@@ -4,6 +4,7 @@ import Testing
 @testable import API
 @testable import APISupport
 @testable import Replicas
+@testable import SecretsManagerSupport
 
 @Suite("Shapes and their sentences", .timeLimit(.minutes(5)))
 struct ValidationTests {

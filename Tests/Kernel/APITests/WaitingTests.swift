@@ -6,6 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import JSON
 @testable import Secrets
+@testable import SecretsManagerSupport
 @testable import State
 
 @Suite("Calls that wait for a state change", .timeLimit(.minutes(5)))

@@ -8,6 +8,7 @@ import Testing
 
 @testable import APISupport
 @testable import Secrets
+@testable import SecretsManagerSupport
 @testable import State
 
 /// Returns an outcome that is unique to the account.

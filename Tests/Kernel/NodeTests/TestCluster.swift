@@ -6,17 +6,19 @@ import NIOCore
 import NIOPosix
 import Raft
 import Requests
+import Secrets
 import Synchronization
 import Testing
 
 @testable import Node
 
 @testable import State
-@testable import StateSupport
 
 /// Nodes in this process, with real logs and states in a temporary folder, and links that a test can cut.
 final class TestCluster: Sendable {
     static let account = AccountID("123456789012")!
+    /// Snapshots in the format of release 0.1 always have the tables of secrets.
+    private static let schema = Schema([SecretsState.description(observers: [])])
     static let start = Timestamp(millisecondsSince1970: 1_767_323_045_000)
 
     private let directory: URL
@@ -77,7 +79,7 @@ final class TestCluster: Sendable {
             var environment = Environment.Configuration(path: path)
             environment.mapSizeBytes = 1 << 30
             environment.durability = .noMetaSync
-            let store = try StateStore(environment: Environment(environment), keyring: keyring, scope: ARNScope(region: "us-east-1"))
+            let store = try StateStore(environment: Environment(environment), keyring: keyring, scope: ARNScope(region: "us-east-1"), schema: Self.schema)
             stores[NodeID(id)] = store
             return store
         }

@@ -10,20 +10,12 @@ import Synchronization
 import Testing
 
 @testable import API
-@testable import Console
 @testable import Crypto
 @testable import HTTPServer
 @testable import HTTPSupport
-@testable import KMS
-@testable import Operator
-@testable import Providers
-@testable import Rotation
-@testable import Secrets
 @testable import State
-@testable import Watch
-@testable import conclave
 
-/// Runs the whole API in this process, with a real log and a real store in a temporary folder. Signed requests go
+/// Runs the given services in this process, with a real log and a real store in a temporary folder. Signed requests go
 /// straight to the responder.
 final class TestService: Sendable {
     static let account = "123456789012"
@@ -35,7 +27,6 @@ final class TestService: Sendable {
 
     let services: Services
     let responder: APIResponder
-    let recorder: AccessRecorder
     let log: MemoryLog
     let store: StateStore
     let eventLoop: any EventLoop
@@ -55,12 +46,13 @@ final class TestService: Sendable {
     /// - Parameters:
     ///   - level: The cluster's feature level.
     ///   - logger: Receives the responder's log line for each request.
-    ///   - extra: A test service to offer in addition to the shipped ones.
     ///   - wrap: Wraps the log that operations use, so that a test can intercept it.
+    ///   - makeComponents: Creates the components that the services require. A capability's own method needs a running
+    ///     node, and there is none here.
     init(
-        level: FeatureLevel = .newest, logger: Logger? = nil,
-        extra: (service: Service, component: any Component)? = nil,
-        wrap: (MemoryLog) -> any ReplicatedLog = { $0 }
+        schema: Schema, offering offered: [Service], level: FeatureLevel, logger: Logger?,
+        wrap: (MemoryLog) -> any ReplicatedLog,
+        makeComponents: (StateStore, MemoryLog, Clock, Logger) -> [any Component]
     ) throws {
         var quiet = Logger(label: "test")
         quiet.logLevel = .critical
@@ -73,7 +65,7 @@ final class TestService: Sendable {
         environment.durability = .noMetaSync
         store = try StateStore(
             environment: Environment(environment), keyring: keyring, scope: ARNScope(region: Self.region),
-            schema: Conclave.schema)
+            schema: schema)
         let account = try #require(AccountID(Self.account))
         let wrapped = keyring.wrapCredential(Self.secretKey, accessKeyID: Self.accessKeyID, account: Self.account)
         let first: [Command] = [
@@ -90,28 +82,9 @@ final class TestService: Sendable {
         log = MemoryLog(stateMachine: store, appliedIndex: UInt64(first.count + 1), logger: quiet) {
             preconditionFailure($0)
         }
-        let applier = log.applier
-        recorder = AccessRecorder(
-            log: log, keyTerm: keyring.currentTerm, clock: { clock.now },
-            whenVisible: { applier.whenEverythingIsVisible($0) })
-        // Capabilities build their components from a running node. There is none here, so the components are built
-        // directly.
-        var components: [any Component] = [
-            KMSKeyCache(store: store, applier: applier), recorder,
-            SecretPolicyPresenceCache(store: store, applier: applier),
-            RunnerRegistry { _ in [] },
-            FunctionSessions(), ClusterDescriber { throw NoCluster() },
-            WatcherRegistry(feed: store.changeFeed, log: log),
-            IdentityProviders(
-                handle: StateHandle(store: store, log: log, visibility: applier) { clock.now }, logger: quiet),
-        ]
-        var offered = Conclave.services.filter { !$0.requiredComponents.contains { $0 == AdminQueryContext.self } }
-        if let extra {
-            components.append(extra.component)
-            offered.append(extra.service)
-        }
+        let components = makeComponents(store, log, clock, quiet)
         let state = ReplicatedState(
-            store: store, log: wrap(log), applier: applier, components: components, logger: quiet)
+            store: store, log: wrap(log), applier: log.applier, components: components, logger: quiet)
         services = Services(state: state, offering: offered, clock: { clock.now })
         let keys = AccessKeyCache(services, logger: quiet)
         responder = APIResponder(services: services, logger: logger ?? quiet) { service in
@@ -130,8 +103,6 @@ final class TestService: Sendable {
         eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         self.clock = clock
     }
-
-    struct NoCluster: Error {}
 
     deinit {
         log.close()
@@ -269,13 +240,6 @@ final class TestService: Sendable {
         try await withCheckedThrowingContinuation { (made: CheckedContinuation<Void, any Error>) in
             log.propose(mutation) { result in made.resume(with: result.map { _ in () }.mapError { $0 as any Error }) }
         }
-    }
-
-    /// Stores the last-accessed days of all reads so far.
-    func storeAccessDays() async throws {
-        recorder.flush()
-        // Propose one more mutation: once it completes, the flushed ones have been applied.
-        try await makeAccount(Self.account)
     }
 
 }

@@ -2,6 +2,7 @@ import Identities
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("AssumeRole", .timeLimit(.minutes(5)))
 struct AssumeRoleTests {

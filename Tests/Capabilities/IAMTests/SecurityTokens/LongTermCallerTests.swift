@@ -5,6 +5,7 @@ import MemoryLog
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 @testable import State
 
 @Suite("GetSessionToken and GetFederationToken", .timeLimit(.minutes(5)))

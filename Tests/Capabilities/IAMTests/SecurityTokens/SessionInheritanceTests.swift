@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Session tags and source identities", .timeLimit(.minutes(5)))
 struct SessionInheritanceTests {

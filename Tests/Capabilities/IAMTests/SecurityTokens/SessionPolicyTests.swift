@@ -2,6 +2,7 @@ import Identities
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Session policies", .timeLimit(.minutes(5)))
 struct SessionPolicyTests {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import APISupport
+@testable import SecretsManagerSupport
 
 @Suite("Parameters of AWS Security Token Service", .timeLimit(.minutes(5)))
 struct SessionValidationTests {

@@ -7,6 +7,7 @@ import Testing
 
 @testable import APISupport
 @testable import IAM
+@testable import SecretsManagerSupport
 
 @testable import State
 

@@ -6,6 +6,7 @@ import Testing
 @testable import Replicas
 
 @testable import Secrets
+@testable import SecretsManagerSupport
 
 @testable import State
 

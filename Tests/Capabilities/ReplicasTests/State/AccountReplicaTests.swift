@@ -5,6 +5,7 @@ import Testing
 @testable import Replicas
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

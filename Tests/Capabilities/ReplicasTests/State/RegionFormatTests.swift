@@ -9,6 +9,7 @@ import struct Raft.NodeID
 @testable import Replicas
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

@@ -4,6 +4,7 @@ import Testing
 @testable import Replicas
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport
@@ -99,7 +100,7 @@ struct ReplicaReadTests {
             try !leavesRecord(
                 .settleDeliveries(region: home.region, batch.pending.map { Settlement($0, .done) }), in: away))
         #expect(try away.fixture.rowCount("deliveries") == 0)
-        #expect(batch.command.effects(in: .shipped).permissions == .unchanged)
+        #expect(batch.command.effects(in: .tested).permissions == .unchanged)
     }
 
     @Test("a region can report reads only of its own replica of the same secret")

@@ -3,6 +3,7 @@ import LMDB
 import Testing
 
 @testable import Secrets
+@testable import SecretsSupport
 @testable import State
 @testable import StateSupport
 

@@ -4,6 +4,7 @@ import Operator
 import Testing
 
 @testable import Secrets
+@testable import SecretsSupport
 @testable import State
 @testable import StateSupport
 

@@ -3,6 +3,7 @@ import SeededRandom
 import Testing
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

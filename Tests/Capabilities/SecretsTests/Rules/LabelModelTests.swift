@@ -1,6 +1,7 @@
 import SeededRandom
 import Testing
 
+@testable import SecretsSupport
 @testable import State
 @testable import StateSupport
 

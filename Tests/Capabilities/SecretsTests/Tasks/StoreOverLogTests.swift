@@ -9,6 +9,7 @@ import Testing
 @testable import Crypto
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport
@@ -44,7 +45,7 @@ struct StoreOverLogTests {
     }
 
     private func start(_ path: String) throws -> Node {
-        let store = try StoreFixture.open(path, keyring: keyring, scope: StoreFixture.scope)
+        let store = try StoreFixture.open(path, keyring: keyring, scope: StoreFixture.scope, schema: .tested)
         let log = MemoryLog(stateMachine: store, appliedIndex: try store.committedIndex(), logger: logger) { Issue.record("\($0)") }
         return Node(store: store, log: log)
     }

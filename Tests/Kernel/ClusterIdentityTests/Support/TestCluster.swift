@@ -12,7 +12,6 @@ import struct Raft.NodeID
 @testable import Encodings
 
 @testable import State
-@testable import StateSupport
 
 /// A cluster of one node whose log is a counter: proposals are applied directly to a real store.
 final class TestCluster: Sendable {
@@ -36,7 +35,7 @@ final class TestCluster: Sendable {
         let keyring = Keyring.forTesting(clusterID: Keyring.randomIdentifier())
         var configuration = Environment.Configuration(path: directory.path + "/state")
         configuration.durability = .noMetaSync
-        store = try StateStore(environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: "eu-north-1"))
+        store = try StateStore(environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: "eu-north-1"), schema: Schema([]))
         let issued = Self.nowSeconds - ageSeconds
         let (authorityPEM, sealedKey) = try ClusterAuthority.make(keyring: keyring, now: issued)
         let key = try PrivateKey.generateP256()

@@ -13,6 +13,7 @@ import struct Raft.NodeID
 
 @testable import Seals
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

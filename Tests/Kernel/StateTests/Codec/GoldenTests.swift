@@ -8,6 +8,7 @@ import struct Raft.NodeID
 @testable import Crypto
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

@@ -12,8 +12,8 @@ import Testing
             let bytes = Mutation(
                 account: .nobody, at: Timestamp(millisecondsSince1970: 1), keyTerm: 1, command: .rekey(.sweep(table))
             ).encode()
-            let decoded = try? Mutation(decoding: bytes.span.bytes, schema: .shipped)
-            #expect((decoded != nil) == (Schema.shipped.sweep(of: table) != nil), "table \(number)")
+            let decoded = try? Mutation(decoding: bytes.span.bytes, schema: .tested)
+            #expect((decoded != nil) == (Schema.tested.sweep(of: table) != nil), "table \(number)")
         }
     }
 }

@@ -7,6 +7,7 @@ import Testing
 @testable import Crypto
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport
@@ -77,7 +78,7 @@ struct BackupTests {
         _ = try source.apply(.deleteSecret(.of("s"), .immediately))
         _ = try save()
         let names = try directory.names
-        #expect(try Backup(path: directory.image, seal: seal).drill(in: directory.path, keepingFree: 0, schema: .shipped) == DrillResult(secretCount: 1, valueCount: 2))
+        #expect(try Backup(path: directory.image, seal: seal).drill(in: directory.path, keepingFree: 0, schema: .tested) == DrillResult(secretCount: 1, valueCount: 2))
         #expect(try directory.names == names)
     }
 
@@ -85,7 +86,7 @@ struct BackupTests {
     func drillOfUselessValue() throws {
         _ = try save()
         let backup = try Backup(path: directory.image, seal: seal)
-        let failure = #expect(throws: DrillFailure.self) { try backup.drill(in: directory.path, keepingFree: 0, schema: .shipped) }
+        let failure = #expect(throws: DrillFailure.self) { try backup.drill(in: directory.path, keepingFree: 0, schema: .tested) }
         #expect(failure?.description.contains("secret:s-") == true)
     }
 

@@ -9,6 +9,7 @@ import Testing
 @testable import Crypto
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

@@ -3,7 +3,7 @@ import Keyring
 @testable import State
 @testable import StateSupport
 
-// Convenience overloads that use the shipped schema.
+// Convenience overloads that use this target's schema.
 
 extension SnapshotFile {
     /// Reads and authenticates the header and attachment. The rest of the file is not verified.
@@ -12,14 +12,14 @@ extension SnapshotFile {
     }
 
     static func verify(_ path: String, keyring: Keyring) throws(SnapshotError) -> SnapshotSummary {
-        try verify(path, keyring: keyring, schema: .shipped)
+        try verify(path, keyring: keyring, schema: .tested)
     }
 }
 
 extension Backup {
-    func verify() throws(SnapshotError) -> SnapshotSummary { try verify(schema: .shipped) }
+    func verify() throws(SnapshotError) -> SnapshotSummary { try verify(schema: .tested) }
 }
 
 extension BackupWriter {
-    func finish(seal: SealKey?) throws -> SnapshotSummary { try finish(seal: seal, schema: .shipped) }
+    func finish(seal: SealKey?) throws -> SnapshotSummary { try finish(seal: seal, schema: .tested) }
 }

@@ -5,6 +5,7 @@ import LMDB
 import Testing
 
 @testable import Crypto
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport

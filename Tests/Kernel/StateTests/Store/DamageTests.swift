@@ -47,7 +47,7 @@ struct DamageTests {
     }
 
     private func open() throws -> StateStore {
-        try data.openStore(keyring: keyring, region: "eu-north-1", schema: .shipped)
+        try data.openStore(keyring: keyring, region: "eu-north-1", schema: .tested)
     }
 
     private func damaged(_ random: inout SplitMix) throws -> [UInt8] {

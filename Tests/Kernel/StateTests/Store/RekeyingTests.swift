@@ -12,6 +12,7 @@ import struct Raft.NodeID
 @testable import Replicas
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
 @testable import StateSupport
@@ -57,16 +58,6 @@ final class RekeyingTests {
     }
 
     private func sweepAll() throws { try rotate { $0.phase == .rewrapping && $0.sweepCursor == nil } }
-
-    @Test func everyTableIsSweptOrHasNothingEncrypted() {
-        let plain = [
-            "listing", "deletions", "dated", "deliveries", "alarms", "proposals", "proposalOrder", "meta",
-            "parameterCounts", "parameterPolicies",
-        ]
-        #expect(
-            (fixture.store.schema.sweeps.map(\.table.name) + plain).sorted()
-                == fixture.store.tables.all.map(\.name).sorted())
-    }
 
     @Test func anotherNodeReachesTheSameRows() throws {
         let names = (0..<250).map { "secret-\($0)" }

@@ -57,7 +57,7 @@ final class TestRegion: Sendable {
         environment.durability = .noMetaSync
         let keyring = Keyring.forTesting(clusterID: Keyring.randomIdentifier())
         let store = try StateStore(
-            environment: try Environment(environment), keyring: keyring, scope: ARNScope(region: name))
+            environment: try Environment(environment), keyring: keyring, scope: ARNScope(region: name), schema: .tested)
         log = MemoryLog(stateMachine: store, appliedIndex: 0, logger: quiet) { preconditionFailure($0) }
         leaderLog = CommandRecordingLog(log)
         let applier = log.applier

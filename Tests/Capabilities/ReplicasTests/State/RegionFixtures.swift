@@ -5,8 +5,10 @@ import Keyring
 @testable import Replicas
 
 @testable import Secrets
+@testable import SecretsSupport
 
 @testable import State
+@testable import StateSupport
 
 /// One region's cluster, which can be paired with others.
 final class RegionFixture {

@@ -12,25 +12,14 @@ import Testing
 @testable import Secrets
 
 @testable import State
-
-/// A directory for a state, removed with the test.
-final class StateDirectory: Sendable {
-    let path: String
-
-    init() throws {
-        path = FileManager.default.temporaryDirectory.appendingPathComponent("state-" + Keyring.randomIdentifier()).path
-        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-    }
-
-    deinit { try? FileManager.default.removeItem(atPath: path) } // a leftover in the temporary folder harms nobody
-}
+@testable import StateSupport
 
 /// A state machine that remembers which mutations it saw: position -> the mutation's proposal id, and how often.
 ///
 /// It refuses to be fed out of order, like the real one.
 final class RecordingStateMachine: ReplicatedStateMachine {
     let environment: Environment
-    let schema = Schema.shipped
+    let schema = Schema.tested
     private let entries: RawTable
     private let meta: RawTable
     /// Fails the next so many applications with a full disk.

@@ -8,8 +8,8 @@ import struct Raft.NodeID
 
 @testable import Secrets
 
-@testable import SecretsManager
 @testable import State
+@testable import StateSupport
 
 /// Generates mutations over so few names, tokens and labels that they collide all the time.
 struct CommandGenerator {

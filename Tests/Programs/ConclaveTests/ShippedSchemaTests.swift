@@ -2,6 +2,7 @@ import Testing
 
 @testable import Backups
 @testable import KMS
+@testable import Operator
 @testable import ParameterStore
 @testable import Providers
 @testable import Replicas
@@ -11,12 +12,13 @@ import Testing
 @testable import SignIn
 @testable import State
 @testable import StateSupport
+@testable import conclave
 
 /// Logs, states and snapshots on disk contain these numbers. A release may add numbers but never changes one.
-/// ``GoldenTests`` checks the encodings of individual cases.
+/// `GoldenTests` checks the encodings of individual cases.
 @Suite("Stable numbers of the shipped schema")
 struct ShippedSchemaTests {
-    private let schema = Schema.shipped
+    private let schema = Conclave.schema
 
     /// Expects that each type has these tags, and that the schema knows no others.
     private func expect<Value>(_ families: [(type: any TaggedValue.Type, tags: [Int])], in decoders: TagDecoders<Value>)
@@ -80,7 +82,7 @@ struct ShippedSchemaTests {
             "parameterPolicies", "parameterRemovals", "meta",
         ]
         #expect(schema.tables.map(\.name) == names)
-        #expect(try StoreFixture().store.tables.all.map(\.name) == names)
+        #expect(try StoreFixture(schema: schema).store.tables.all.map(\.name) == names)
     }
 
     @Test("the sweep's table numbers are fixed")
@@ -96,6 +98,14 @@ struct ShippedSchemaTests {
         #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...23))
     }
 
+    @Test func everyTableIsSweptOrHasNothingEncrypted() {
+        let plain = [
+            "listing", "deletions", "dated", "deliveries", "alarms", "proposals", "proposalOrder", "meta",
+            "parameterCounts", "parameterPolicies",
+        ]
+        #expect((schema.sweeps.map(\.table.name) + plain).sorted() == schema.tables.map(\.name).sorted())
+    }
+
     @Test("the sweep stops at the last table of release 0.8.0 until every node supports later tables")
     func sweepAmongOlderNodes() {
         let values = SweepCursor(table: SweptTable(rawValue: 18))
@@ -106,8 +116,8 @@ struct ShippedSchemaTests {
     @Test("the order of secret observers is fixed, since it affects the state hash")
     func followers() throws {
         #expect(
-            try StoreFixture().store.secretObservers.map { "\(type(of: $0))" } == [
-                "RotationSecretObserver", "ReplicasFollower",
+            try StoreFixture(schema: schema).store.secretObservers.map { "\(type(of: $0))" } == [
+                "RotationSecretObserver", "ReplicasSecretObserver",
             ])
     }
 }
