@@ -165,7 +165,7 @@ let package = Package(
             module("Explain", on: ["Audit", "SecretsManager", "SignIn"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             module("Console", on: ["ConsoleFiles", "Replicas"]),
-            module("Kubernetes", on: ["Operator"], unoptimized),
+            module("Kubernetes", on: ["Providers"], unoptimized),
         ]),
 
         folder("Sources/Programs", [
@@ -237,9 +237,9 @@ let package = Package(
         ]),
 
         folder("Tests/Kernel", [
-            tests("StateTests", on: ["Backups", "SecretsSupport"]),
+            tests("StateTests", on: ["Backups", "Kubernetes", "SecretsSupport"]),
             tests("PeerLinksTests", on: ["PeerLinks", "SeededRandom"]),
-            tests("ClusterIdentityTests", on: ["ClusterIdentity", "IdentityProvider"]),
+            tests("ClusterIdentityTests", on: ["Kubernetes", "ClusterIdentity", "IdentityProvider"]),
             tests("NodeTests", on: ["Audit"], plantedFaults),
             tests("APITests", on: ["SecretsManagerSupport"]),
         ]),
@@ -258,7 +258,7 @@ let package = Package(
             tests("BackupsTests", on: ["Backups", "StateSupport"]),
             tests("SignInTests", on: ["SignIn", "StateSupport"]),
             tests("ExplainTests", on: ["Explain", "SecretsManagerSupport"]),
-            tests("KubernetesTests", on: ["Kubernetes"]),
+            tests("KubernetesTests", on: ["Kubernetes", "StateSupport"]),
         ]),
 
         folder("Tests/Programs", [

@@ -4,18 +4,25 @@ package import AuditRecords
 package import CommandLine
 internal import NIOCore
 package import Operator
+package import Providers
 package import State
 
-/// Support for the Helm chart, built into the executable because the image has neither a shell nor kubectl. It is
-/// inactive on a node that the chart did not start.
-package struct KubernetesCapability: Capability {
-    package static var stateDescription: StateDescription { .none }
+/// Lets pods join by their tokens, and supports the Helm chart. The chart's logic is built into the executable because
+/// the image has neither a shell nor kubectl. It is inactive on a node that the chart did not start.
+package struct KubernetesCapability: Capability, IssuerUser {
+    package static var stateDescription: StateDescription {
+        StateDescription(commands: [PodsCommand.self], observers: [PodTrustObserver()])
+    }
     package static var services: [Service] { [] }
-    package static var auditActions: [any AuditAction] { [] }
+    package static var auditActions: [any AuditAction] { KubernetesAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [KubernetesCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var adminRoutes: [AdminRoute<Self>] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] {
+        [AdminRoute(PodsRequest.self) { try await $1.answer(on: $0.node, $0.keyFetcher) }]
+    }
 
+    private let node: NodeContext
+    private let keyFetcher: IssuerKeyFetcher
     private let releaseReconciler: ReleaseReconciler?
     private let podReconciler: Task<Void, Never>?
     private let podFailures: ReconcileFailures
@@ -29,7 +36,18 @@ package struct KubernetesCapability: Capability {
         return plan
     }
 
-    package init(on node: NodeContext, early plan: ChartPlan?) {
+    /// Pods ask to join on the peer port, so their authenticator must exist before it opens.
+    package static func startEarly(_ plan: ChartPlan?, on node: inout StartingNode) -> (ChartPlan?, PodAuthenticator) {
+        let authenticator = PodAuthenticator(store: node.store, logger: node.logger)
+        node.member.joinAuthenticator = authenticator
+        return (plan, authenticator)
+    }
+
+    package init(on node: NodeContext, early: (ChartPlan?, PodAuthenticator)) {
+        let (plan, authenticator) = early
+        self.node = node
+        keyFetcher = authenticator.keyFetcher
+        keyFetcher.setSource { try await node.capability(ProvidersCapability.self).providers.keys(for: $0) }
         let failures = ReconcileFailures(logger: node.logger)
         releaseReconciler = plan.map {
             ReleaseReconciler(
@@ -43,8 +61,25 @@ package struct KubernetesCapability: Capability {
     package func serve(_ services: Services) -> [any LeaderTask] { releaseReconciler.map { [$0] } ?? [] }
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] {
-        podFailures.findings + (releaseReconciler?.failures.findings ?? [])
+        try blockedIssuerFindings() + podFailures.findings + (releaseReconciler?.failures.findings ?? [])
     }
+
+    package func issuerInUse() throws -> String? {
+        try node.store.podTrust().flatMap { $0.usesFetchedKeys ? $0.issuer : nil }
+    }
+
+    private func blockedIssuerFindings() throws -> [Finding] {
+        guard let issuer = try issuerInUse(), try !node.capability(ProvidersCapability.self).providers.allows(issuer)
+        else { return [] }
+        return [
+            Finding(
+                "provider-not-allowed", .warning, subject: "pods",
+                text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(issuer).",
+                advice:
+                    "Run 'conclave provider allow' for that issuer, or give its keys to 'conclave cluster pods trust'.")
+        ]
+    }
+
     package func close() async { podReconciler?.cancel() }
 }
 

@@ -19,12 +19,13 @@ package struct ProvidersCapability: SimpleCapability {
     }
 
     private let node: NodeContext
-    private let providers: IdentityProviders
+    package let providers: IdentityProviders
 
     package init(on node: NodeContext) {
         self.node = node
-        providers = IdentityProviders(handle: node.member.stateHandle, logger: node.logger)
-        node.member.keyFetcher.setSource { [providers] in try await providers.keys(for: $0) }
+        providers = IdentityProviders(handle: node.member.stateHandle, logger: node.logger) {
+            try node.capabilities.compactMap { try ($0 as? any IssuerUser)?.issuerInUse() }
+        }
     }
 
     package func makeComponents() -> [any Component] { [providers] }
@@ -38,19 +39,13 @@ package struct ProvidersCapability: SimpleCapability {
     }
 
     package func findings() async throws -> [Finding] {
-        let staleKeyFindings = try node.store.providerRecords().compactMap {
-            $0.record.finding(at: providers.handle.now)
-        }
-        guard let podTrust = try node.store.podTrust(), podTrust.usesFetchedKeys, try !providers.allows(podTrust.issuer)
-        else {
-            return staleKeyFindings
-        }
-        let podsBlocked = Finding(
-            "provider-not-allowed", .warning, subject: "pods",
-            text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(podTrust.issuer).",
-            advice: "Run 'conclave provider allow' for that issuer, or give its keys to 'conclave cluster pods trust'.")
-        return staleKeyFindings + [podsBlocked]
+        try node.store.providerRecords().compactMap { $0.record.finding(at: providers.handle.now) }
     }
 
     package func close() async {}
+}
+
+/// A capability that has nodes fetch the keys of an issuer, so that the issuer's rule must stay.
+package protocol IssuerUser {
+    func issuerInUse() throws -> String?
 }

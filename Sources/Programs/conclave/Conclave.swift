@@ -7,6 +7,7 @@ internal import Dev
 internal import Everyday
 internal import Glibc
 internal import Import
+internal import Kubernetes
 internal import Launcher
 internal import Login
 internal import Operator
@@ -85,7 +86,9 @@ struct OperatorGroup: AsyncParsableCommand {
 struct ClusterGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster", abstract: "Inspect the cluster and change its members.",
-        subcommands: ClusterCommands.all(of: Conclave.self) + [ClusterRecover.self])
+        subcommands: sorted(
+            ClusterCommands.all(of: Conclave.self) + [ClusterPods.self, ClusterRecover.self],
+            inOrder: "status members authority token pods"))
 }
 
 struct SecretGroup: AsyncParsableCommand {

@@ -263,7 +263,7 @@ struct RotationTests {
         let functions: [FunctionCommand] = [
             .putCode(code, part: 1, [9]), .dropUpload(code),
             .putFunction(name: "f", known: token, StoredFunction(revision: token, code: code, content: [8])),
-            .invoke(function: "f", number: 3, payload: "{}", isAwaited: true), .expireInvocation(key),
+            .invoke(function: "f", number: 3, payload: "{}", isSynchronous: true), .expireInvocation(key),
             .removeInvocation(key),
             .claimInvocation(
                 key, InvocationClaim(nonce: 4, receiptID: "a", runnerName: "b"), until: StoreFixture.start),

@@ -8,6 +8,7 @@ import Secrets
 
 @testable import Backups
 @testable import Seals
+@testable import Kubernetes
 @testable import State
 @testable import StateSupport
 
@@ -17,6 +18,7 @@ extension Schema {
         KMSState.description, SealsState.description,
         SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
         RotationState.description, ReplicasState.description, BackupsState.description,
+        KubernetesCapability.stateDescription,
     ])
 }
 

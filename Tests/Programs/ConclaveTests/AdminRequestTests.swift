@@ -5,6 +5,7 @@ import Testing
 @testable import Backups
 @testable import Explain
 @testable import IAM
+@testable import Kubernetes
 @testable import Operator
 @testable import Replicas
 @testable import Rotation
@@ -21,7 +22,7 @@ struct AdminRequestTests {
     private static let examples: [(any AdminRequest, String)] = [
         (ClusterRequest.status, #"{"status":{}}"#),
         (ClusterRequest.createToken(validSeconds: 60), #"{"createToken":{"validSeconds":60}}"#),
-        (ClusterRequest.pods(.distrust), #"{"pods":{"_0":{"distrust":{}}}}"#),
+        (PodsRequest.distrust, #"{"pods":{"_0":{"distrust":{}}}}"#),
         (ClusterRequest.removeNode(3), #"{"removeNode":{"_0":3}}"#),
         (ClusterRequest.transferLeadership(to: nil), #"{"transferLeadership":{}}"#),
         (ClusterRequest.snapshot(isLocal: true), #"{"snapshot":{"isLocal":true}}"#),

@@ -10,6 +10,7 @@ import Testing
 @testable import Seals
 @testable import Secrets
 @testable import SignIn
+@testable import Kubernetes
 @testable import State
 @testable import StateSupport
 @testable import conclave

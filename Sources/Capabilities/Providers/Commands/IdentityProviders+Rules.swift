@@ -28,12 +28,8 @@ extension IdentityProviders {
     package func removeUnusedSignInRules(except issuer: String?, _ identities: IdentityCache) async throws {
         for (name, _) in try handle.store.providerRecords() where name != issuer.flatMap(ProviderRule.canonicalName) {
             guard var rule = try handle.store.providerRule(name), rule.isImplied else { continue }
-            let servesPods =
-                try handle.store.podTrust().map {
-                    $0.usesFetchedKeys && ProviderRule.canonicalName(of: $0.issuer) == name
-                }
-                ?? false
-            if try servesPods || identities.providers(ofIssuer: rule.issuer).contains(where: { $0.keySet == nil }) {
+            let isInUse = try issuersInUse().contains { ProviderRule.canonicalName(of: $0) == name }
+            if try isInUse || identities.providers(ofIssuer: rule.issuer).contains(where: { $0.keySet == nil }) {
                 rule.isImplied = false
                 try await allow(rule, published: nil)
             } else {

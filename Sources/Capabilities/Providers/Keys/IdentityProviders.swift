@@ -12,13 +12,17 @@ internal import Synchronization
 package final class IdentityProviders: Component {
     let handle: StateHandle
     let logger: Logger
+    /// Returns the issuers whose fetched keys other capabilities use.
+    let issuersInUse: @Sendable () throws -> [String]
     let fetchCounts = Mutex((succeeded: 0, failed: 0))
     private let fetchLimiter = FetchRateLimiter()
     private let callLimiter = Mutex(ProviderCallLimiter())
     /// Parsed key sets by issuer name. They are cached because unauthenticated requests use them.
     private let keySets = Mutex<[String: JSONWebKeySet]>([:])
 
-    package init(handle: StateHandle, logger: Logger) {
+    package init(handle: StateHandle, logger: Logger, issuersInUse: @escaping @Sendable () throws -> [String] = { [] })
+    {
+        self.issuersInUse = issuersInUse
         self.handle = handle
         self.logger = logger
     }

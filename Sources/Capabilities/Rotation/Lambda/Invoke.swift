@@ -58,7 +58,7 @@ enum Invoke: FunctionOperation {
                 account: call.account, function: arn.key.name, number: SecureRandom.identifier().low | 1 << 63)
             let isSynchronous = input.type != "Event"
             let command = FunctionCommand.invoke(
-                function: key.function, number: key.number, payload: input.payload, isAwaited: isSynchronous)
+                function: key.function, number: key.number, payload: input.payload, isSynchronous: isSynchronous)
             return try call.propose(command).flatMap { _ throws(APIError) in
                 guard isSynchronous else { return .now(Output(status: 202)) }
                 return try waitForResult(of: key, function, call).map {

@@ -21,20 +21,22 @@ package struct ClusterJoinService: JoinService {
     private let propose: ClusterProposer
     private let catchUp: @Sendable () async throws -> Void
     private let level: @Sendable () -> FeatureLevel
-    private let pods: PodAuthenticator
+    private let pods: (any JoinAuthenticator)?
+    private let isLost: JoinAuthenticator.IsLost
     private let logger: Logger
 
     /// - Parameters:
-    ///   - isLost: See ``PodAuthenticator``.
+    ///   - isLost: See ``JoinAuthenticator``.
     ///   - level: The cluster's, which a new node's program must know.
     ///   - catchUp: Returns when queries of this node's store show all that the cluster has decided before.
     package init(
         store: StateStore, logger: Logger, now: @escaping @Sendable () -> Timestamp, level: @escaping @Sendable () -> FeatureLevel = { .v0_1 },
-        isLost: @escaping @Sendable (NodeID) async -> Bool = { _ in false }, fetchedKeys: IssuerKeyFetcher = IssuerKeyFetcher(),
+        isLost: @escaping @Sendable (NodeID) async -> Bool = { _ in false }, pods: (any JoinAuthenticator)? = nil,
         catchUp: @escaping @Sendable () async throws -> Void, propose: @escaping ClusterProposer
     ) {
         self.level = level
-        pods = PodAuthenticator(store: store, keyFetcher: fetchedKeys, logger: logger, isLost: isLost)
+        self.pods = pods
+        self.isLost = isLost
         self.catchUp = catchUp
         self.store = store
         self.logger = logger
@@ -72,7 +74,7 @@ package struct ClusterJoinService: JoinService {
             name: request.name, peerAddress: request.peerAddress, apiAddress: request.apiAddress, publicKey: verified.publicKeySHA256,
             version: request.version)
         let command: Command =
-            if request.isOfPod { .pods(.admit(try await pods.authenticate(node, token: request.secret, now: now))) } else {
+            if request.isOfPod { try await podAdmission(of: node, token: request.secret, now: now) } else {
                 .cluster(.admitNode(tokenHash: SHA256.hash(request.secret.bytes), node))
             }
         let outcome: Outcome
@@ -89,6 +91,11 @@ package struct ClusterJoinService: JoinService {
             logger.error("a node was let in and cannot be given its certificate", metadata: ["node": "\(id)", "reason": "\(error)"])
             throw .unavailable
         }
+    }
+
+    private func podAdmission(of node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> Command {
+        guard let pods else { throw .podRefused }
+        return try await pods.admission(of: node, token: token, now: now, isLost: isLost)
     }
 
     private func grant(_ id: NodeID, _ request: CertificateRequest, now: Timestamp) throws -> JoinGrant {

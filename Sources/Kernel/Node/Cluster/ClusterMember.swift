@@ -58,7 +58,8 @@ package final class ClusterMember: Sendable {
         package var auditQueryHandler: @Sendable (ByteBuffer) async -> ByteBuffer = { _ in ByteBuffer() }
         /// Handles another node's ``ClusterMember/queryFindings()``. Called off the event loop.
         package var findingsQueryHandler: @Sendable () -> ByteBuffer = { ByteBuffer() }
-        let keyFetcher = IssuerKeyFetcher()
+        /// Nil refuses every node that joins without a join token.
+        package var joinAuthenticator: (any JoinAuthenticator)?
 
         package init(
             node: NodeSettings, identity: NodeIdentity, identityFile: String, knownNodesFile: String,
@@ -80,8 +81,6 @@ package final class ClusterMember: Sendable {
     package let node: Node
     /// The address on which this node listens for peers.
     package let address: SocketAddress
-    /// Fetches the keys that verify the tokens of joining pods, unless the operator has configured the keys.
-    package let keyFetcher: IssuerKeyFetcher
     let peerService: NIOLoopBound<PeerDesk>
     let transport: PeerTransport
     let verifier: StateVerifier
@@ -92,10 +91,9 @@ package final class ClusterMember: Sendable {
     private init(
         node: Node, address: SocketAddress, peerService: NIOLoopBound<PeerDesk>, transport: PeerTransport,
         latestView: LatestView, store: StateStore,
-        verifier: StateVerifier, keyFetcher: IssuerKeyFetcher, logger: Logger
+        verifier: StateVerifier, logger: Logger
     ) {
         self.verifier = verifier
-        self.keyFetcher = keyFetcher
         self.latestView = latestView
         self.node = node
         stopDiskWatchdog = DiskWatchdog.start(watching: node, into: latestView, logger)
@@ -161,7 +159,7 @@ package final class ClusterMember: Sendable {
         return ClusterMember(
             node: node, address: address, peerService: desk, transport: transport, latestView: latest, store: store,
             verifier: verifier,
-            keyFetcher: configuration.keyFetcher, logger: logger)
+            logger: logger)
     }
 
     /// Gives access to the state for work that the cluster does on its own behalf, timed by the wall clock.
@@ -188,8 +186,6 @@ package final class ClusterMember: Sendable {
     }
 
     package func registry() throws -> ClusterRegistry? { try store.clusterRegistry() }
-
-    package func podTrust() throws -> PodTrust? { try store.podTrust() }
 
     /// Whether the state is still being migrated to the layout of the cluster's feature level.
     package func isMigrating() throws -> Bool { try store.isMigrating() }

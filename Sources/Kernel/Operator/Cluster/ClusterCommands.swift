@@ -7,7 +7,7 @@ internal import Glibc
 package enum ClusterCommands {
     package static func all<Main: Program>(of program: Main.Type) -> [any ParsableCommand.Type] {
         [
-            Status<Main>.self, Members.self, Authority.self, Token.self, Pods.self, Add.self, Remove.self, Replace.self,
+            Status<Main>.self, Members.self, Authority.self, Token.self, Add.self, Remove.self, Replace.self,
             TransferLeader.self,
             Upgrade.self, ClusterVerify.self, Account.self,
         ]

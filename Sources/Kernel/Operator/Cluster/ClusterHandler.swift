@@ -6,7 +6,7 @@ internal import Encodings
 internal import Keyring
 internal import Node
 internal import Requests
-internal import State
+package import State
 
 internal import struct Raft.NodeID
 
@@ -24,7 +24,6 @@ struct ClusterHandler: Sendable {
         case .status: Response(json: try await node.status())
         case .findings: Response(json: try await node.statusReport())
         case .createToken(let seconds): try await createToken(validSeconds: seconds)
-        case .pods(let request): try await answer(request)
         case .rotateKeys: try await rotateKeys(endsSessions: false)
         case .rotateKeysAndEndSessions: try await rotateKeys(endsSessions: true)
         case .rotateAuthority(let finishing): try await rotateAuthority(finishing: finishing)
@@ -71,37 +70,9 @@ struct ClusterHandler: Sendable {
         let outcome = try await member.proposeAndWait(
             .cluster(.createJoinToken(hash: token.secretHash, expiresAt: expiresAt)))
         guard case .done = outcome else {
-            return Response(error: "the token cannot be made: \(Self.failureReason(outcome))")
+            return Response(error: "the token cannot be made: \(outcome.failureReason)")
         }
         return Response(token: token.text(), expiresAt: expiresAt)
-    }
-
-    private func answer(_ request: PodsRequest) async throws -> Response {
-        let outcome: Outcome
-        switch request {
-        case .show:
-            try await member.catchUp()
-            return Response(json: TrustedPods(try member.podTrust()))
-        case .trust(let trust):
-            guard trust.isDecodable else {
-                return Response(
-                    error:
-                        "issuer, audience and service account of the token may have 2,048 bytes each, and the key set 128 KiB"
-                )
-            }
-            outcome = try await member.proposeAndWait(.pods(.trust(trust)))
-        case .trustByFetchedKeys(_, let text, let file):
-            try await member.catchUp()
-            let token = try PodTrust.parseToken(text, of: file)
-            let keys: JSONWebKeySet
-            do { keys = try await member.keyFetcher.keys(for: token) } catch { return Response(error: "\(error)") }
-            var trust = try PodTrust(matching: token, of: file, verifiedWith: keys)
-            trust.keySet = ""
-            let result = try await answer(.trust(trust))
-            return result.error == nil ? Response(json: TrustedPods(trust)) : result
-        case .distrust: outcome = try await member.proposeAndWait(.pods(.trust(nil)))
-        }
-        return Response(error: outcome == .done ? nil : Self.failureReason(outcome))
     }
 
     // MARK: Nodes
@@ -122,7 +93,7 @@ struct ClusterHandler: Sendable {
         if let refusal = try refusal(toRemove: id, by: try await currentView()) { return Response(error: refusal) }
         let outcome = try await member.proposeAndWait(.cluster(.removeNode(id)))
         guard case .done = outcome else {
-            return Response(error: "node \(id) cannot be removed: \(Self.failureReason(outcome))")
+            return Response(error: "node \(id) cannot be removed: \(outcome.failureReason)")
         }
         // This node exits as soon as it has left the membership, and could then no longer respond.
         if id == member.node.id { return Response(json: report) }
@@ -153,9 +124,12 @@ struct ClusterHandler: Sendable {
         return
             "node \(id) is not removed: it answers, and the cluster would have no majority without it; first bring back or remove \(names)"
     }
+}
 
-    private static func failureReason(_ outcome: Outcome) -> String {
-        guard case .failed(.cluster(let failure)) = outcome else { return "\(outcome)" }
+extension Outcome {
+    /// Says why a change of the cluster was refused, for operators.
+    package var failureReason: String {
+        guard case .failed(.cluster(let failure)) = self else { return "\(self)" }
         return switch failure {
         case .nodeNotFound(let id): "there is no node \(id)"
         case .nodeRemoved(let id): "node \(id) was removed already"

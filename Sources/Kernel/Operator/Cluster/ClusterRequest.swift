@@ -8,7 +8,6 @@ package enum ClusterRequest: AdminRequest {
     /// The response body is a ``StatusReport``.
     case findings
     case createToken(validSeconds: Int64)
-    case pods(PodsRequest)
     case removeNode(UInt64)
     case transferLeadership(to: UInt64?)
     /// The response body is an encrypted snapshot of the state. With `isLocal`, the node uses its own state without
@@ -43,16 +42,12 @@ package enum ClusterRequest: AdminRequest {
 
     package var auditFields: AuditFields? {
         switch self {
-        case .status, .findings, .pods(.show), .verify, .repairStates(_, false): nil
+        case .status, .findings, .verify, .repairStates(_, false): nil
         case .repairStates(let source, true):
             AuditFields(.write, KernelAuditAction.repairStates, ["source": "\(source)"])
         case .compact: AuditFields(.write, KernelAuditAction.compactState)
         case .createToken(let seconds):
             AuditFields(.write, KernelAuditAction.createJoinToken, ["validSeconds": "\(seconds)"])
-        case .pods(.trust(let trust)): AuditFields(.write, KernelAuditAction.trustPods, ["issuer": trust.issuer])
-        case .pods(.trustByFetchedKeys(let issuer, _, _)):
-            AuditFields(.write, KernelAuditAction.trustPods, ["issuer": issuer, "keys": "fetched"])
-        case .pods(.distrust): AuditFields(.write, KernelAuditAction.distrustPods)
         case .rotateKeys: AuditFields(.write, KernelAuditAction.rotateClusterKeys)
         case .rotateKeysAndEndSessions:
             AuditFields(.write, KernelAuditAction.rotateClusterKeys, ["endSessions": "true"])

@@ -6,8 +6,6 @@ package enum KernelAuditAction: String, AuditAction {
     case createJoinToken = "CreateJoinToken"
     case removeNode = "RemoveNode"
     case transferLeadership = "TransferLeadership"
-    case trustPods = "TrustPods"
-    case distrustPods = "DistrustPods"
     case rotateClusterKeys = "RotateClusterKeys"
     case beginAuthorityRotation = "BeginAuthorityRotation"
     case finishAuthorityRotation = "FinishAuthorityRotation"

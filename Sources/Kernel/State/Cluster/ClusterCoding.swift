@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 import Encodings
 import Raft
 
@@ -57,7 +57,7 @@ extension ByteWriter {
         }
     }
 
-    mutating func write(_ node: NewNode) {
+    package mutating func write(_ node: NewNode) {
         write(optional: node.name) { $0.write($1) }
         write(node.peerAddress)
         write(node.apiAddress)
@@ -94,7 +94,7 @@ extension ByteReader {
         }
     }
 
-    mutating func newNode() throws(DecodingFailure) -> NewNode {
+    package mutating func newNode() throws(DecodingFailure) -> NewNode {
         NewNode(
             name: try optionalText(max: StateLimits.nodeNameBytesMax), peerAddress: try nodeAddress(), apiAddress: try nodeAddress(),
             publicKey: try digest(), version: try text(max: StateLimits.nodeVersionBytesMax))

@@ -34,9 +34,6 @@ extension StateStore {
         try environment.read { txn in try joinTokens(in: txn).map { Digest(bytes32: $0.key.span.bytes) } }
     }
 
-    /// Nil while no pod may join by its token.
-    package func podTrust() throws -> PodTrust? { try environment.read { txn in try podTrust(in: txn) } }
-
     // MARK: Within a transaction
 
     func clusterRecord(in txn: borrowing some Transaction & ~Copyable) throws -> ClusterRecord? {
@@ -44,17 +41,12 @@ extension StateStore {
         return try decode(tables.cluster) { try ClusterRecord(decoding: plaintext.span.bytes) }
     }
 
-    func podTrust(in txn: borrowing some Transaction & ~Copyable) throws -> PodTrust? {
-        guard let plaintext = try open(tables.cluster, key: StateKeys.pods.span.bytes, in: txn) else { return nil }
-        return try decode(tables.cluster) { try PodTrust(decoding: plaintext.span.bytes) }
-    }
-
     func node(_ id: NodeID, in txn: borrowing some Transaction & ~Copyable) throws -> NodeRecord? {
         guard let plaintext = try open(tables.nodes, key: StateKeys.number(id.raw).span.bytes, in: txn) else { return nil }
         return try decode(tables.nodes) { try NodeRecord(decoding: plaintext.span.bytes) }
     }
 
-    func nodes(in txn: borrowing some Transaction & ~Copyable) throws -> [NodeRecord] {
+    package func nodes(in txn: borrowing some Transaction & ~Copyable) throws -> [NodeRecord] {
         try rows(of: tables.nodes, in: txn).map { _, plaintext in
             try decode(tables.nodes) { try NodeRecord(decoding: plaintext.span.bytes) }
         }

@@ -1,7 +1,7 @@
 import ByteCodec
-import Crypto
-import LMDB
-import Raft
+package import Crypto
+package import LMDB
+package import Raft
 
 /// The registry of nodes.
 extension Transition {
@@ -63,7 +63,7 @@ extension Transition {
     }
 
     /// Gives a node the next id.
-    mutating func add(_ node: NewNode, to cluster: ClusterRecord, in txn: inout WriteTransaction) throws -> NodeID {
+    package mutating func add(_ node: NewNode, to cluster: ClusterRecord, in txn: inout WriteTransaction) throws -> NodeID {
         let id = cluster.nextNodeID
         let record = NodeRecord(
             id: id, name: node.name, peerAddress: node.peerAddress, apiAddress: node.apiAddress, publicKeys: [node.publicKey],
@@ -112,7 +112,6 @@ extension Transition {
             try notifyObservers(.restored, in: &txn)
         }
         for token in try store.joinTokens(in: txn) { try delete(tables.joinTokens, key: token.key.span.bytes, in: &txn) }
-        if try store.podTrust(in: txn) != nil { _ = try execute(.trust(nil), in: &txn) }
         try notifyObservers(.refounded(isRestored: founder.isNewcomer), in: &txn)
         for var node in try store.nodes(in: txn) {
             let stays = founder == .survivor(node.id)
@@ -128,19 +127,19 @@ extension Transition {
 
     // MARK: Rows
 
-    func cluster(in txn: borrowing WriteTransaction) throws -> ClusterRecord {
+    package func cluster(in txn: borrowing WriteTransaction) throws -> ClusterRecord {
         guard let cluster = try store.clusterRecord(in: txn) else { throw StoreFailure.cluster(.clusterNotFound) }
         return cluster
     }
 
     /// No key serves two nodes, and none of a removed node serves again.
-    func checkUnused(_ publicKey: Digest, in txn: borrowing WriteTransaction) throws {
+    package func checkUnused(_ publicKey: Digest, in txn: borrowing WriteTransaction) throws {
         for node in try store.nodes(in: txn) where node.publicKeys.contains(publicKey) {
             throw StoreFailure.cluster(node.state == .active ? .nodeKeyTaken(node.id) : .nodeRemoved(node.id))
         }
     }
 
-    mutating func save(_ node: NodeRecord, in cluster: ClusterRecord, in txn: inout WriteTransaction) throws {
+    package mutating func save(_ node: NodeRecord, in cluster: ClusterRecord, in txn: inout WriteTransaction) throws {
         var cluster = cluster
         cluster.generation += 1
         try seal(tables.cluster, key: StateKeys.cluster.span.bytes, plaintext: cluster.encode().span.bytes, in: &txn)

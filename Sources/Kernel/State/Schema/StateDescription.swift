@@ -37,7 +37,7 @@ package struct StateDescription: Sendable {
 
     static let kernel = StateDescription(
         commands: [
-            AccountCommand.self, ClusterCommand.self, PodsCommand.self, RekeyCommand.self, AnchorTrailCommand.self,
+            AccountCommand.self, ClusterCommand.self, RekeyCommand.self, AnchorTrailCommand.self,
             SetAuditSwitch.self, MigrationStep.self,
             ClusterAccountCommand.self,
         ],

@@ -20,7 +20,6 @@ package enum StateKeys {
 
     /// Keys of the table `cluster`.
     static let cluster = ShortBytes { $0.write(raw: "cluster".utf8.span.bytes) }
-    static let pods = ShortBytes { $0.write(raw: "pods".utf8.span.bytes) }
 
     static func proposal(_ id: ProposalID) -> ShortBytes {
         ShortBytes {

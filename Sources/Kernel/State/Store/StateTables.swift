@@ -64,7 +64,7 @@ extension TableDescription {
     static let nodes = TableDescription("nodes", snapshotOrder: 7, sweep: .sealed(.nodes), verify: nil)
     /// SHA-256 of a join token's secret -> sealed ``JoinTokenRecord``.
     static let joinTokens = TableDescription("joinTokens", snapshotOrder: 8, sweep: .sealed(.joinTokens), verify: nil)
-    /// Name -> a sealed cluster-wide record: the ``ClusterRecord``, the ``PodTrust``, or a record of a capability.
+    /// Name -> a sealed cluster-wide record: the ``ClusterRecord`` or a record of a capability.
     static let cluster = TableDescription(
         "cluster", snapshotOrder: 9,
         sweep: .sealed(.cluster) { row, key, transition in try transition.rewrap(clusterRow: row, at: key) },

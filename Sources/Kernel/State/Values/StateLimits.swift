@@ -37,11 +37,6 @@ package enum StateLimits {
     package static let nodeNameBytesMax = 128
     /// Version that a node reports, in bytes.
     package static let nodeVersionBytesMax = 64
-    /// Each of the issuer, audience and subject of a pod's token, in bytes.
-    static let podClaimBytesMax = 2_048
-    /// The issuer's key set, in bytes. STS has the same limit.
-    static let podKeySetBytesMax = 128 << 10
-    static let podTrustBytesMax = 4 * podClaimBytesMax + podKeySetBytesMax
     /// Certificates in PEM, in bytes. Allows for two CAs during a rotation.
     package static let certificateBytesMax = 16_384
     /// A sealed private key, in bytes.

@@ -11,6 +11,7 @@ import struct Raft.NodeID
 
 @testable import Encodings
 
+@testable import Kubernetes
 @testable import State
 
 /// A cluster of one node whose log is a counter: proposals are applied directly to a real store.
@@ -35,7 +36,7 @@ final class TestCluster: Sendable {
         let keyring = Keyring.forTesting(clusterID: Keyring.randomIdentifier())
         var configuration = Environment.Configuration(path: directory.path + "/state")
         configuration.durability = .noMetaSync
-        store = try StateStore(environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: "eu-north-1"), schema: Schema([]))
+        store = try StateStore(environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: "eu-north-1"), schema: Schema([KubernetesCapability.stateDescription]))
         let issued = Self.nowSeconds - ageSeconds
         let (authorityPEM, sealedKey) = try ClusterAuthority.make(keyring: keyring, now: issued)
         let key = try PrivateKey.generateP256()

@@ -7,6 +7,7 @@ import struct Raft.NodeID
 
 @testable import Encodings
 
+@testable import Kubernetes
 @testable import State
 @testable import StateSupport
 
@@ -153,51 +154,6 @@ struct ClusterRegistryTests {
         #expect(try fixture.cluster(.removeNode(NodeID(4))) == .done)
         #expect(try fixture.cluster(.refound(by: .survivor(NodeID(4)))) == .node(NodeID(4)))
         #expect(try fixture.store.nodes().map { $0.state == .active } == [false, false, false, true])
-    }
-
-    @Test("what a pod's token was checked by must still count when the pod is let in; a cluster that begins anew trusts no pods")
-    func podTrust() throws {
-        let trust = PodTrust(issuer: "i", audience: "a", subject: "s", keySet: "k")
-        func admit(_ key: String, _ trust: PodTrust) throws -> Outcome { try fixture.apply(.pods(.admit(AdmitPod(node: .of(key, name: key), trustDigest: trust.digest)))) }
-        #expect(try admit("p", trust) == refused(.podNotTrusted))
-        #expect(try fixture.apply(.pods(.trust(trust))) == .done)
-        #expect(try admit("p", trust) == .node(NodeID(2)))
-        var next = trust
-        next.keySet = "l"
-        #expect(try fixture.apply(.pods(.trust(next))) == .done)
-        #expect(try admit("q", trust) == refused(.podNotTrusted))
-        #expect(try fixture.store.podTrust() == next)
-        #expect(try fixture.cluster(.refound(by: .survivor(NodeID(1)))) == .node(NodeID(1)))
-        #expect(try fixture.store.podTrust() == nil)
-    }
-
-    @Test("a pod of whose name there are two nodes is refused, and neither of them is removed")
-    func podNamesakes() throws {
-        let trust = PodTrust(issuer: "i", audience: "a", subject: "s", keySet: "k")
-        #expect(try fixture.apply(.pods(.trust(trust))) == .done)
-        func node(_ key: String, at host: String) -> NewNode {
-            var node = NewNode.of(key, name: key)
-            node.peerAddress = .of("\(host):7000")
-            return node
-        }
-        #expect(try fixture.createToken("t") == .done)
-        #expect(try fixture.cluster(.admitNode(tokenHash: .of("t"), node("b", at: "first.site-b.example"))) == .node(NodeID(2)))
-        for (lost, other) in [(NodeID(1), NodeID(2)), (NodeID(2), NodeID(1))] {
-            let pod = AdmitPod(node: node("p", at: "first.example"), trustDigest: trust.digest, replacedNode: lost)
-            #expect(try fixture.apply(.pods(.admit(pod))) == refused(.podNameTaken(other)))
-        }
-        #expect(try fixture.store.nodes().map(\.state) == [.active, .active])
-    }
-
-    @Test("whose pods may join is written only as long as it can be read again")
-    func podTrustLength() {
-        func trust(_ count: Int, keySet: Int = 1) -> PodTrust {
-            let claim = String(repeating: "a", count: count)
-            return PodTrust(issuer: claim, audience: claim, subject: claim, keySet: String(repeating: "k", count: keySet))
-        }
-        #expect(trust(StateLimits.podClaimBytesMax, keySet: StateLimits.podKeySetBytesMax).isDecodable)
-        #expect(!trust(StateLimits.podClaimBytesMax + 1).isDecodable)
-        #expect(!trust(1, keySet: StateLimits.podKeySetBytesMax + 1).isDecodable)
     }
 
     @Test("a node may show its old key and the next one, and no third")

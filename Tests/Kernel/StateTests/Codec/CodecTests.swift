@@ -15,6 +15,7 @@ import struct Raft.NodeID
 @testable import Secrets
 @testable import SecretsSupport
 
+@testable import Kubernetes
 @testable import State
 @testable import StateSupport
 

@@ -22,12 +22,12 @@ extension ByteWriter {
             write(name)
             write(optional: known) { $0.write($1) }
             write(optional: function) { $0.write($1) }
-        case .invoke(let function, let number, let payload, let isAwaited):
+        case .invoke(let function, let number, let payload, let isSynchronous):
             write(UInt8(4))
             write(function)
             write(number)
             write(payload)
-            write(isAwaited)
+            write(isSynchronous)
         case .claimInvocation(let key, let claim, let deadline):
             write(UInt8(5))
             write(key)
@@ -72,10 +72,10 @@ extension ByteWriter {
             write(secret)
             write(token)
             write(isTest)
-        case .directCall(let payload, let isAwaited):
+        case .directCall(let payload, let isSynchronous):
             write(UInt8(2))
             write(payload)
-            write(isAwaited)
+            write(isSynchronous)
         case .pendingResult(let result):
             write(UInt8(3))
             write(result)
@@ -113,7 +113,8 @@ extension ByteReader {
                 name: try functionNameOrARN(), known: try flag() ? try versionID() : nil,
                 try flag() ? try function() : nil)
         case 4:
-            .invoke(function: try functionNameOrARN(), number: try number(), payload: try text(), isAwaited: try flag())
+            .invoke(
+                function: try functionNameOrARN(), number: try number(), payload: try text(), isSynchronous: try flag())
         case 5: .claimInvocation(try invocationKey(), try claim(), until: try timestamp())
         case 6:
             .completeInvocation(
@@ -153,7 +154,7 @@ extension ByteReader {
     private mutating func purpose() throws(DecodingFailure) -> Invocation.Purpose {
         switch try number(UInt8.self) {
         case 1: .rotationStep(try enumCase(), of: try reference(), try versionID(), isTest: try flag())
-        case 2: .directCall(payload: try text(), isAwaited: try flag())
+        case 2: .directCall(payload: try text(), isSynchronous: try flag())
         case 3: .pendingResult(try result())
         default: throw .unknownValue
         }

@@ -71,7 +71,7 @@ package enum FunctionCommand: Equatable, Sendable {
     case putFunction(name: String, known: VersionID?, StoredFunction?)
     /// Queues a call of Lambda's Invoke. If `hasWaiter` is true, the caller waits for the result and looks it up by
     /// `number`.
-    case invoke(function: String, number: UInt64, payload: String, isAwaited: Bool)
+    case invoke(function: String, number: UInt64, payload: String, isSynchronous: Bool)
     /// Assigns an invocation to a runner, if it is still unclaimed.
     case claimInvocation(InvocationKey, InvocationClaim, until: Timestamp)
     /// Reports a result. Does nothing unless `nonce` matches the current claim. For a rotation step, `secret` is named

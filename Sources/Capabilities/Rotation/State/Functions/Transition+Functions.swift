@@ -15,14 +15,14 @@ extension Transition {
             if try tables.alarms.raw.contains(alarm.span.bytes, in: txn) { try removeCode(id, in: &txn) }
         case .putFunction(let name, let known, let function):
             try put(function, as: FunctionKey(account: mutation.account, name: name), known, in: &txn)
-        case .invoke(let function, let number, let payload, let isAwaited):
+        case .invoke(let function, let number, let payload, let isSynchronous):
             guard try store.hasRoomForInvocation(in: mutation.account, txn) else {
                 throw StoreFailure.rotation(.tooManyInvocations)
             }
             let key = InvocationKey(account: mutation.account, function: function, number: number)
             try add(
                 Invocation(
-                    key: key, purpose: .directCall(payload: payload, isAwaited: isAwaited),
+                    key: key, purpose: .directCall(payload: payload, isSynchronous: isSynchronous),
                     deadline: invocationWaitDeadline),
                 in: &txn)
         case .claimInvocation(let key, let claim, let deadline):
@@ -105,7 +105,7 @@ extension Transition {
             try handleStepResult(
                 of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: timeoutMessage),
                 in: &txn)
-        case (.directCall(_, isAwaited: true), let result?):
+        case (.directCall(_, isSynchronous: true), let result?):
             try add(
                 Invocation(
                     key: invocation.key, purpose: .pendingResult(result), deadline: invocationWaitDeadline,

@@ -2,6 +2,7 @@ import ByteCodec
 import Encodings
 import LMDB
 import Raft
+internal import State
 
 /// Applies the commands that let pods join with the Kubernetes tokens that a ``PodTrust`` describes.
 extension Transition {
@@ -14,10 +15,11 @@ extension Transition {
 
     private mutating func trustPods(_ trust: PodTrust?, in txn: inout WriteTransaction) throws -> Outcome {
         _ = try cluster(in: txn)
+        let key = PodTrust.rowKey
         if let trust {
-            try seal(tables.cluster, key: StateKeys.pods.span.bytes, plaintext: trust.encode().span.bytes, in: &txn)
+            try seal(tables.cluster, key: key.span.bytes, plaintext: trust.encode().span.bytes, in: &txn)
         } else {
-            try delete(tables.cluster, key: StateKeys.pods.span.bytes, in: &txn)
+            try delete(tables.cluster, key: key.span.bytes, in: &txn)
         }
         return .done
     }
@@ -52,4 +54,15 @@ extension Transition {
         }
         return .node(try add(pod, to: try cluster(in: txn), in: &txn))
     }
+}
+
+/// Stops trusting pods when a cluster is refounded, since the pods of its former nodes may still be running.
+struct PodTrustObserver: StateObserver {
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        guard case .refounded = event, try transition.store.podTrust(in: txn) != nil else { return }
+        _ = try transition.execute(PodsCommand.trust(nil), in: &txn)
+    }
+
+    /// Does nothing, because a restore always refounds the cluster.
+    func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {}
 }

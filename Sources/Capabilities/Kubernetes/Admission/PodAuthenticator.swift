@@ -1,39 +1,32 @@
 internal import Access
-internal import Crypto
+package import ClusterIdentity
+package import Crypto
 internal import Encodings
 internal import Logging
 internal import Raft
-internal import State
+package import State
 internal import Synchronization
 internal import Telemetry
 
 /// Authenticates a joining node as a Kubernetes pod, and determines which lost node it replaces. Checks that depend on
 /// the replicated state are left to ``AdmitPod``.
-final class PodAuthenticator: Sendable {
-    let store: StateStore
-    let keyFetcher: IssuerKeyFetcher
-    let logger: Logger
-    /// Whether a node has been unreachable from all members for long enough that another node may replace it. Called
-    /// only for active nodes.
-    let isLost: @Sendable (NodeID) async -> Bool
+package final class PodAuthenticator: JoinAuthenticator {
+    let keyFetcher = IssuerKeyFetcher()
+    private let store: StateStore
+    private let logger: Logger
     /// Rate-limits logging, since callers are unauthenticated.
     private let logLimiter = Mutex(RateLimiter())
 
-    init(
-        store: StateStore, keyFetcher: IssuerKeyFetcher, logger: Logger,
-        isLost: @escaping @Sendable (NodeID) async -> Bool
-    ) {
+    init(store: StateStore, logger: Logger) {
         self.store = store
-        self.keyFetcher = keyFetcher
         self.logger = logger
-        self.isLost = isLost
     }
 
-    /// - Parameters:
-    ///   - node: The joining node's description of itself.
-    ///   - token: The service account token that the node presented.
-    func authenticate(_ node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> AdmitPod {
-        let (trust, nodes): (PodTrust?, [NodeRecord])
+    package func admission(of node: NewNode, token: SecretBytes, now: Timestamp, isLost: IsLost)
+        async throws(JoinRefusal) -> Command
+    {
+        let trust: PodTrust?
+        let nodes: [NodeRecord]
         do {
             trust = try store.podTrust()
             nodes = try store.nodes()
@@ -54,13 +47,14 @@ final class PodAuthenticator: Sendable {
                 "a joining pod replaces a lost node", metadata: ["pod": "\(name)", "node": "\(predecessor.id)"])
             command.replacedNode = predecessor.id
         }
-        return command
+        return .pods(.admit(command))
     }
 
     private func verifiedPod(of text: SecretBytes, by trust: PodTrust, now: Timestamp) async throws(JoinRefusal)
         -> WebIdentity.Pod
     {
-        let (token, identity): (WebIdentityToken, WebIdentity)
+        let token: WebIdentityToken
+        let identity: WebIdentity
         do { token = try WebIdentityToken(text.unwipedString, now: now.millisecondsSince1970 / 1_000) } catch {
             throw logAndRefuse(error.message)
         }

@@ -1,0 +1,104 @@
+internal import Access
+package import ArgumentParser
+internal import CommandLine
+internal import Crypto
+internal import FoundationEssentials
+internal import Keyring
+internal import Operator
+
+/// `conclave cluster pods`: lets Kubernetes pods join without an operator.
+package struct ClusterPods: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "pods",
+        abstract: "Let pods join by the tokens of their service account, or show whose pods may.",
+        subcommands: [Show.self, Trust.self, Distrust.self], defaultSubcommand: Show.self)
+
+    package init() {}
+
+    struct Show: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "show", abstract: "Show whose pods may join.",
+            discussion: "Example:\n  conclave cluster pods show --data-dir /var/lib/conclave")
+        @OptionGroup var node: LocalNodeOptions
+
+        func run() async throws {
+            let answer = try node.sendRequest(PodsRequest.show)
+            if node.format == .json { return FileHandles.print(answer) }
+            let decoder = JSONDecoder()
+            decoder.keyDecodingStrategy = .convertFromSnakeCase
+            let pods = try decoder.decode(TrustedPods.self, from: answer.withUnsafeBytes { Data($0) })
+            guard let issuer = pods.issuer, let account = pods.serviceAccount, let audience = pods.audience else {
+                return FileHandles.print("No pod may join by its token.\n")
+            }
+            FileHandles.print(
+                """
+                Pods join by tokens of
+                  service account  \(account)
+                  audience         \(audience)
+                  issuer           \(issuer)
+                  signed by        \(pods.keys?.joined(separator: ", ") ?? "the keys that 'conclave provider list' shows")
+
+                """)
+        }
+    }
+
+    struct Trust: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "trust", abstract: "Let the pods of a service account join.",
+            discussion: """
+                Run this in a pod that is a node. The command reads that pod's token: other pods may join from then on if they have a token of the same issuer, \
+                audience and service account. Without a key set, nodes fetch the issuer's keys: run 'conclave provider allow' first.
+
+                Example:
+                  kubectl get --raw /openid/v1/jwks | kubectl exec -i conclave-0 -- conclave cluster pods trust -
+                """)
+        @OptionGroup var node: LocalNodeOptions
+        @Argument(
+            help:
+                "File with the key set (JWKS) of the Kubernetes cluster, or '-' for standard input. Nodes then use these keys alone."
+        )
+        var keys: String?
+        @Option(
+            help:
+                "File with a pod's token. Pods of the same service account may join. (or CONCLAVE_JOIN_IDENTITY_FILE)"
+        )
+        var identityFile: String?
+
+        func run() async throws {
+            guard
+                let file = identityFile
+                    ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "join-identity-file"))
+            else {
+                throw CommandFailure(
+                    description: "no token of a pod: run this in a pod that is a node, or give --identity-file")
+            }
+            let text = try PrivateFile.readText(file).unwipedString
+            let keySet = try keys.map { try JSONWebKeySet.read($0) }
+            let token = try PodTrust.parseToken(text, of: file)
+            let subject: String
+            if let keySet {
+                let trust = try PodTrust(matching: token, of: file, verifiedWith: keySet)
+                _ = try node.sendRequest(PodsRequest.trust(trust))
+                subject = trust.subject
+            } else {
+                let answer = try node.sendRequest(
+                    PodsRequest.trustByFetchedKeys(issuer: token.issuer, token: text, file: file))
+                subject = try JSONText.value(TrustedPods.self, from: answer).serviceAccount ?? ""
+            }
+            node.printSuccess("Pods of \(subject) can join.")
+        }
+    }
+
+    struct Distrust: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "distrust",
+            abstract: "Stop letting pods join by their tokens. Pods that have joined stay.",
+            discussion: "Example:\n  conclave cluster pods distrust --data-dir /var/lib/conclave")
+        @OptionGroup var node: LocalNodeOptions
+
+        func run() async throws {
+            _ = try node.sendRequest(PodsRequest.distrust)
+            node.printSuccess("No pod can join by its token any more.")
+        }
+    }
+}
