@@ -42,7 +42,6 @@ struct AccountsOutbox: Sendable {
         self.region = region
     }
 
-    var isAwaitingResponse: Bool { expectedResponse != nil }
     /// Whether the remote region follows this one and has not received the latest account change.
     var isBehind: Bool { remoteAccounts != nil && roundStartIndex != cluster.state.applier.accountChangeIndex }
 

@@ -8,6 +8,31 @@ internal import State
 /// Produces the batches of pending changes for one region and processes the responses, for the length of one session. A
 /// round is one pass over the pending changes. To settle a change is to record its result in this cluster's log.
 struct Outbox: Sendable {
+    /// A delivery whose values cannot be delivered now. Its tags and policy are sent without them, and then its result,
+    /// if any, is settled.
+    private typealias BlockedDelivery = (delivery: PendingDelivery, result: DeliveryResult?)
+
+    /// The position in the protocol. Accounts go first, then one batch of secrets, which takes only those of the later
+    /// steps that it needs:
+    ///
+    ///     idle → accounts (repeated) → digests → name conflicts (repeated) → copies → attributes → idle
+    ///
+    /// ``nextDelivery()`` sends a request and enters an `awaiting` state, which ``handleResponse(_:)`` leaves.
+    private enum State {
+        case idle
+        case awaitingAccountsResponse
+        /// The current round of accounts continues without a delay.
+        case sendingAccounts
+        /// The digests of `compared`, a subset of `batch`, were sent. Deliveries whose digest matches are not sent.
+        case awaitingDigestResults(batch: [PendingDelivery], compared: [PendingDelivery])
+        /// The region was asked which secrets the forced replicas at these indices of `batch` would overwrite.
+        case awaitingNameConflicts(batch: [PendingDelivery], forcedIndices: [Int])
+        case sendingBatch([PendingDelivery])
+        case awaitingCopyResults(sent: [PendingDelivery], blocked: [BlockedDelivery])
+        case sendingAttributes([BlockedDelivery])
+        case awaitingAttributeResults([BlockedDelivery])
+    }
+
     /// The delay between polls for changes.
     static let pollInterval = Duration.milliseconds(100)
     /// The delay after a round with more than ``busySecretCount`` secrets. Every round costs a state commit and a log
@@ -28,10 +53,7 @@ struct Outbox: Sendable {
     /// Whether the region's release accepts the author of a version.
     private let supportsAuthors: Bool
     private var accountsOutbox: AccountsOutbox
-    /// Whether the last delivery was about accounts.
-    private var didSendAccounts = false
-    /// The most recently sent batch, until its results arrive.
-    private var inFlightBatch: [PendingDelivery] = []
+    private var state = State.idle
     /// The number of the last secret read in this round; 0 between rounds. A round sends each secret once, so a
     /// constantly written secret cannot starve the others.
     private var cursor: UInt64 = 0
@@ -42,19 +64,9 @@ struct Outbox: Sendable {
     /// Whether digests are sent ahead of each batch. True in the first round, because after a partition or a restore
     /// the region may already have many of the pending changes.
     private var comparesDigests: Bool
-    /// Deliveries that are deferred until the region responds to a digest request or a name conflict query. Those whose
-    /// digest matches are not sent.
-    private var deferredDeliveries: [PendingDelivery] = []
     /// Deliveries that are backing off, for example because a local or remote key is unusable. They still count towards
     /// the region's lag.
     private var backoff = DeliveryBackoff()
-    /// Indices in ``deferredDeliveries`` of the forced replicas in the current name conflict query.
-    private var forcedIndices: [Int] = []
-    /// Deliveries whose values cannot be delivered now. Their tags and policies are sent next, and then their result,
-    /// if any, is settled.
-    private var blockedDeliveries: [(delivery: PendingDelivery, result: DeliveryResult?)] = []
-    /// Whether the last delivery carried the tags and policies of ``blockedDeliveries``.
-    private var didSendAttributes = false
 
     /// Stores the remote region's history ID. That write is also a barrier: afterwards this node sees everything that
     /// earlier sessions sent and settled.
@@ -78,17 +90,31 @@ struct Outbox: Sendable {
         }
     }
 
+    // MARK: Requests
+
     /// Returns the next batch with plaintext values, or nil if nothing is pending. Sleeps before each round, so that
     /// changes made meanwhile are sent together and cost each cluster one log entry.
     mutating func nextDelivery() async throws -> Delivery? {
-        if !blockedDeliveries.isEmpty { return attributesOnlyDelivery() }
-        if !deferredDeliveries.isEmpty { return try await prepareDelivery(deferredDeliveries) }
-        if cursor == 0, !didSendAccounts { try await waitForNextRound() }
-        // Send accounts first, since a replica needs its account to exist.
-        let request = try await accountsOutbox.nextRequest(canStartRound: !didSendAccounts)
-        didSendAccounts = request != nil
-        if let request { return Delivery(session: session, kind: .accounts, batch: request.encode()) }
-        return try await nextSecretsDelivery()
+        switch state {
+        case .idle:
+            if cursor == 0 { try await waitForNextRound() }
+            return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: true)
+        case .sendingAccounts: return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: false)
+        case .sendingBatch(let batch): return try await prepareDelivery(batch)
+        case .sendingAttributes(let blocked): return attributesDelivery(of: blocked)
+        case .awaitingAccountsResponse, .awaitingDigestResults, .awaitingNameConflicts, .awaitingCopyResults,
+            .awaitingAttributeResults:
+            preconditionFailure("a session handles each response before it sends the next request")
+        }
+    }
+
+    /// Sends accounts first, since a replica needs its account to exist.
+    private mutating func nextAccountsOrSecretsDelivery(canStartAccountsRound: Bool) async throws -> Delivery? {
+        guard let request = try await accountsOutbox.nextRequest(canStartRound: canStartAccountsRound) else {
+            return try await nextSecretsDelivery()
+        }
+        state = .awaitingAccountsResponse
+        return Delivery(session: session, kind: .accounts, batch: request.encode())
     }
 
     private mutating func waitForNextRound() async throws {
@@ -111,8 +137,7 @@ struct Outbox: Sendable {
             comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
         if cursor == 0 { comparesDigests = false }
         guard !deliveriesWithDigests.isEmpty else { return try await prepareDelivery(pending) }
-        inFlightBatch = deliveriesWithDigests.map(\.0)
-        deferredDeliveries = pending
+        state = .awaitingDigestResults(batch: pending, compared: deliveriesWithDigests.map(\.0))
         return Delivery(session: session, kind: .digests, batch: CopyDigest.encode(deliveriesWithDigests.map(\.1)))
     }
 
@@ -123,44 +148,18 @@ struct Outbox: Sendable {
         guard supportsAttributeUpdates else {
             return try await copiesDelivery(of: pending.map { localCluster.authorizeOverwriteIfRoot($0) })
         }
-        deferredDeliveries = pending
-        forcedIndices = indices
+        state = .awaitingNameConflicts(batch: pending, forcedIndices: indices)
         return Delivery(
             session: session, kind: .nameConflicts,
             batch: NameConflictQuery.encodeRequest(indices.map { pending[$0].key }))
     }
 
-    /// Authorizes the forced replicas against the conflicting secrets in the response. Names that did not fit into the
-    /// response are queried again.
-    private mutating func authorizeOverwrites(by answer: ByteBuffer) async throws {
-        let scope = ARNScope(partition: localCluster.store.scope.partition, region: region)
-        let conflictingSecrets = try NameConflictQuery.decodeResponse(
-            answer.readableBytesSpan, to: forcedIndices.map { deferredDeliveries[$0].key }, in: scope)
-        await localCluster.handle.waitUntilVisible()
-        for (index, conflictingSecret) in zip(forcedIndices, conflictingSecrets) {
-            deferredDeliveries[index] = try localCluster.authorizeOverwrite(
-                deferredDeliveries[index], by: conflictingSecret)
-        }
-        forcedIndices = []
-    }
-
-    private mutating func attributesOnlyDelivery() -> Delivery {
-        didSendAttributes = true
-        let copies: [SecretCopy<SecretBytes>] = blockedDeliveries.compactMap(\.delivery.withoutValues)
-        return Delivery(session: session, batch: copies.encode())
-    }
-
-    /// Whether the delivery's tags and policy can be sent without its values.
-    private func canSendWithoutValues(_ delivery: PendingDelivery) throws -> Bool {
-        try supportsAttributeUpdates && delivery.withoutValues != nil && localCluster.store.level() >= .v0_9
-    }
-
     private mutating func copiesDelivery(of pending: [PendingDelivery]) async throws -> Delivery? {
-        inFlightBatch = []
-        deferredDeliveries = []
+        var sent: [PendingDelivery] = []
         var copies: [SecretCopy<SecretBytes>] = []
-        inFlightBatch.reserveCapacity(pending.count)
+        sent.reserveCapacity(pending.count)
         copies.reserveCapacity(pending.count)
+        var blocked: [BlockedDelivery] = []
         var unsentResults: [(PendingDelivery, DeliveryResult)] = []
         for delivery in pending {
             guard supportsReadNotifications || !delivery.copy.isReadNotification else {
@@ -169,68 +168,133 @@ struct Outbox: Sendable {
             }
             do {
                 copies.append(try localCluster.store.decryptDelivery(delivery, withAuthors: supportsAuthors))
-                inFlightBatch.append(delivery)
+                sent.append(delivery)
             } catch is KeyFailure {
                 unsentResults.append((delivery, .unreadable))
             } catch {
                 backoff.add(delivery)
-                if try canSendWithoutValues(delivery) { blockedDeliveries.append((delivery, nil)) }
+                if try canSendWithoutValues(delivery) { blocked.append((delivery, nil)) }
                 localCluster.logger.error(
                     "cannot read a secret for replication", metadata: ["region": "\(region)", "error": "\(error)"])
             }
         }
-        try await proposeSettlements(try extractBlocked(unsentResults))
-        guard copies.isEmpty else { return Delivery(session: session, batch: copies.encode()) }
-        return blockedDeliveries.isEmpty ? nil : attributesOnlyDelivery()
+        blocked += try await settleUnlessBlocked(unsentResults)
+        if !copies.isEmpty {
+            state = .awaitingCopyResults(sent: sent, blocked: blocked)
+            return Delivery(session: session, batch: copies.encode())
+        }
+        if !blocked.isEmpty { return attributesDelivery(of: blocked) }
+        state = .idle
+        return nil
     }
 
+    private mutating func attributesDelivery(of blocked: [BlockedDelivery]) -> Delivery {
+        state = .awaitingAttributeResults(blocked)
+        let copies: [SecretCopy<SecretBytes>] = blocked.compactMap(\.delivery.withoutValues)
+        return Delivery(session: session, batch: copies.encode())
+    }
+
+    // MARK: Responses
+
     /// Processes the response to the last delivery.
-    mutating func handleResponse(_ answer: ByteBuffer) async throws {
-        if accountsOutbox.isAwaitingResponse { return try accountsOutbox.handleResponse(answer) }
-        if !forcedIndices.isEmpty { return try await authorizeOverwrites(by: answer) }
-        let results = try [DeliveryResult](decoding: answer)
-        if didSendAttributes {
-            guard results.count == blockedDeliveries.count else { throw DecodingFailure.unknownValue }
-            let finalResults = blockedDeliveries.compactMap { delivery, result in result.map { (delivery, $0) } }
-            blockedDeliveries = []
-            didSendAttributes = false
-            return try await proposeSettlements(finalResults)
+    mutating func handleResponse(_ response: ByteBuffer) async throws {
+        switch state {
+        case .awaitingAccountsResponse:
+            try accountsOutbox.handleResponse(response)
+            state = .sendingAccounts
+        case .awaitingDigestResults(let batch, let compared):
+            let remaining = try await settleMatchingDigests(try results(of: compared, in: response), of: batch)
+            state = remaining.isEmpty ? .idle : .sendingBatch(remaining)
+        case .awaitingNameConflicts(let batch, let forcedIndices):
+            state = .sendingBatch(try await authorizeOverwrites(in: batch, at: forcedIndices, by: response))
+        case .awaitingCopyResults(let sent, var blocked):
+            blocked += try await settleCopies(try results(of: sent, in: response))
+            state = blocked.isEmpty ? .idle : .sendingAttributes(blocked)
+        case .awaitingAttributeResults(let blocked):
+            // The response is only validated: what is settled is the result that blocked the values.
+            _ = try results(of: blocked.map(\.delivery), in: response)
+            try await proposeSettlements(blocked.compactMap { delivery, result in result.map { (delivery, $0) } })
+            state = .idle
+        case .idle, .sendingAccounts, .sendingBatch, .sendingAttributes:
+            preconditionFailure("a session handles one response for each request")
         }
-        guard results.count == inFlightBatch.count else { throw DecodingFailure.unknownValue }
+    }
+
+    /// Decodes a response that must have one result for each delivery.
+    private func results(of deliveries: [PendingDelivery], in response: ByteBuffer) throws
+        -> [(PendingDelivery, DeliveryResult)]
+    {
+        let results = try [DeliveryResult](decoding: response)
+        guard results.count == deliveries.count else { throw DecodingFailure.unknownValue }
+        return Array(zip(deliveries, results))
+    }
+
+    /// Returns the batch with its forced replicas authorized against the conflicting secrets in the response. Names
+    /// that did not fit into the response are queried again.
+    private func authorizeOverwrites(in batch: [PendingDelivery], at forcedIndices: [Int], by response: ByteBuffer)
+        async throws -> [PendingDelivery]
+    {
+        let scope = ARNScope(partition: localCluster.store.scope.partition, region: region)
+        let conflictingSecrets = try NameConflictQuery.decodeResponse(
+            response.readableBytesSpan, to: forcedIndices.map { batch[$0].key }, in: scope)
+        await localCluster.handle.waitUntilVisible()
+        var authorized = batch
+        for (index, conflictingSecret) in zip(forcedIndices, conflictingSecrets) {
+            authorized[index] = try localCluster.authorizeOverwrite(batch[index], by: conflictingSecret)
+        }
+        return authorized
+    }
+
+    // MARK: Settling
+
+    /// - Returns: The rest of the batch, which must still be sent.
+    private mutating func settleMatchingDigests(
+        _ results: [(PendingDelivery, DeliveryResult)], of batch: [PendingDelivery]
+    ) async throws -> [PendingDelivery] {
+        let matches = results.filter { $1 == .done }
+        try await proposeSettlements(matches)
+        let matchingSecretNumbers = Set(matches.map(\.0.secretNumber))
+        return batch.filter { !matchingSecretNumbers.contains($0.secretNumber) }
+    }
+
+    /// - Returns: The deliveries whose values are blocked, which are not settled yet.
+    private mutating func settleCopies(_ results: [(PendingDelivery, DeliveryResult)]) async throws
+        -> [BlockedDelivery]
+    {
         // A replica that arrived before its account stays pending, and is sent again.
-        var finalResults = zip(inFlightBatch, results).filter { $1 != .noAccount || !accountsOutbox.isBehind }
-        inFlightBatch = []
-        if !deferredDeliveries.isEmpty {
-            finalResults.removeAll { $1 != .done }
-            let matchingSecretNumbers = Set(finalResults.map(\.0.secretNumber))
-            deferredDeliveries.removeAll { matchingSecretNumbers.contains($0.secretNumber) }
-        }
-        try await proposeSettlements(try extractBlocked(finalResults))
-        let orphanCount = finalResults.count { delivery, result in
+        let blocked = try await settleUnlessBlocked(results.filter { $1 != .noAccount || !accountsOutbox.isBehind })
+        let orphanCount = results.count { delivery, result in
             guard result == .detached, case .resendRequested = delivery.copy.change else { return false }
             return true
         }
-        guard orphanCount > 0 else { return }
-        localCluster.logger.warning(
-            "replicas have no primary any more, and stay as they are; promote them to use or delete them",
-            metadata: ["region": "\(region)", "count": "\(orphanCount)"])
+        if orphanCount > 0 {
+            localCluster.logger.warning(
+                "replicas have no primary any more, and stay as they are; promote them to use or delete them",
+                metadata: ["region": "\(region)", "count": "\(orphanCount)"])
+        }
+        return blocked
     }
 
-    /// Moves deliveries whose values are blocked to ``blockedDeliveries``.
-    ///
-    /// - Returns: The remaining deliveries, which can be settled now.
-    private mutating func extractBlocked(_ results: [(PendingDelivery, DeliveryResult)]) throws -> [(
-        PendingDelivery, DeliveryResult
-    )] {
-        var remaining: [(PendingDelivery, DeliveryResult)] = []
+    /// - Returns: The deliveries whose values are blocked, which are not settled yet.
+    private mutating func settleUnlessBlocked(_ results: [(PendingDelivery, DeliveryResult)]) async throws
+        -> [BlockedDelivery]
+    {
+        var blocked: [BlockedDelivery] = []
+        var finalResults: [(PendingDelivery, DeliveryResult)] = []
         for (delivery, result) in results {
             if result.blocksValues, try canSendWithoutValues(delivery) {
-                blockedDeliveries.append((delivery, result))
+                blocked.append((delivery, result))
             } else {
-                remaining.append((delivery, result))
+                finalResults.append((delivery, result))
             }
         }
-        return remaining
+        try await proposeSettlements(finalResults)
+        return blocked
+    }
+
+    /// Whether the delivery's tags and policy can be sent without its values.
+    private func canSendWithoutValues(_ delivery: PendingDelivery) throws -> Bool {
+        try supportsAttributeUpdates && delivery.withoutValues != nil && localCluster.store.level() >= .v0_9
     }
 
     private mutating func proposeSettlements(_ results: [(PendingDelivery, DeliveryResult)]) async throws {
