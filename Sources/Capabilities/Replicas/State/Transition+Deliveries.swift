@@ -192,39 +192,37 @@ extension Transition {
 
     // MARK: Replicas
 
+    /// What the local secret with a delivered secret's name is to the region that sent it.
+    private enum LocalRelation {
+        case unrelated
+        case replica
+        /// A replica of the same secret, whose primary was in a third region until the sender took over.
+        case replicaOfFormerPrimary
+        /// The former primary, from which the sender took over.
+        case superseded
+    }
+
     private mutating func storeReplica(
         _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String,
-        _ localRecord: SecretRecord?,
-        _ replication: SecretReplication?, in txn: inout WriteTransaction
+        _ localRecord: SecretRecord?, _ replication: SecretReplication?, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         var origin = SecretReplication.Origin(
             region: region, requestIndex: content.requestIndex, promotionEpoch: content.promotionEpoch,
             otherReplicas: content.otherReplicas)
-        // Detect whether the sender has taken over this secret from a primary in a third region.
-        var hasPrimaryMoved = false
-        if case .replica(let previousState)? = replication, previousState.region != region,
-            localRecord?.suffix == suffix
-        {
-            let wasPromoted =
-                origin.promotionEpoch > 0 && origin.rank > previousState.rank
-                && previousState.otherReplicas.contains { $0.region == region }
-            hasPrimaryMoved = wasPromoted && content.conflictPolicy != .none
-        }
-        let isSuperseded =
-            replication?.successor?.region == region && (mutation.level < .v0_9 || localRecord?.suffix == suffix)
-        let isReplica = hasPrimaryMoved || replication?.isReplica(of: region) == true || isSuperseded
-        if let localRecord, !isReplica {
+        // A secret that was deleted and recreated under the same name is a different secret.
+        let isSameSecret = localRecord?.suffix == suffix
+        let relation = relation(of: replication, to: origin, isSameSecret: isSameSecret, policy: content.conflictPolicy)
+        if let localRecord, relation == .unrelated {
             // Never overwrite a secret that has or is a replica, in another region or another account.
             guard content.conflictPolicy == .replace, replication?.isReplicated != true,
                 try store.accountPair(of: localRecord, in: txn) == nil
             else { return .nameTaken }
         }
-        // A secret that was deleted and recreated under the same name is a different secret.
-        let existingReplica = isReplica && localRecord?.suffix == suffix ? localRecord : nil
+        let existingReplica = relation != .unrelated && isSameSecret ? localRecord : nil
         var record =
             existingReplica ?? SecretRecord(number: position.nextResourceNumber, key, suffix: suffix, at: mutation.at)
         try store.loadVersions(into: &record, in: txn)
-        let previousState = record
+        let previousRecord = record
         let keyID: KeyID?
         switch try setReplicaKey(of: &record, by: content, in: txn) {
         case .usable(let id): keyID = id
@@ -235,44 +233,28 @@ extension Transition {
             }
             return result
         }
-        guard try hasAllValues(content.versions, with: previousState, under: keyID, in: txn) else {
+        guard try hasAllValues(content.versions, with: previousRecord, under: keyID, in: txn) else {
             // After a change of the replica's KMS key, the primary sends all values again. Save the new key ID now,
             // because values that arrive before the metadata carry no `KmsKeyId` and are encrypted under the stored
             // record's key.
-            if mutation.level >= .v0_6, existingReplica != nil, record != previousState {
-                try save(&record, replacing: SecretSortKeys(previousState), in: &txn)
+            if mutation.level >= .v0_6, existingReplica != nil, record != previousRecord {
+                try save(&record, replacing: SecretSortKeys(previousRecord), in: &txn)
             }
             return .incomplete
         }
 
         if existingReplica == nil {
-            if let localRecord {
-                if mutation.level >= .v0_9 {
-                    try retainReplacedSecret(localRecord, replacedBy: region, in: &txn)
-                } else {
-                    try remove(localRecord, in: &txn)
-                }
-            }
+            if let localRecord { try displace(localRecord, byReplicaOf: region, in: &txn) }
             _ = takeResourceNumber()
         } else {
-            // Keep local versions that may exist nowhere else, unless the operator has just demoted this former primary
-            // with `rejoin`, and chose then whether to keep them.
-            let hasUnreplicatedVersions =
-                hasPrimaryMoved || isSuperseded
-                ? content.isMissingVersion(of: previousState)
-                : replication?.hasJustRejoined != true && content.isOlder(than: previousState)
             origin.retainedUpToValueNumber =
-                mutation.level >= .v0_9 && hasUnreplicatedVersions
+                mutation.level >= .v0_9
+                    && hasUnreplicatedVersions(previousRecord, replication, relation, comparedTo: content)
                 ? lastValueNumber : replication?.retainedUpToValueNumber
         }
-        record.description = content.description
-        record.type = content.type
-        record.tags = content.tags
-        try setVersions(
-            of: &record, to: content.versions, under: keyID, keeping: origin.retainedUpToValueNumber, in: &txn)
-        let isPolicyNew = try setPolicy(content.policy, of: record.number, in: &txn)
-        try setRotation(content.rotation, ofReplica: record, in: &txn)
-        if existingReplica == nil || hasPrimaryMoved || record != previousState || isPolicyNew {
+        let isPolicyNew = try setContent(
+            content, of: &record, under: keyID, keeping: origin.retainedUpToValueNumber, in: &txn)
+        if existingReplica == nil || relation == .replicaOfFormerPrimary || record != previousRecord || isPolicyNew {
             if existingReplica != nil { record.touch(at: mutation.at) }
             try save(&record, replacing: existingReplica.map { SecretSortKeys($0) }, in: &txn)
         }
@@ -280,6 +262,61 @@ extension Transition {
             try save(.replica(origin), of: record.number, key, suffix, in: &txn)
         }
         return .done
+    }
+
+    private func relation(
+        of replication: SecretReplication?, to sender: SecretReplication.Origin, isSameSecret: Bool,
+        policy: SecretReplication.ConflictPolicy
+    ) -> LocalRelation {
+        switch replication {
+        case .replica(let storedOrigin)? where storedOrigin.region == sender.region: return .replica
+        case .replica(let storedOrigin)?:
+            let wasPromoted =
+                sender.promotionEpoch > 0 && sender.rank > storedOrigin.rank
+                && storedOrigin.otherReplicas.contains { $0.region == sender.region }
+            return isSameSecret && wasPromoted && policy != .none ? .replicaOfFormerPrimary : .unrelated
+        case .superseded(let successor, _)?:
+            let isSuperseded = successor.region == sender.region && (mutation.level < .v0_9 || isSameSecret)
+            return isSuperseded ? .superseded : .unrelated
+        case .primary?, nil: return .unrelated
+        }
+    }
+
+    /// Whether the local secret has versions that may exist nowhere else, and must be kept.
+    private func hasUnreplicatedVersions(
+        _ record: SecretRecord, _ replication: SecretReplication?, _ relation: LocalRelation,
+        comparedTo content: SecretCopy<ReplicaValue>.Content
+    ) -> Bool {
+        guard relation == .replica else { return content.isMissingVersion(of: record) }
+        // If the operator has just demoted this former primary with `rejoin`, they chose then whether to keep them.
+        return replication?.hasJustRejoined != true && content.isOlder(than: record)
+    }
+
+    /// Frees the name of a local secret for a replica.
+    private mutating func displace(_ record: SecretRecord, byReplicaOf region: String, in txn: inout WriteTransaction)
+        throws
+    {
+        if mutation.level >= .v0_9 {
+            try retainReplacedSecret(record, replacedBy: region, in: &txn)
+        } else {
+            try remove(record, in: &txn)
+        }
+    }
+
+    /// Updates the record, and writes its versions, policy and rotation. The caller saves the record.
+    ///
+    /// - Returns: Whether the policy changed.
+    private mutating func setContent(
+        _ content: SecretCopy<ReplicaValue>.Content, of record: inout SecretRecord, under keyID: KeyID?,
+        keeping retainedUpToValueNumber: UInt64?, in txn: inout WriteTransaction
+    ) throws -> Bool {
+        record.description = content.description
+        record.type = content.type
+        record.tags = content.tags
+        try setVersions(of: &record, to: content.versions, under: keyID, keeping: retainedUpToValueNumber, in: &txn)
+        let isPolicyNew = try setPolicy(content.policy, of: record.number, in: &txn)
+        try setRotation(content.rotation, ofReplica: record, in: &txn)
+        return isPolicyNew
     }
 
     private func setReplicaKey(

@@ -62,29 +62,17 @@ extension Transition {
     ) throws -> Outcome {
         guard region.name != store.scope.region else { throw RegionFailure.ownRegion.asFailure }
         let existingRecord = try store.region(region.name, in: txn)
-        var record = existingRecord ?? RegionRecord(region: region)
         if let token {
-            let key = StateKeys.regionToken(token)
-            guard
-                var token = try store.open(tables.regions, key: key.span.bytes, in: txn).map({ row in
-                    try store.decode(tables.regions) { try RegionTokenRecord(decoding: row.span.bytes) }
-                })
-            else { throw RegionFailure.tokenUnknown.asFailure }
-            if let clusterID = token.clusterID {
-                // A retry after a lost response succeeds. Once the region has been removed, the used token no longer
-                // pairs it.
-                guard clusterID == region.clusterID, existingRecord?.region.caPEM == region.caPEM else {
-                    throw RegionFailure.tokenUsed.asFailure
-                }
-                return .done
-            }
-            guard mutation.at < token.expiresAt else { throw RegionFailure.tokenExpired.asFailure }
+            var tokenRecord = try requireToken(token, validFor: region, existingRecord, in: txn)
+            // The token is used, so this is a retry after a lost response.
+            guard tokenRecord.clusterID == nil else { return .done }
             try checkRegionIdentity(existingRecord, region, in: txn)
-            token.clusterID = region.clusterID
-            try save(token, at: key, in: &txn)
+            tokenRecord.clusterID = region.clusterID
+            try save(tokenRecord, at: StateKeys.regionToken(token), in: &txn)
         } else {
             try checkRegionIdentity(existingRecord, region, in: txn)
         }
+        var record = existingRecord ?? RegionRecord(region: region)
         record.region = region
         if let configuredEndpoints { record.configuredEndpoints = configuredEndpoints }
         // Reset the membership, so that pairing again restores access for a region whose nodes are no longer
@@ -92,6 +80,26 @@ extension Transition {
         record.members = RegionMembership()
         if record != existingRecord { try save(record, in: &txn) }
         return .done
+    }
+
+    /// Returns the record of a token that is either unused and unexpired, or was used by this same region. Once the
+    /// region has been removed, its used token no longer pairs it.
+    private func requireToken(
+        _ token: Digest, validFor region: Region, _ existingRecord: RegionRecord?, in txn: borrowing WriteTransaction
+    ) throws -> RegionTokenRecord {
+        let key = StateKeys.regionToken(token)
+        guard let row = try store.open(tables.regions, key: key.span.bytes, in: txn) else {
+            throw RegionFailure.tokenUnknown.asFailure
+        }
+        let record = try store.decode(tables.regions) { try RegionTokenRecord(decoding: row.span.bytes) }
+        if let clusterID = record.clusterID {
+            guard clusterID == region.clusterID, existingRecord?.region.caPEM == region.caPEM else {
+                throw RegionFailure.tokenUsed.asFailure
+            }
+        } else {
+            guard mutation.at < record.expiresAt else { throw RegionFailure.tokenExpired.asFailure }
+        }
+        return record
     }
 
     /// Refuses a cluster that would replace a paired region, or pose as one under another name; the operator must
