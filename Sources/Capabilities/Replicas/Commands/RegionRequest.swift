@@ -41,11 +41,11 @@ enum RegionRequest: AdminRequest {
         case .setPaused(let isPaused, let region):
             AuditFields(.write, isPaused ? ReplicasAuditAction.pauseRegion : .resumeRegion, ["region": region])
         case .remove(let region): AuditFields(.write, ReplicasAuditAction.removeRegion, ["region": region])
-        case .promote(let region, let isMeant, _):
-            AuditFields(isMeant ? .write : .read, ReplicasAuditAction.promoteRegion, ["from": region])
-        case .rejoin(let region, let isMeant, let discardsHistory, _):
+        case .promote(let region, let acceptsLoss, _):
+            AuditFields(acceptsLoss ? .write : .read, ReplicasAuditAction.promoteRegion, ["from": region])
+        case .rejoin(let region, let acceptsLoss, let discardsHistory, _):
             AuditFields(
-                isMeant ? .write : .read, ReplicasAuditAction.rejoinRegion,
+                acceptsLoss ? .write : .read, ReplicasAuditAction.rejoinRegion,
                 ["region": region, "discardHistory": discardsHistory == true ? "true" : nil])
         case .replacedSecrets: AuditFields(.read, ReplicasAuditAction.listReplacedSecrets)
         case .restoreReplaced(let arn): AuditFields(.write, ReplicasAuditAction.restoreReplacedSecret, ["secret": arn])

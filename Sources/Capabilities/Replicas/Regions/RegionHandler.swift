@@ -67,7 +67,7 @@ package struct RegionHandler: Sendable {
         remote.endpoints = remote.endpoints.merged(with: endpoints)
         let configuredEndpoints = ConfiguredEndpoints(remote: endpoints, local: ownEndpoints)
         try requireSuccess(
-            try await localCluster.proposeAndWait(.pair(remote, token: nil, given: configuredEndpoints)),
+            try await localCluster.proposeAndWait(.pair(remote, token: nil, configuredEndpoints: configuredEndpoints)),
             "the other cluster knows this one now, but not the other way round")
         localCluster.logger.notice(
             "paired with a region", metadata: ["region": "\(region)", "cluster": "\(remote.clusterID)"])

@@ -3,7 +3,7 @@
 package struct DeliveryBackoff: Sendable {
     private static let delayMax = Duration.seconds(300)
 
-    private var backoffBySecretNumber: [UInt64: (position: UInt64, pause: Duration, until: ContinuousClock.Instant)] =
+    private var backoffBySecretNumber: [UInt64: (logIndex: UInt64, delay: Duration, until: ContinuousClock.Instant)] =
         [:]
 
     package init() {}
@@ -11,7 +11,7 @@ package struct DeliveryBackoff: Sendable {
     package mutating func add(_ delivery: PendingDelivery) {
         let delay =
             backoffBySecretNumber[delivery.secretNumber].flatMap {
-                $0.position == delivery.logIndex ? min($0.pause * 2, Self.delayMax) : nil
+                $0.logIndex == delivery.logIndex ? min($0.delay * 2, Self.delayMax) : nil
             } ?? .seconds(1)
         backoffBySecretNumber[delivery.secretNumber] = (delivery.logIndex, delay, .now + delay)
     }
@@ -19,6 +19,6 @@ package struct DeliveryBackoff: Sendable {
     package mutating func remove(_ delivery: PendingDelivery) { backoffBySecretNumber[delivery.secretNumber] = nil }
 
     func isBackingOff(_ secretNumber: UInt64, at logIndex: UInt64) -> Bool {
-        backoffBySecretNumber[secretNumber].map { $0.position == logIndex && $0.until > .now } ?? false
+        backoffBySecretNumber[secretNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false
     }
 }

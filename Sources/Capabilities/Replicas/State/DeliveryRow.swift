@@ -16,13 +16,13 @@ struct DeliveryRow: Equatable {
         /// Like `changed`, for a replica that was in sync and has all values up to the value number `deliveredUpToValueNumber`.
         /// Nearly all changes are of this kind. Recording their delivery touches only this row, because the encrypted
         /// replication row is expensive to open and write. Since ``FeatureLevel/v0_6``.
-        case behind(valuesThrough: UInt64)
+        case behind(deliveredUpToValueNumber: UInt64)
         /// The region must remove its replica.
         case removed
         /// The local replica was promoted, and the region has its former primary. `requestIndex` is the log index at which
         /// the replica was requested; 0 means that the local secret is the former primary, and will not follow the
         /// region's.
-        case detached(request: UInt64)
+        case detached(requestIndex: UInt64)
         /// Asks the region for its primary: either the local secret must follow that secret after a takeover, or it was
         /// restored from a snapshot and checks that it is still a replica.
         case resendRequested
@@ -51,13 +51,13 @@ struct DeliveryRow: Equatable {
         switch kind {
         case .changed: writer.write(UInt8(1))
         case .removed: writer.write(UInt8(2))
-        case .detached(let request):
+        case .detached(let requestIndex):
             writer.write(UInt8(3))
-            writer.write(request)
+            writer.write(requestIndex)
         case .resendRequested: writer.write(UInt8(4))
-        case .behind(let valuesThrough):
+        case .behind(let deliveredUpToValueNumber):
             writer.write(UInt8(5))
-            writer.write(valuesThrough)
+            writer.write(deliveredUpToValueNumber)
         case .read(let day):
             writer.write(UInt8(6))
             writer.write(day)
@@ -73,25 +73,25 @@ struct DeliveryRow: Equatable {
         self.kind = kind
     }
 
-    /// Returns the row's log index if its kind is ``Kind/behind(valuesThrough:)``. Skips the name, since validating it
+    /// Returns the row's log index if its kind is ``Kind/behind(deliveredUpToValueNumber:)``. Skips the name, since validating it
     /// takes longer than settling the row.
     static func logIndexIfBehind(decoding bytes: RawSpan) throws(DecodingFailure) -> UInt64? {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) -> UInt64? in
             defer { reader.skipRest() }
             try reader.expect(format)
-            let position = try reader.number(UInt64.self)
+            let logIndex = try reader.number(UInt64.self)
             _ = try reader.timestamp()
             _ = try reader.account()
             try reader.skipField(max: StateLimits.nameBytesMax)
             try reader.skipField(max: ARNSuffix.characterCount)
-            return try reader.number(UInt8.self) == 5 ? position : nil
+            return try reader.number(UInt8.self) == 5 ? logIndex : nil
         }
     }
 
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
-            let position = try reader.number(UInt64.self)
+            let logIndex = try reader.number(UInt64.self)
             let since = try reader.timestamp()
             let account = try reader.account()
             let secret = try reader.reference()
@@ -99,14 +99,14 @@ struct DeliveryRow: Equatable {
             switch try reader.number(UInt8.self) {
             case 1: kind = .changed
             case 2: kind = .removed
-            case 3: kind = .detached(request: try reader.number())
+            case 3: kind = .detached(requestIndex: try reader.number())
             case 4: kind = .resendRequested
-            case 5: kind = .behind(valuesThrough: try reader.number())
+            case 5: kind = .behind(deliveredUpToValueNumber: try reader.number())
             case 6: kind = .read(try reader.day())
             default: throw .unknownValue
             }
             return DeliveryRow(
-                logIndex: position, pendingSince: since, key: SecretKey(account: account, name: secret.name),
+                logIndex: logIndex, pendingSince: since, key: SecretKey(account: account, name: secret.name),
                 suffix: secret.suffix, kind: kind)
         }
     }

@@ -46,11 +46,11 @@ extension ByteWriter {
             write(RegionCommandTag.createToken)
             write(key)
             write(expiresAt)
-        case .pair(let region, let token, let given):
+        case .pair(let region, let token, let configuredEndpoints):
             write(RegionCommandTag.pair)
             write(region)
             write(optional: token) { $0.write($1) }
-            write(optional: given) { $0.write($1) }
+            write(optional: configuredEndpoints) { $0.write($1) }
         case .setPaused(let isPaused, let region):
             write(RegionCommandTag.setPaused)
             write(isPaused)
@@ -77,9 +77,9 @@ extension ByteWriter {
         case .accounts(let command):
             write(RegionCommandTag.accounts)
             write(command)
-        case .createSecret(let members, let request):
+        case .createSecret(let command, let request):
             write(RegionCommandTag.createSecret)
-            write(members)
+            write(command)
             write(request)
         case .addReplicas(let secret, let request):
             write(RegionCommandTag.addReplicas)
@@ -165,7 +165,8 @@ extension ByteReader {
         case .pair:
             return .pair(
                 try region(), token: try optional { reader throws(DecodingFailure) in try reader.digest() },
-                given: try optional { reader throws(DecodingFailure) in try reader.configuredEndpoints() })
+                configuredEndpoints: try optional { reader throws(DecodingFailure) in try reader.configuredEndpoints() }
+            )
         case .setPaused: return .setPaused(try flag(), region: try regionName())
         case .setEndpoints: return .setEndpoints(try storedEndpoints(), region: try regionName())
         case .setMembers: return .setMembers(try regionMembership(), region: try regionName())

@@ -12,8 +12,8 @@ package enum RegionCommand: Equatable, Sendable {
     /// Allows one region that proves it knows `key` to pair before `expiresAt`.
     case createToken(key: Digest, expiresAt: Timestamp)
     /// Adds a region or updates its endpoints. With a token, the other side proved that it knows the token, which is
-    /// now consumed. Without one, the local operator started the pairing and configured the `given` addresses.
-    case pair(Region, token: Digest?, given: ConfiguredEndpoints? = nil)
+    /// now consumed. Without one, the local operator started the pairing and gave the `configuredEndpoints`.
+    case pair(Region, token: Digest?, configuredEndpoints: ConfiguredEndpoints? = nil)
     case setPaused(Bool, region: String)
     /// Stores the addresses that the region reported.
     case setEndpoints([NodeAddress], region: String)

@@ -73,6 +73,6 @@ extension StateStore {
         -> [AccountID]
     {
         guard let home = try accountsHome(in: txn), home.region == region, home.isSuperseded else { return [] }
-        return try accountSyncStates(in: txn).filter { $0.tie == .contested }.map(\.account)
+        return try accountSyncStates(in: txn).filter { $0.syncState == .contested }.map(\.account)
     }
 }

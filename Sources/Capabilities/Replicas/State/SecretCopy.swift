@@ -18,7 +18,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         case removed
         /// The replica that was requested at the log index `requestIndex` was promoted, so its primary must forget it. A
         /// `requestIndex` of 0 means that a former primary declines to follow the region that took over.
-        case detached(request: UInt64)
+        case detached(requestIndex: UInt64)
         /// Asks the primary to send the secret again, whatever its state in the asking region.
         case resendRequested
         /// The replica was last read on that day. Sent only to regions at ``FeatureLevel/v0_7`` or later.
@@ -138,7 +138,7 @@ extension SecretCopy {
                         expectedDigest: content.expectedDigest))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
-            case .detached(let request): .detached(request: request)
+            case .detached(let requestIndex): .detached(requestIndex: requestIndex)
             case .resendRequested: .resendRequested
             case .read(let day): .read(day)
             case .accessAttributes(let protection): .accessAttributes(protection)
@@ -185,9 +185,9 @@ extension ByteWriter {
             write(CopyTag.values.rawValue)
             write(list: versions) { $0.write($1, writeValue) }
         case .removed: write(CopyTag.removed.rawValue)
-        case .detached(let request):
+        case .detached(let requestIndex):
             write(CopyTag.detached.rawValue)
-            write(request)
+            write(requestIndex)
         case .resendRequested: write(CopyTag.resendRequested.rawValue)
         case .read(let day):
             write(CopyTag.read.rawValue)
@@ -243,7 +243,7 @@ extension ByteReader {
             change = .stored(content)
         case .values: change = .values(try copiedVersions(readValue))
         case .removed: change = .removed
-        case .detached: change = .detached(request: try number())
+        case .detached: change = .detached(requestIndex: try number())
         case .resendRequested: change = .resendRequested
         case .read: change = .read(try day())
         case .accessAttributes: change = .accessAttributes(try copiedAccessAttributes())

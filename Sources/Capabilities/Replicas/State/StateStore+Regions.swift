@@ -201,17 +201,17 @@ extension StateStore {
         of row: DeliveryRow, _ secretNumber: UInt64, to region: String, in txn: borrowing ReadTransaction,
         opening buffer: inout [UInt8]
     ) throws -> PendingDelivery? {
-        func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, request: UInt64 = 0) -> PendingDelivery {
+        func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, requestIndex: UInt64 = 0) -> PendingDelivery {
             PendingDelivery(
                 secretNumber: secretNumber,
                 copy: SecretCopy(
                     account: row.key.account, secret: SecretReference(name: row.key.name, suffix: row.suffix),
                     change: change),
-                logIndex: row.logIndex, requestIndex: request)
+                logIndex: row.logIndex, requestIndex: requestIndex)
         }
         switch row.kind {
         case .removed: return makeDelivery(.removed)
-        case .detached(let request): return makeDelivery(.detached(request: request))
+        case .detached(let requestIndex): return makeDelivery(.detached(requestIndex: requestIndex))
         case .resendRequested: return makeDelivery(.resendRequested)
         case .read(let day): return makeDelivery(.read(day))
         case .changed, .behind:
@@ -219,7 +219,9 @@ extension StateStore {
                 let replication = try replication(of: secretNumber, in: txn, opening: &buffer),
                 var replica = replication.replicas.first(where: { $0.region == region })
             else { throw StoreError.corrupted(table: tables.deliveries.name) }
-            if case .behind(let valuesThrough) = row.kind { replica.deliveredUpToValueNumber = valuesThrough }
+            if case .behind(let deliveredUpToValueNumber) = row.kind {
+                replica.deliveredUpToValueNumber = deliveredUpToValueNumber
+            }
             var content = try copyContent(of: record, in: txn) {
                 $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
             }
@@ -231,7 +233,7 @@ extension StateStore {
                 content.otherReplicas.append(
                     ReplicaRequest.Target(region: otherReplica.region, kmsKeyID: otherReplica.kmsKeyID))
             }
-            var delivery = makeDelivery(.stored(content), request: replica.requestIndex)
+            var delivery = makeDelivery(.stored(content), requestIndex: replica.requestIndex)
             delivery.deliveredUpToValueNumber = max(
                 replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester

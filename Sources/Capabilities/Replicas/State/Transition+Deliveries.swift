@@ -81,11 +81,11 @@ extension Transition {
             if replication?.successor?.region == region {
                 try movePrimary(localRecord, to: .primary([], former: nil), in: &txn)
             }
-        case .detached(let request):
+        case .detached(let requestIndex):
             guard let localRecord, localRecord.suffix == copy.secret.suffix,
                 replication?.replicas.contains(where: {
                     $0.region == region
-                        && ($0.requestIndex == request || (request == 0 && $0.conflictPolicy == .takeOver))
+                        && ($0.requestIndex == requestIndex || (requestIndex == 0 && $0.conflictPolicy == .takeOver))
                 }) == true
             else { break }
             try removeReplicaEntry(of: localRecord, in: region, &replication, in: &txn)

@@ -42,14 +42,14 @@ extension Transition {
     {
         var replicas: [SecretReplication.Replica] = []
         var formerPrimary: SecretReplication.Origin? = nil
-        if case .primary(let known, let origin)? = record.replication {
-            replicas = known
+        if case .primary(let existingReplicas, let origin)? = record.replication {
+            replicas = existingReplicas
             formerPrimary = origin
         }
         for target in request.targets {
-            let known = replicas.firstIndex { $0.region == target.region }
+            let replicaIndex = replicas.firstIndex { $0.region == target.region }
             var replica =
-                known.map { replicas[$0] }
+                replicaIndex.map { replicas[$0] }
                 ?? SecretReplication.Replica(
                     region: target.region, conflictPolicy: .none, requestIndex: index, status: .inProgress)
             replica = try updatingDeliveredWatermark(replica, of: record.number, in: txn)
@@ -63,7 +63,7 @@ extension Transition {
             replica.requester = request.requester
             replica.kmsKeyID = target.kmsKeyID?.nonEmpty
             replica.status = .inProgress
-            if let known { replicas[known] = replica } else { replicas.append(replica) }
+            if let replicaIndex { replicas[replicaIndex] = replica } else { replicas.append(replica) }
         }
         // Notify all replicas, since each stores the list of the other replicas.
         try enqueueDeliveries(replicas, of: record, in: &txn)
@@ -100,7 +100,7 @@ extension Transition {
         case .superseded(let successor, _)?:
             guard try store.region(successor.region, in: txn) != nil else { break }
             try enqueueDelivery(
-                successor.region, .detached(request: 0), of: record.number, record.key, record.suffix, in: &txn)
+                successor.region, .detached(requestIndex: 0), of: record.number, record.key, record.suffix, in: &txn)
         case .replica(let origin)? where takingOver && origin.requestIndex != 0:
             let epoch = max(
                 origin.rank.nextPromotionEpoch, try store.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
@@ -122,7 +122,8 @@ extension Transition {
             // A region that is no longer paired cannot be notified.
             guard try store.region(origin.region, in: txn) != nil else { break }
             try enqueueDelivery(
-                origin.region, .detached(request: origin.requestIndex), of: record.number, record.key, record.suffix,
+                origin.region, .detached(requestIndex: origin.requestIndex), of: record.number, record.key,
+                record.suffix,
                 in: &txn)
         }
         try movePrimary(record, to: .primary(replicas, former: formerPrimary), in: &txn)
@@ -201,7 +202,9 @@ extension Transition {
     ) throws {
         let pendingRow = try store.deliveryRow(to: replica.region, secretNumber, in: txn)
         let kind =
-            deliveredWatermark(of: replica, pending: pendingRow).map { DeliveryRow.Kind.behind(valuesThrough: $0) }
+            deliveredWatermark(of: replica, pending: pendingRow).map {
+                DeliveryRow.Kind.behind(deliveredUpToValueNumber: $0)
+            }
             ?? .changed
         let row = DeliveryRow(
             logIndex: index, pendingSince: pendingRow?.changedSince ?? mutation.at, key: key, suffix: suffix, kind: kind

@@ -49,7 +49,8 @@ extension Transition {
         if case .behind(let valueNumber) = originalRow.kind {
             row.kind =
                 settlement.result == .done
-                ? .behind(valuesThrough: max(valueNumber, settlement.deliveredUpToValueNumber ?? 0)) : .changed
+                ? .behind(deliveredUpToValueNumber: max(valueNumber, settlement.deliveredUpToValueNumber ?? 0))
+                : .changed
         }
         // If the secret changed again after it was sent, measure its lag from now.
         if isFinal { row.pendingSince = mutation.at }

@@ -30,7 +30,7 @@ struct AccountReplicaTests {
                 try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).first
             ).delivery
             return .copy(
-                primary, position: delivery.logIndex,
+                primary, logIndex: delivery.logIndex,
                 delivery.copy.mapValues { ReplicaValue(value: $1, fingerprint: .of("f")) })
         }
         try place.create("p", "one")
@@ -75,8 +75,8 @@ struct AccountReplicaTests {
             (.promote(secret), [[2], name]),
             (.associate(secret, replica: secret.arn, role: nil), [[3], name, arn, [0]]),
             (.disassociate(secret, replica: secret.arn), [[4], name, arn]),
-            (.copy(secret, position: 7, copy), [[5], name, seven, written { $0.write(replica: copy) }]),
-            (.recordFailure(secret, position: 7, .keyDisabled), [[6], name, seven, [9]]),
+            (.copy(secret, logIndex: 7, copy), [[5], name, seven, written { $0.write(replica: copy) }]),
+            (.recordFailure(secret, logIndex: 7, .keyDisabled), [[6], name, seven, [9]]),
         ]
         for (command, parts) in commands {
             let mutation = Mutation.fixed(.accountReplica(command))

@@ -66,21 +66,21 @@ struct RegionFormatTests {
                             description: "d", type: "t",
                             tags: [SecretTag(key: TagKey("a"), value: "b")],
                             policy: "{}", versions: versions))), copy(.values(versions)), copy(.removed),
-                copy(.detached(request: 9)), copy(.resendRequested),
+                copy(.detached(requestIndex: 9)), copy(.resendRequested),
             ]),
         .settleDeliveries(
             region: "r",
             [
-                settlement(isWhole: true, valuesThrough: 4, .done),
-                settlement(isWhole: false, valuesThrough: nil, .detached),
+                settlement(isWhole: true, deliveredUpToValueNumber: 4, .done),
+                settlement(isWhole: false, deliveredUpToValueNumber: nil, .detached),
             ]),
         .takeOver(.of("n")), .rejoin(region: "r"), .beginPromotion(from: "r", number: 2),
         .accounts(.share(with: "r")), .accounts(.follow("r")), .accounts(.replaceAccount), .accounts(.leave),
         .accounts(.announceHome(home, session: 8)),
         .accounts(.storePart(part, from: "r", session: 8)),
         // The same commands without optional fields.
-        .pair(region, token: nil), .pair(region, token: nil, given: given),
-        .pair(region, token: nil, given: ConfiguredEndpoints()),
+        .pair(region, token: nil), .pair(region, token: nil, configuredEndpoints: given),
+        .pair(region, token: nil, configuredEndpoints: ConfiguredEndpoints()),
         .deliver(
             from: "r", session: 8,
             [
@@ -93,13 +93,15 @@ struct RegionFormatTests {
             ]),
     ]
 
-    private static func settlement(isWhole: Bool, valuesThrough: UInt64?, _ result: DeliveryResult) -> Settlement {
+    private static func settlement(isWhole: Bool, deliveredUpToValueNumber: UInt64?, _ result: DeliveryResult)
+        -> Settlement
+    {
         Settlement(
             PendingDelivery(
                 secretNumber: 2, copy: SecretCopy(account: StoreFixture.account, secret: .of("n"), change: .removed),
                 logIndex: 3, isFinalPart: isWhole,
                 requestIndex: 5,
-                deliveredUpToValueNumber: valuesThrough), result)
+                deliveredUpToValueNumber: deliveredUpToValueNumber), result)
     }
 
     static let outcomes: [Outcome] =
@@ -150,7 +152,8 @@ struct RegionFormatTests {
         let tokens = [nil, "c"].map { RegionTokenRecord(key: .of("t"), expiresAt: StoreFixture.start, clusterID: $0) }
         for token in tokens { #expect(try RegionTokenRecord(decoding: token.encode().span.bytes) == token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
-        let deliveries = [DeliveryRow.Kind.changed, .removed, .detached(request: 4), .resendRequested].map { kind in
+        let deliveries = [DeliveryRow.Kind.changed, .removed, .detached(requestIndex: 4), .resendRequested].map {
+            kind in
             DeliveryRow(
                 logIndex: 1, pendingSince: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix,
                 kind: kind)

@@ -67,7 +67,7 @@ struct RegionRestoreTests {
         let row = DeliveryRow(
             logIndex: 1, pendingSince: StoreFixture.start, key: SecretKey(account: account, name: secret.name),
             suffix: secret.suffix,
-            kind: .behind(valuesThrough: 7))
+            kind: .behind(deliveredUpToValueNumber: 7))
         #expect(Array(row.encode().dropFirst(17)) == name + [5, 0, 0, 0, 0, 0, 0, 0, 7])
     }
 }

@@ -54,7 +54,7 @@ extension LocalClusterContext {
 
     private func summaries() throws -> [AccountSummary] {
         let keys = Dictionary(grouping: try store.accessKeys(), by: \.account)
-        return try store.accountSyncStates().filter { $0.tie == .follows }.prefix(AccountSummary.countMax).map {
+        return try store.accountSyncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
             account, _ in
             let rootKeys = (keys[account] ?? []).prefix(AccountSummary.rootKeysMax).map { ($0.id, $0.isActive) }
             return AccountSummary(

@@ -7,15 +7,16 @@ extension RegionHandler {
     package struct SharedAccounts: Sendable {
         /// Nil if this region does not share accounts.
         package var home: AccountsHome?
-        /// All accounts of this region. `tie` is the account's sync state, or nil if only this region has the account.
-        package var accounts: [(account: AccountID, tie: AccountSyncState?)]
+        /// All accounts of this region. `syncState` is nil if only this region has the account.
+        package var accounts: [(account: AccountID, syncState: AccountSyncState?)]
     }
 
     package func accounts() async throws -> SharedAccounts {
         try await localCluster.handle.catchUp()
         let store = localCluster.store
         let home = try store.accountsHome()
-        let syncStates = Dictionary(uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.tie) })
+        let syncStates = Dictionary(
+            uniqueKeysWithValues: try store.accountSyncStates().map { ($0.account, $0.syncState) })
         return SharedAccounts(home: home, accounts: try store.accounts().map { ($0, syncStates[$0]) })
     }
 

@@ -29,13 +29,13 @@ struct RemoteAccount: Sendable {
 
     /// Returns the next request, or nil if nothing differs. Sent data is assumed to arrive, because a failed request
     /// ends the session.
-    mutating func nextRequest(in store: StateStore, rootKeys own: [StoredAccessKey]) throws -> AccountsRequest? {
+    mutating func nextRequest(in store: StateStore, rootKeys: [StoredAccessKey]) throws -> AccountsRequest? {
         if let digest = uncomparedDigest.take() {
-            let own = try [RowDigest](of: account, in: store)
-            if own.digest == digest { addDigests(own, isLast: true) }
+            let localDigests = try [RowDigest](of: account, in: store)
+            if localDigests.digest == digest { addDigests(localDigests, isLast: true) }
         }
         if let listCursor { return .listRowDigests(account, after: listCursor) }
-        if queuedParts.isEmpty { try queueDifferences(store, own) }
+        if queuedParts.isEmpty { try queueDifferences(store, rootKeys) }
         return try queuedParts.popFirst().map {
             .storePart(account, try PlaintextAccountPart($0, of: account, store.keyring))
         }

@@ -14,9 +14,9 @@ package enum AccountReplicaCommand: Equatable, Sendable {
     case disassociate(SecretReference, replica: SecretARN)
     /// Updates the replica. The leader read the primary after its change at the log index `position`, and encrypted the
     /// values for the replica.
-    case copy(SecretReference, position: UInt64, SecretCopy<ReplicaValue>)
+    case copy(SecretReference, logIndex: UInt64, SecretCopy<ReplicaValue>)
     /// Records that the leader could not copy the primary's change at the log index `position`.
-    case recordFailure(SecretReference, position: UInt64, DeliveryResult)
+    case recordFailure(SecretReference, logIndex: UInt64, DeliveryResult)
 
     /// The secret in the mutation's account that the command targets.
     var secret: SecretReference {
@@ -59,13 +59,13 @@ extension ByteWriter {
         case .disassociate(let secret, let replica):
             write(.disassociate, secret)
             write(replica)
-        case .copy(let secret, let position, let copy):
+        case .copy(let secret, let logIndex, let copy):
             write(.copy, secret)
-            write(position)
+            write(logIndex)
             write(replica: copy)
-        case .recordFailure(let secret, let position, let result):
+        case .recordFailure(let secret, let logIndex, let result):
             write(.recordFailure, secret)
-            write(position)
+            write(logIndex)
             write(result)
         }
     }
@@ -78,8 +78,8 @@ extension ByteReader {
         case .promote: .promote(try reference())
         case .associate: .associate(try reference(), replica: try arn(), role: try replicationRole())
         case .disassociate: .disassociate(try reference(), replica: try arn())
-        case .copy: .copy(try reference(), position: try number(), try replicaCopy())
-        case .recordFailure: .recordFailure(try reference(), position: try number(), try deliveryResult())
+        case .copy: .copy(try reference(), logIndex: try number(), try replicaCopy())
+        case .recordFailure: .recordFailure(try reference(), logIndex: try number(), try deliveryResult())
         }
     }
 

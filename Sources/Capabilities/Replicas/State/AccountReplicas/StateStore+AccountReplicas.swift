@@ -22,7 +22,7 @@ package struct PendingCopy: Sendable {
 
     /// Returns the command that records a failed copy, or nil if that result is already stored.
     package func failureCommand(_ result: DeliveryResult) -> AccountReplicaCommand? {
-        result == lastResult ? nil : .recordFailure(primary.reference, position: delivery.logIndex, result)
+        result == lastResult ? nil : .recordFailure(primary.reference, logIndex: delivery.logIndex, result)
     }
 }
 
@@ -99,7 +99,7 @@ extension StateStore {
         guard var copy = try? decryptDelivery(pending.delivery) else { throw DeliveryResult.unreadable }
         copy.account = pending.replica.account
         copy.secret = pending.replica.reference
-        return .copy(pending.primary.reference, position: pending.delivery.logIndex, encrypt(copy, under: material))
+        return .copy(pending.primary.reference, logIndex: pending.delivery.logIndex, encrypt(copy, under: material))
     }
 
     // MARK: Within a transaction

@@ -12,9 +12,9 @@ extension Transition {
         case .promote(let secret): try promote(accountReplica: secret, in: &txn)
         case .associate(let secret, let replica, let role): try associate(secret, with: replica, role: role, in: &txn)
         case .disassociate(let secret, let replica): try disassociate(secret, from: replica, in: &txn)
-        case .copy(let secret, let position, let copy): try applyAccountCopy(copy, of: secret, at: position, in: &txn)
-        case .recordFailure(let secret, let position, let result):
-            try recordCopyFailure(secret, at: position, result, in: &txn)
+        case .copy(let secret, let logIndex, let copy): try applyAccountCopy(copy, of: secret, at: logIndex, in: &txn)
+        case .recordFailure(let secret, let logIndex, let result):
+            try recordCopyFailure(secret, at: logIndex, result, in: &txn)
         }
     }
 

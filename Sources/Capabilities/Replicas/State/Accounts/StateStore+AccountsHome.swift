@@ -6,8 +6,8 @@ extension StateStore {
     /// Returns nil if this region does not share accounts.
     package func accountsHome() throws -> AccountsHome? { try environment.read { txn in try accountsHome(in: txn) } }
 
-    /// The accounts that the home region also has, ordered by account ID. `tie` is the account's sync state.
-    package func accountSyncStates() throws -> [(account: AccountID, tie: AccountSyncState)] {
+    /// The accounts that the home region also has, ordered by account ID.
+    package func accountSyncStates() throws -> [(account: AccountID, syncState: AccountSyncState)] {
         try environment.read { txn in try accountSyncStates(in: txn) }
     }
 
@@ -19,7 +19,7 @@ extension StateStore {
     }
 
     func accountSyncStates(in txn: borrowing some Transaction & ~Copyable) throws -> [(
-        account: AccountID, tie: AccountSyncState
+        account: AccountID, syncState: AccountSyncState
     )] {
         try regionRows(prefix: StateKeys.accountSyncStates, in: txn).map { key, row in
             let number = StateKeys.number(
