@@ -30,6 +30,16 @@ package struct AccessAnswer: Codable, Equatable, Sendable {
         case accountDisabled = "account_disabled"
     }
 
+    /// Not an enum, so that a value from another release decodes.
+    package struct Effect: RawRepresentable, Codable, Equatable, Sendable {
+        package let rawValue: String
+
+        package init(rawValue: String) { self.rawValue = rawValue }
+
+        static let allow = Self(rawValue: "Allow")
+        static let deny = Self(rawValue: "Deny")
+    }
+
     /// A policy statement that was evaluated.
     package struct Statement: Codable, Equatable, Sendable {
         /// A readable description of the statement's location.
@@ -37,7 +47,7 @@ package struct AccessAnswer: Codable, Equatable, Sendable {
         /// The policy's ARN, if it is a managed policy.
         package var policyArn: String?
         package var sid: String?
-        package var effect: String
+        package var effect: Effect
         /// Whether the statement applies to the request.
         package var applies: Bool
         /// Why the statement does not apply: the first of `action`, `resource`, `principal` and `condition` that does

@@ -216,7 +216,7 @@ struct StatementLocator {
         return AccessAnswer.Statement(
             place: location(of: statement.reference), policyArn: statement.reference.policyARN,
             sid: statement.reference.sid,
-            effect: statement.isAllow ? "Allow" : "Deny", applies: applies, mismatch: mismatch,
+            effect: statement.isAllow ? .allow : .deny, applies: applies, mismatch: mismatch,
             condition: statement.failedCondition)
     }
 

@@ -50,7 +50,7 @@ struct SignInEvaluator {
             $0.conditionKeys.contains { ConditionKey($0) == .known(.sourceIP) }
         }
         if usesSourceIP, contextOverrides[.known(.sourceIP)] == nil { answer.missingContext = ["aws:SourceIp"] }
-        answer.decidedBy = answer.statements.first { $0.applies && $0.effect == (answer.allowed ? "Allow" : "Deny") }
+        answer.decidedBy = answer.statements.first { $0.applies && $0.effect == (answer.allowed ? .allow : .deny) }
         if let place = answer.decidedBy?.place {
             answer.reason =
                 "\(place) \(answer.allowed ? "admits them, and nothing forbids it." : "forbids it. A Deny overrides any Allow.")"
@@ -91,7 +91,7 @@ struct SignInEvaluator {
                 "The role has a grant for the issuer \(otherIssuer), but people now sign in through \(issuer). Grant it again."
             )
         }
-        for statement in statements where statement.effect == "Allow" {
+        for statement in statements where statement.effect == .allow {
             guard let condition = statement.condition else { continue }
             let valueDescription = DecisionExplainer.describeValue(testedBy: condition, conditionValue)
             changes.append(

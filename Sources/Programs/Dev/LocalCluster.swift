@@ -5,6 +5,7 @@ internal import Files
 internal import FoundationEssentials
 internal import Glibc
 internal import JSON
+internal import Node
 internal import Operator
 internal import Processes
 
@@ -102,7 +103,7 @@ struct LocalCluster {
     /// Whether the cluster is up and some nodes cannot write their audit trail; prints a warning for each. Each node's
     /// own setting decides how that affects calls.
     private func hasOnlyAuditFailures(_ status: ClusterStatus) -> Bool {
-        let failingNodes = status.nodes.filter { $0.audit == "failing" }
+        let failingNodes = status.nodes.filter { $0.audit == .failing }
         guard !failingNodes.isEmpty, status.nodes.allSatisfy({ $0.voter && $0.leader != nil }) else { return false }
         for node in failingNodes {
             FileHandles.printToStandardError(
@@ -113,9 +114,9 @@ struct LocalCluster {
 
     /// Whether the cluster's only problem is members whose local data is gone; prints a hint for each.
     private func hasOnlyLostNodes(_ status: ClusterStatus) -> Bool {
-        let lostNodes = status.nodes.filter { $0.role == "unreachable" }
+        let lostNodes = status.nodes.filter { !$0.isReachable }
         guard !lostNodes.isEmpty, status.nodes.count - lostNodes.count == nodes.count,
-            status.nodes.allSatisfy({ $0.voter || $0.role == "unreachable" })
+            status.nodes.allSatisfy({ $0.voter || !$0.isReachable })
         else {
             return false
         }

@@ -1,6 +1,13 @@
 /// The engine-independent logic of setSecret, testSecret and the dry run. Each step is safe to repeat or to interrupt
 /// at any point.
 struct RotationSteps<Database: DatabaseSession> {
+    /// The staging label of the version that a login comes from.
+    private enum Label: String {
+        case current = "AWSCURRENT"
+        case pending = "AWSPENDING"
+        case previous = "AWSPREVIOUS"
+    }
+
     private let request: Request
     private let currentLogin: Login
 
@@ -22,8 +29,8 @@ struct RotationSteps<Database: DatabaseSession> {
     private func setOwnPassword() throws(Failure) -> String {
         let pending = try pendingLogin()
         let (session, label) = try logInAsSingleUser(pending: pending)
-        if label != "AWSCURRENT" { try session.checkNoSameNameAccount(has: currentLogin.password) }
-        let isSet = label == "AWSPENDING" && !session.isPasswordExpired
+        if label != .current { try session.checkNoSameNameAccount(has: currentLogin.password) }
+        let isSet = label == .pending && !session.isPasswordExpired
         if !isSet { try session.setOwnPassword(pending.password) }
         return report(
             isSet ? "The new password is set already." : "The new password is set.", try session.retireOldPassword())
@@ -37,37 +44,37 @@ struct RotationSteps<Database: DatabaseSession> {
         // on it.
         return report(
             "The new password is set.",
-            try administrator.ensureAlternateUser(pending, clonedFrom: logIn(currentLogin, "AWSCURRENT")))
+            try administrator.ensureAlternateUser(pending, clonedFrom: logIn(currentLogin, .current)))
     }
 
     private func testPendingPassword() throws(Failure) -> String {
-        guard try !logIn(pendingLogin(), "AWSPENDING").isPasswordExpired else {
+        guard try !logIn(pendingLogin(), .pending).isPasswordExpired else {
             throw Failure(.login, "the password of AWSPENDING has expired; retry the rotation to set it again")
         }
         return "The new password works."
     }
 
     private func dryRun() throws(Failure) -> String {
-        func connectionSummary(_ session: Database, _ label: String) -> String {
-            "Network: the server answers. Connection: \(session.isEncrypted ? "TLS, verified" : "not encrypted"). Login: \(label) works."
+        func connectionSummary(_ session: Database, _ label: Label) -> String {
+            "Network: the server answers. Connection: \(session.isEncrypted ? "TLS, verified" : "not encrypted"). Login: \(label.rawValue) works."
         }
         guard request.users == .alternating else {
             // A rotation that is failing may have set its password already.
             let (session, label) = try logInAsSingleUser(pending: try? pendingLogin(), triesPrevious: false)
-            if label != "AWSCURRENT" { try session.checkNoSameNameAccount(has: currentLogin.password) }
+            if label != .current { try session.checkNoSameNameAccount(has: currentLogin.password) }
             let warnings =
-                label == "AWSCURRENT"
+                label == .current
                 ? [] : ["the database has the password of AWSPENDING and refuses AWSCURRENT: retry the rotation"]
             return report(
                 "\(connectionSummary(session, label)) Rights: the user may change its password.",
                 try warnings + session.dryRunSetOwnPassword())
         }
         let administrator = try administratorLogin()
-        let session = try logIn(currentLogin, "AWSCURRENT")
+        let session = try logIn(currentLogin, .current)
         let warnings = try Database.open(administrator, as: "the administrator").dryRunEnsureAlternateUser(
             currentLogin.alternateUser, clonedFrom: session)
         return report(
-            "\(connectionSummary(session, "AWSCURRENT")) Rights: the administrator may set up the other user.", warnings
+            "\(connectionSummary(session, .current)) Rights: the administrator may set up the other user.", warnings
         )
     }
 
@@ -78,8 +85,8 @@ struct RotationSteps<Database: DatabaseSession> {
 
     // MARK: Logging in
 
-    private func logIn(_ login: Login, _ label: String) throws(Failure) -> Database {
-        let session = try Database.open(login, as: label)
+    private func logIn(_ login: Login, _ label: Label) throws(Failure) -> Database {
+        let session = try Database.open(login, as: label.rawValue)
         try session.confirmLogin()
         return session
     }
@@ -88,17 +95,17 @@ struct RotationSteps<Database: DatabaseSession> {
     /// password, which an earlier attempt may have set, and the previous one, in case the secret was given a password
     /// that never reached the database. Moves on only after a wrong-password error, and tries no password twice.
     private func logInAsSingleUser(pending: Login?, triesPrevious: Bool = true) throws(Failure) -> (
-        Database, label: String
+        Database, label: Label
     ) {
         let refusal: Failure
         do throws(Failure) {
-            return (try logIn(currentLogin, "AWSCURRENT"), "AWSCURRENT")
+            return (try logIn(currentLogin, .current), .current)
         } catch {
             guard error.isWrongPassword else { throw error }
             refusal = error
         }
         var refusedPasswords = [Array(currentLogin.password.utf8)]
-        for (login, label) in [(pending, "AWSPENDING"), (triesPrevious ? previousLogin : nil, "AWSPREVIOUS")] {
+        for (login, label) in [(pending, Label.pending), (triesPrevious ? previousLogin : nil, .previous)] {
             guard let login, !refusedPasswords.contains(Array(login.password.utf8)) else { continue }
             do throws(Failure) {
                 return (try logIn(login, label), label)

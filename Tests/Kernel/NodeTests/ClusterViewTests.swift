@@ -16,7 +16,7 @@ struct ClusterViewTests {
     func twoLeaders() {
         let view = ClusterView(localStatus: status(2, .follower, term: 6, leader: 3), peerStatuses: [status(1, .leader, term: 5, leader: 1), status(3, .leader, term: 6, leader: 3)])
         #expect(view.leader?.id == 3)
-        #expect(view.allStatuses.map(view.role) == ["follower", "follower", "leader"])
+        #expect(view.allStatuses.map(view.role) == [.follower, .follower, .leader])
     }
 
     @Test("three followers have no leader, whatever one of them believes; nor is a leader one that a newer term has overtaken")
@@ -25,7 +25,7 @@ struct ClusterViewTests {
         #expect(followers.leader == nil)
         let overtaken = ClusterView(localStatus: status(1, .candidate, term: 6), peerStatuses: [status(2, .leader, term: 5, leader: 2)])
         #expect(overtaken.leader == nil)
-        #expect(overtaken.allStatuses.map(overtaken.role) == ["candidate", "follower"])
+        #expect(overtaken.allStatuses.map(overtaken.role) == [.candidate, .follower])
     }
 
     @Test("a majority is more than half of the voters, whoever else answers")

@@ -12,8 +12,8 @@ struct ClusterFindingsTests {
         let nodes = (1...3 as ClosedRange<UInt64>).map { id in
             ClusterStatus.NodeRow(
                 id: id, peerAddress: "node-\(id):8444", apiAddress: "node-\(id):8443",
-                role: id == 1 ? "leader" : "follower", leader: 1, voter: true,
-                applied: 100, certificateDays: 3, version: "0.9.0", levelMax: level, state: "active")
+                role: id == 1 ? .leader : .follower, leader: 1, voter: true,
+                applied: 100, certificateDays: 3, version: "0.9.0", levelMax: level, state: .active)
         }
         var status = ClusterStatus(
             clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy,
@@ -39,7 +39,7 @@ struct ClusterFindingsTests {
         let found = findings {
             $0.node = 2
             $0.leader = nil
-            $0.nodes[0].role = "unreachable"
+            $0.nodes[0].role = .unreachable
             $0.nodes[0].leader = nil
             $0.nodes[1].leader = nil
         }
@@ -59,8 +59,8 @@ struct ClusterFindingsTests {
     }
 
     @Test func `each node fault has its own finding`() {
-        #expect(findings { $0.nodes[1].role = "unreachable" } == ["warning node-unreachable"])
-        #expect(findings { $0.nodes[1].state = "leaving" } == ["warning node-leaving"])
+        #expect(findings { $0.nodes[1].role = .unreachable } == ["warning node-unreachable"])
+        #expect(findings { $0.nodes[1].state = .leaving } == ["warning node-leaving"])
         #expect(findings { $0.nodes[1].applied = 99 } == ["warning node-lagging"])
         #expect(findings { $0.nodes[1].diskLow = true } == ["critical disk-low"])
         #expect(findings { $0.nodes[1].certificateDays = 2 } == ["critical node-certificate-expiring"])
@@ -70,7 +70,7 @@ struct ClusterFindingsTests {
 
     @Test func `a sealed node is not reported as unreachable`() {
         let found = findings {
-            $0.nodes[1].role = "unreachable"
+            $0.nodes[1].role = .unreachable
             $0.nodes[1].sealed = true
         }
         #expect(found == ["warning node-sealed"])

@@ -13,18 +13,18 @@ import Testing
 
 @Suite("Status output for operators")
 struct StatusTests {
-    private func row(_ id: UInt64, _ role: String, leader: UInt64?, state: String = "active") -> ClusterStatus.NodeRow {
+    private func row(_ id: UInt64, _ role: NodeRole, leader: UInt64?) -> ClusterStatus.NodeRow {
         ClusterStatus.NodeRow(
             id: id, peerAddress: "n\(id):1", apiAddress: "n\(id):2", role: role, leader: leader,
-            voter: role != "learner",
-            term: role == "unreachable" ? nil : 1, version: "1", state: state)
+            voter: role != .learner,
+            term: role == .unreachable ? nil : 1, version: "1", state: .active)
     }
 
     private func text(_ rows: [ClusterStatus.NodeRow], _ health: ClusterStatus.Health, toleratedLosses: Int?) -> String
     {
         ClusterTable.text(
             ClusterStatus(
-                clusterID: "c", region: "r", node: 1, leader: rows.first { $0.role == "leader" }?.id, term: 1,
+                clusterID: "c", region: "r", node: 1, leader: rows.first { $0.role == .leader }?.id, term: 1,
                 nodes: rows, health: health,
                 toleratedLosses: toleratedLosses)
         ).plainText
@@ -32,7 +32,7 @@ struct StatusTests {
 
     @Test("the status says how many more nodes may fail")
     func toleratedLosses() {
-        let two = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
+        let two = [row(1, .leader, leader: 1), row(2, .follower, leader: 1)]
         #expect(
             text(two, .healthy, toleratedLosses: 0).hasSuffix(
                 "\nNo further node may be lost, or the cluster stops serving.\n"))
@@ -61,19 +61,19 @@ struct StatusTests {
         let view = ClusterView(
             localStatus: status(NodeID(1), .leader, applied: 5_000),
             peerStatuses: [status(NodeID(2), .follower, applied: applied)])
-        let rows = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
+        let rows = [row(1, .leader, leader: 1), row(2, .follower, leader: 1)]
         #expect(NodeContext.health(view, [NodeID(1), NodeID(2)], rows) == expected)
     }
 
     @Test(
         "the status names nodes whose audit trail is failing, or off while others have one",
         arguments: [
-            (["off", "off"], "lost.\n"), (["on", "on"], "lost.\n"), (["on", nil], "lost.\n"),
-            (["on", "off"], "lost.\nNode 2 keeps no audit trail, and others do. 'conclave status' says what to do.\n"),
-            (["failing", "on"], "lost.\nNode 1 cannot write its audit trail. Its log says why.\n"),
-        ] as [([String?], String)])
-    func trails(states: [String?], end: String) {
-        var rows = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
+            ([.off, .off], "lost.\n"), ([.on, .on], "lost.\n"), ([.on, nil], "lost.\n"),
+            ([.on, .off], "lost.\nNode 2 keeps no audit trail, and others do. 'conclave status' says what to do.\n"),
+            ([.failing, .on], "lost.\nNode 1 cannot write its audit trail. Its log says why.\n"),
+        ] as [([AuditTrailStatus?], String)])
+    func trails(states: [AuditTrailStatus?], end: String) {
+        var rows = [row(1, .leader, leader: 1), row(2, .follower, leader: 1)]
         rows[0].audit = states[0]
         rows[1].audit = states[1]
         #expect(text(rows, .healthy, toleratedLosses: 1).hasSuffix(end))
@@ -83,7 +83,7 @@ struct StatusTests {
         "the status says whether an upgrade is held",
         arguments: [(false, "an upgrade is under way."), (true, "an upgrade is held.")])
     func upgrade(isHeld: Bool, expected: String) {
-        var node = row(1, "leader", leader: 1)
+        var node = row(1, .leader, leader: 1)
         node.levelMax = 1
         var status = ClusterStatus(
             clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy, level: 0,
@@ -96,9 +96,9 @@ struct StatusTests {
 
     @Test("the status avoids Raft terminology")
     func roles() {
-        let roles: [(String, UInt64?)] = [
-            ("preCandidate", nil), ("candidate", nil), ("follower", nil), ("learner", 1), ("recovering", 1),
-            ("unreachable", nil),
+        let roles: [(NodeRole, UInt64?)] = [
+            (NodeRole(Role.preCandidate), nil), (.candidate, nil), (.follower, nil), (.learner, 1), (.recovering, 1),
+            (.unreachable, nil),
         ]
         let shown = text(roles.enumerated().map { row(UInt64($0), $1.0, leader: $1.1) }, .degraded, toleratedLosses: 0)
         #expect(["andidate", "learner", "recovering", "unreachable"].allSatisfy { !shown.contains($0) }, "\(shown)")
@@ -110,7 +110,7 @@ struct StatusTests {
         func text(held: Bool, migrating: Bool = false, level: UInt16? = 0) -> String {
             UpgradeReport(
                 ClusterStatus(
-                    clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [row(1, "leader", leader: 1)],
+                    clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [row(1, .leader, leader: 1)],
                     health: .healthy,
                     level: level, upgradeHeld: held, migrating: migrating)
             ).text

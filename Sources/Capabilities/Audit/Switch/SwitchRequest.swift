@@ -110,6 +110,6 @@ extension SwitchReport.NodeReport {
             return
         }
         self.init(
-            node: id, state: status.auditSwitchIndex == nil ? .ownSetting : .follows, recording: status.audit != "off")
+            node: id, state: status.auditSwitchIndex == nil ? .ownSetting : .follows, recording: status.audit != .off)
     }
 }

@@ -52,7 +52,7 @@ struct ReleaseReconciler: LeaderTask {
             }
             guard ordinals.contains(where: { ($1 ?? 0) >= count }) else { return }
             let status = try await node.status()
-            let servingNodeIDs = Set(status.nodes.filter { $0.voter && $0.role != "unreachable" }.map(\.id))
+            let servingNodeIDs = Set(status.nodes.filter { $0.voter && $0.isReachable }.map(\.id))
             let members = ordinals.map { ScaleDown.Member(id: $0, ordinal: $1, isServing: servingNodeIDs.contains($0)) }
             // Re-read the node count: it was read before the members, so it may have been raised and a new pod may have
             // joined in between.

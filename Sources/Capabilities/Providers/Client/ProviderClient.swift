@@ -31,7 +31,9 @@ struct ProviderClient: Sendable {
             let advice =
                 answer.status == 401 || answer.status == 403
                 ? "; it needs a token that it accepts, in --token-file" : ""
-            throw ProviderFailure(.badAnswer, "\(url) answers with status \(answer.status)\(advice)")
+            throw ProviderFailure(
+                .badAnswer, "\(url) answers with status \(answer.status)\(advice)",
+                isDiscoveryNotFound: answer.status == 404 && url == rule.discoveryURL)
         }
         return answer.body.unwipedString
     }

@@ -18,10 +18,13 @@ package struct ProviderFailure: Error, Equatable, CustomStringConvertible {
 
     package let kind: Kind
     package let description: String
+    /// Whether the provider has no discovery document at the issuer's URL.
+    package let isDiscoveryNotFound: Bool
 
     /// - Parameter message: May quote a provider, so it is truncated and sanitized for a terminal.
-    init(_ kind: Kind, _ message: String) {
+    init(_ kind: Kind, _ message: String, isDiscoveryNotFound: Bool = false) {
         self.kind = kind
+        self.isDiscoveryNotFound = isDiscoveryNotFound
         description = String(message.asOneLine.unicodeScalars.prefix(Self.characterCountMax))
     }
 

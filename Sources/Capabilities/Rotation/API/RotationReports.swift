@@ -86,7 +86,7 @@ struct RotationStatus: OutputStructure {
     func write(to json: inout JSONWriter) {
         let rotation = report.rotation
         SecretOutput(arn).write(to: &json)
-        json.member("State", report.state)
+        json.member("State", report.state.rawValue)
         if report.isClusterPaused { json.member("ClusterPaused", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.dueAt(secret: report.record.number) { json.member("NextTryDate", due) }
@@ -112,14 +112,28 @@ struct RotationStatus: OutputStructure {
 }
 
 extension RotationReport {
-    /// The rotation's state as one word.
-    package var state: String {
-        if record.primaryRegion != nil { return "replica" }
+    /// The rotation's state as one word. Not an enum, so that a command can show a value from another release.
+    package struct State: RawRepresentable, Encodable, Equatable, Sendable {
+        package let rawValue: String
+
+        package init(rawValue: String) { self.rawValue = rawValue }
+
+        static let off = Self(rawValue: "off")
+        static let idle = Self(rawValue: "idle")
+        static let waiting = Self(rawValue: "waiting")
+        static let running = Self(rawValue: "running")
+        static let failing = Self(rawValue: "failing")
+        static let paused = Self(rawValue: "paused")
+        static let replica = Self(rawValue: "replica")
+    }
+
+    package var state: State {
+        if record.primaryRegion != nil { return .replica }
         return switch rotation.run?.phase {
-        case nil: rotation.settings?.isEnabled == true ? "idle" : "off"
-        case .ready, .invoked: invocation?.claim == nil ? "waiting" : "running"
-        case .backingOff: "failing"
-        case .paused: "paused"
+        case nil: rotation.settings?.isEnabled == true ? .idle : .off
+        case .ready, .invoked: invocation?.claim == nil ? .waiting : .running
+        case .backingOff: .failing
+        case .paused: .paused
         }
     }
 }

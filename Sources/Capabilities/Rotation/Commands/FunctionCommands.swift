@@ -51,7 +51,7 @@ package enum FunctionCommands {
             let rotations =
                 force
                 ? [] : try await client.rotations().filter { [view.arn, view.arn + ":$LATEST"].contains($0.function) }
-            if let rotation = rotations.first(where: { $0.state != "off" && $0.state != "paused" }) {
+            if let rotation = rotations.first(where: { $0.state != .off && $0.state != .paused }) {
                 throw ClientFailure(
                     "'\(view.name)' rotates '\(rotation.name)': give that secret another function first, or say --force"
                 )
@@ -59,7 +59,7 @@ package enum FunctionCommands {
             try await client.lambda(.DELETE, path).successBody()
             let role = RotationRole(function: view.name, client: client)
             if role.matches(arn: view.role) { try await role.remove() }
-            for rotation in rotations where rotation.state == "paused" {
+            for rotation in rotations where rotation.state == .paused {
                 FileHandles.printToStandardError(
                     "The paused rotation of '\(rotation.name)' needs this function: create it again to resume, or abandon that rotation."
                 )

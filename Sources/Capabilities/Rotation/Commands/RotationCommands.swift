@@ -101,8 +101,8 @@ struct RotationCommands: AsyncParsableCommand {
             func latestTestEvent() -> RotationView.Event? {
                 view.events.last { $0.versionId == version && $0.isTestEvent }
             }
-            while view.checking != nil || latestTestEvent()?.kind == "testStarted" {
-                if view.state != "waiting" { waitingSince = .now }
+            while view.checking != nil || latestTestEvent()?.kind == .testStarted {
+                if view.state != .waiting { waitingSince = .now }
                 guard .now - waitingSince < Self.claimTimeout else {
                     throw ClientFailure(
                         "no runner has fetched the test: start 'conclave function runner' with a key of this account")
@@ -112,10 +112,10 @@ struct RotationCommands: AsyncParsableCommand {
             }
             guard let lastEvent = latestTestEvent() else { throw ClientFailure("the test is gone; check again") }
             target.options.printResult(lastEvent, lastEvent.summary + "\n")
-            if view.versionId == version, view.state != "paused", target.options.format == .text {
+            if view.versionId == version, view.state != .paused, target.options.format == .text {
                 FileHandles.print("The rotation is unfinished; 'conclave rotation retry' retries it now.\n")
             }
-            if lastEvent.kind != "testSucceeded" { throw ExitCode.failure }
+            if lastEvent.kind != .testSucceeded { throw ExitCode.failure }
         }
     }
 }

@@ -4,29 +4,46 @@ internal import JSON
 
 /// The status of a secret's rotation, as `conclave rotation` prints it.
 struct RotationView: Encodable {
+    /// The name of a ``RotationEvent/Kind``, which may be one that only the node's release knows.
+    struct EventKind: RawRepresentable, Encodable, Equatable {
+        let rawValue: String
+
+        static let stepDone = Self(rawValue: "stepDone")
+        static let stepFailed = Self(rawValue: "stepFailed")
+        static let succeeded = Self(rawValue: "succeeded")
+        static let testStarted = Self(rawValue: "testStarted")
+        static let testSucceeded = Self(rawValue: "testSucceeded")
+        static let testFailed = Self(rawValue: "testFailed")
+
+        var isStep: Bool { rawValue.hasPrefix("step") }
+        var isTest: Bool { rawValue.hasPrefix("test") }
+        var isFailure: Bool { rawValue.hasSuffix("Failed") }
+    }
+
     struct Event: Encodable {
         let time: String
-        let kind: String
+        let kind: EventKind
         let step: String
         let versionId: String
         let detail: String
 
-        var isTestEvent: Bool { kind.hasPrefix("test") }
+        var isTestEvent: Bool { kind.isTest }
 
         var summary: String {
             let headline =
                 switch kind {
-                case "stepDone": "\(step) done"
-                case "stepFailed": "\(step) failed"
-                case "testStarted", "testSucceeded", "testFailed": "test " + kind.dropFirst("test".count).lowercased()
-                default: "rotation \(kind)"
+                case .stepDone: "\(step) done"
+                case .stepFailed: "\(step) failed"
+                case .testStarted, .testSucceeded, .testFailed:
+                    "test " + kind.rawValue.dropFirst("test".count).lowercased()
+                default: "rotation \(kind.rawValue)"
                 }
             return detail.isEmpty ? headline : "\(headline): \(detail)"
         }
     }
 
     let name: String
-    let state: String
+    let state: RotationReport.State
     let function: String?
     let schedule: String?
     let lastRotated: String?
@@ -44,7 +61,7 @@ struct RotationView: Encodable {
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
-        state = json["State"]?.text ?? ""
+        state = RotationReport.State(rawValue: json["State"]?.text ?? "")
         function = json["RotationLambdaARN"]?.text
         let days = json["RotationRules"]?["AutomaticallyAfterDays"]?.integer(in: 1...Int.max)
         schedule = json["RotationRules"]?["ScheduleExpression"]?.text ?? days.map { "rate(\($0) days)" }
@@ -59,26 +76,27 @@ struct RotationView: Encodable {
         events = json.list("Events").map { event in
             func text(_ name: String) -> String { event[name]?.text ?? "" }
             return Event(
-                time: event.time("Date") ?? "", kind: text("Kind"), step: text("Step"), versionId: text("VersionId"),
+                time: event.time("Date") ?? "", kind: EventKind(rawValue: text("Kind")), step: text("Step"),
+                versionId: text("VersionId"),
                 detail: text("Detail"))
         }
         // A check that runs alongside a rotation neither clears nor replaces the rotation's error.
-        let rotationVersionIDs = Set(events.filter { $0.kind.hasPrefix("step") }.map(\.versionId))
+        let rotationVersionIDs = Set(events.filter { $0.kind.isStep }.map(\.versionId))
         lastError =
             events.reversed().filter { !$0.isTestEvent || !rotationVersionIDs.contains($0.versionId) }
-            .prefix { $0.kind != "succeeded" && $0.kind != "testSucceeded" }.first { $0.kind.hasSuffix("Failed") }?
+            .prefix { $0.kind != .succeeded && $0.kind != .testSucceeded }.first { $0.kind.isFailure }?
             .summary
     }
 
     private var stateDescription: String {
         let step = step ?? ""
         return switch state {
-        case "waiting": "waiting: no runner has fetched \(step) yet"
-        case "running": "running: \(step), on the runner '\(runner ?? "")'"
-        case "failing": "failing: try \(failures) ended at \(step)"
-        case "paused": "paused: rotation was switched off at \(step); RotateSecret resumes it"
-        case "replica": "replica: it is rotated in the region of its primary"
-        default: state
+        case .waiting: "waiting: no runner has fetched \(step) yet"
+        case .running: "running: \(step), on the runner '\(runner ?? "")'"
+        case .failing: "failing: try \(failures) ended at \(step)"
+        case .paused: "paused: rotation was switched off at \(step); RotateSecret resumes it"
+        case .replica: "replica: it is rotated in the region of its primary"
+        default: state.rawValue
         }
     }
 
@@ -101,17 +119,19 @@ struct RotationView: Encodable {
 
     private var colour: ColouredText.Colour? {
         // Check `failures`, not the state: a failing rotation is `waiting` or `running` during each retry.
-        if failures > 0, state != "paused" { return .bad }
+        if failures > 0, state != .paused { return .bad }
         return switch state {
-        case "idle", "running": .good
-        case "waiting", "paused": .warning
+        case .idle, .running: .good
+        case .waiting, .paused: .warning
         default: nil
         }
     }
 
     static func table(_ views: [RotationView]) -> ColouredText {
         guard !views.isEmpty else { return "No secret is rotated. 'aws secretsmanager rotate-secret' sets that up.\n" }
-        let rows = views.map { [$0.name, $0.state, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"] }
+        let rows = views.map {
+            [$0.name, $0.state.rawValue, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"]
+        }
         let table = TextTable.coloured(["SECRET", "STATE", "SCHEDULE", "LAST ROTATED", "NEXT TRY"], rows) {
             $1 == 1 ? views[$0].colour : nil
         }

@@ -119,7 +119,7 @@ package enum SearchSecrets: Operation {
             }
             return ClosureOutput { [description] json in
                 description.write(to: &json)
-                json.member("RotationState", ifPresent: report?.state)
+                json.member("RotationState", ifPresent: report?.state.rawValue)
                 if report?.isClusterPaused == true { json.member("ClusterPaused", true) }
                 if let since = report?.rotation.failingSince { json.member("RotationFailingSince", since) }
             }

@@ -63,8 +63,7 @@ struct CheckSignIn: AdminRequest {
     /// The message for a failed discovery. The hint is added here, since only sign-in knows which option supplied the
     /// issuer.
     static func discoveryFailureMessage(on failure: ProviderFailure) -> String {
-        failure.description
-            + (failure.description.hasSuffix("/openid-configuration answers with status 404") ? "; check --issuer" : "")
+        failure.description + (failure.isDiscoveryNotFound ? "; check --issuer" : "")
     }
 
     /// Reports a configured issuer that differs from the provider's own spelling. Tokens carry the provider's spelling,

@@ -18,12 +18,12 @@ package struct ClusterView: Sendable {
     /// not count.
     package var leader: NodeStatus? {
         let newestTerm = allStatuses.map(\.term).max()
-        return allStatuses.first { $0.isLeader && $0.term == newestTerm }
+        return allStatuses.first { $0.role == .leader && $0.term == newestTerm }
     }
 
     /// Returns a node's role. A deposed leader that still claims to lead is shown as a follower.
-    package func role(of status: NodeStatus) -> String {
-        status.isLeader && status.id != leader?.id ? "follower" : status.role
+    package func role(of status: NodeStatus) -> NodeRole {
+        status.role == .leader && status.id != leader?.id ? .follower : status.role
     }
 
     /// Returns the number of entries that the leader has committed and the node has not applied; nil if there is no
@@ -73,8 +73,4 @@ package struct ClusterView: Sendable {
 
     /// Whether more than half of the voters respond.
     package func hasMajority(of voters: [NodeID]) -> Bool { failureTolerance(of: voters) != nil }
-}
-
-extension NodeStatus {
-    fileprivate var isLeader: Bool { role == "\(Role.leader)" }
 }

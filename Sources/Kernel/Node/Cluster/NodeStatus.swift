@@ -33,7 +33,7 @@ package struct NodeStatus: Codable, Sendable {
     }
 
     package var id: UInt64
-    package var role: String
+    package var role: NodeRole
     package var term: UInt64
     package var leader: UInt64?
     package var commit: UInt64
@@ -59,7 +59,7 @@ package struct NodeStatus: Codable, Sendable {
     /// The same of ``CARotation/phaseStartIndex``.
     package var authorityThrough: UInt64?
     /// Of its audit trail: `off`, `on` or `failing`. Older programs do not tell.
-    package var audit: String?
+    package var audit: AuditTrailStatus?
     /// The ``AuditSwitch/changedAtIndex`` that the node follows, or 0. Nil if its own setting decides, as on every node before release 0.9.0.
     package var auditSwitchIndex: UInt64?
     /// True while a write to the log or the state hangs, else nil.
@@ -75,7 +75,7 @@ package struct NodeStatus: Codable, Sendable {
     var isInConsensus: Bool { conflictIndex == nil && integrity?.damage == nil }
 
     /// Whether the node can acknowledge a write now.
-    var isWorking: Bool { isInConsensus && isDiskHanging != true && role != "\(Role.recovering)" }
+    var isWorking: Bool { isInConsensus && isDiskHanging != true && role != .recovering }
 
     func encode() -> [UInt8] {
         // Numbers, texts and arrays of them always encode.
@@ -92,7 +92,7 @@ package struct NodeStatus: Codable, Sendable {
         stateHashes: [StateHash]
     ) {
         self.id = id.raw
-        role = "\(facts.role)"
+        role = NodeRole(facts.role)
         term = facts.term.raw
         leader = facts.leader?.raw
         commit = facts.commit.raw

@@ -33,7 +33,7 @@ extension PeerDesk {
         let trail = configuration.node.trail
         // In this order: the index says that the rest follows already.
         status.auditSwitchIndex = trail.flatMap { $0.recording.isForcedOn ? nil : $0.recording.appliedSwitchIndex }
-        status.audit = trail?.recording.isOn != true ? "off" : trail?.isFailing == true ? "failing" : "on"
+        status.audit = trail?.recording.isOn != true ? .off : trail?.isFailing == true ? .failing : .on
         return status
     }
 

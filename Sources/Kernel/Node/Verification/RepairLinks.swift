@@ -193,7 +193,7 @@ private final class RepairHandler: PeerTransportHandler {
             certificateNotAfter: (try? Certificate(pem: configuration.identity.certificatePEM))?.notAfter ?? 0,
             version: configuration.version,
             stateHashes: [])
-        status.role = "damaged"
+        status.role = .damaged
         status.levelMax = configuration.node.raft.featureLevelMax
         status.heard = []
         status.integrity = NodeStatus.Integrity(

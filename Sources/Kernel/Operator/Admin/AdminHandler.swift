@@ -102,6 +102,11 @@ package struct AdminHandler: Sendable {
     }
 }
 
+extension CommandFailure {
+    /// Whether the node does not know the request. Released nodes say so only by this text, so it must not change.
+    var isUnknownRequest: Bool { description == AdminHandler.Response.unknownRequest.error }
+}
+
 extension AdminHandler.Response {
     package static var unknownRequest: Self {
         Self(error: "the running node does not know this request; run the same version of conclave")

@@ -120,7 +120,7 @@ extension ClusterCommands {
 
         func run() async throws {
             let status = try node.status().status
-            let members = status.nodes.filter { $0.role != "unreachable" }.map(\.peerAddress)
+            let members = status.nodes.filter(\.isReachable).map(\.peerAddress)
             let steps = Steps(
                 join: members,
                 tokenCommand:
@@ -201,11 +201,11 @@ extension ClusterCommands {
         /// Returns why the successor cannot replace the node yet, or nil if it can.
         private func successorProblem() throws -> String? {
             guard let row = try running.status().status.nodes.first(where: { $0.id == successor }),
-                row.state == "active"
+                row.state == .active
             else {
                 return "node \(successor) does not belong to the cluster; let it join first (conclave cluster add)"
             }
-            return row.role == "unreachable" ? "node \(successor) does not answer; start it first" : nil
+            return row.isReachable ? nil : "node \(successor) does not answer; start it first"
         }
     }
 

@@ -1,3 +1,5 @@
+package import Node
+
 /// The response body of ``ClusterRequest/status``.
 package struct ClusterStatus: Sendable {
     package enum Health: String, Codable, Sendable {
@@ -8,12 +10,20 @@ package struct ClusterStatus: Sendable {
         case noQuorum = "no quorum"
     }
 
+    /// Not an enum, so that a value from another release decodes.
+    struct MemberState: RawRepresentable, Codable, Equatable, Sendable {
+        let rawValue: String
+
+        static let active = Self(rawValue: "active")
+        /// Removed, but still counts as a voter.
+        static let leaving = Self(rawValue: "leaving")
+    }
+
     package struct NodeRow: Codable, Sendable {
         package var id: UInt64
         var peerAddress: String
         var apiAddress: String
-        /// The node's role, or `unreachable` if it has not responded for several seconds.
-        package var role: String
+        package var role: NodeRole
         /// The leader that the node follows; nil if it knows of none.
         package var leader: UInt64?
         package var voter: Bool
@@ -29,12 +39,11 @@ package struct ClusterStatus: Sendable {
         var version: String
         /// The highest feature level that the node supports; nil if it runs release 0.1 or does not respond.
         var levelMax: UInt16?
-        /// `active`, or `leaving` for a removed node that still counts as a voter.
-        var state: String
+        var state: MemberState
         package var stateHash: String?
         package var stateHashIndex: UInt64?
-        /// The status of the node's audit trail: `off`, `on` or `failing`; nil if the node does not report it.
-        package var audit: String?
+        /// Nil if the node does not report it.
+        package var audit: AuditTrailStatus?
         /// A ``ClockVerdict``; nil if the node does not respond.
         var clock: String?
         /// True if an `unreachable` node reports that it is waiting for its keys; otherwise nil.
@@ -46,6 +55,8 @@ package struct ClusterStatus: Sendable {
         var conflictIndex: UInt64?
         /// Nil if the node does not respond, or runs a release before 0.10.0.
         var verification: NodeVerification?
+
+        package var isReachable: Bool { role != .unreachable }
     }
 
     var clusterID: String

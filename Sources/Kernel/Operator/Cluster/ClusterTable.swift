@@ -3,22 +3,34 @@ internal import Node
 
 /// Formats the cluster's status as a human-readable table.
 enum ClusterTable {
+    private enum Column: String, CaseIterable {
+        case id = "ID"
+        case peers = "PEERS"
+        case clients = "CLIENTS"
+        case role = "ROLE"
+        case term = "TERM"
+        case applied = "APPLIED"
+        case lag = "LAG"
+        case diskFree = "DISK FREE"
+        case certificateDays = "CERT DAYS"
+        case version = "VERSION"
+    }
+
     /// - Parameter flags: The flags for which this program has a notice to print.
     static func text(_ status: ClusterStatus, flags: [StatusFlag] = []) -> ColouredText {
-        let headers = ["ID", "PEERS", "CLIENTS", "ROLE", "TERM", "APPLIED", "LAG", "DISK FREE", "CERT DAYS", "VERSION"]
         func number(_ value: (some BinaryInteger)?) -> String { value.map { "\($0)" } ?? "-" }
         let rows = status.nodes.map { row in
             [
                 "\(row.id)", row.peerAddress, row.apiAddress,
-                role(row) + (row.state == "active" ? "" : " (\(row.state))"), number(row.term),
+                role(row) + (row.state == .active ? "" : " (\(row.state.rawValue))"), number(row.term),
                 number(row.applied), number(row.lag),
                 row.diskFreeBytes.map { "\($0 >> 20) MiB\(row.diskLow == true ? " LOW" : "")" } ?? "-",
                 number(row.certificateDays), row.version,
             ]
         }
         let leader = status.leader.map { "node \($0)" } ?? "none"
-        let table = TextTable.coloured(headers, rows) { row, column in
-            colour(of: status.nodes[row], under: headers[column])
+        let table = TextTable.coloured(Column.allCases.map(\.rawValue), rows) { row, column in
+            colour(of: status.nodes[row], in: Column.allCases[column])
         }
         let health = ColouredText(
             status.health.rawValue, status.health == .healthy ? .good : status.health == .degraded ? .warning : .bad)
@@ -26,11 +38,11 @@ enum ClusterTable {
             "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(notices(status, flags))"
     }
 
-    private static func colour(of row: ClusterStatus.NodeRow, under header: String) -> ColouredText.Colour? {
-        switch header {
-        case "ROLE":
-            !row.isReachable ? .bad : row.leader != nil && row.voter && row.state == "active" ? .good : .warning
-        case "DISK FREE": row.diskLow == true ? .bad : nil
+    private static func colour(of row: ClusterStatus.NodeRow, in column: Column) -> ColouredText.Colour? {
+        switch column {
+        case .role:
+            !row.isReachable ? .bad : row.leader != nil && row.voter && row.state == .active ? .good : .warning
+        case .diskFree: row.diskLow == true ? .bad : nil
         default: nil
         }
     }
@@ -70,11 +82,11 @@ enum ClusterTable {
 
     /// Lists the nodes whose audit trail is failing, and those that keep none while other nodes do.
     private static func auditNotices(_ rows: [ClusterStatus.NodeRow]) -> String {
-        let isAudited = rows.contains { $0.audit == "on" || $0.audit == "failing" }
+        let isAudited = rows.contains { $0.audit == .on || $0.audit == .failing }
         return rows.map { row in
             switch row.audit {
-            case "failing": "Node \(row.id) cannot write its audit trail. Its log says why.\n"
-            case "off" where isAudited:
+            case .failing: "Node \(row.id) cannot write its audit trail. Its log says why.\n"
+            case .off where isAudited:
                 "Node \(row.id) keeps no audit trail, and others do. 'conclave status' says what to do.\n"
             default: ""
             }
@@ -84,15 +96,15 @@ enum ClusterTable {
     /// Describes a node's role for an operator.
     private static func role(_ row: ClusterStatus.NodeRow) -> String {
         switch row.role {
-        case "unreachable": row.sealed == true ? "sealed" : "does not answer"
+        case .unreachable: row.sealed == true ? "sealed" : "does not answer"
         case _ where row.verification?.damage != nil: "damaged"
-        case "learner": "catching up"
-        case "recovering": "repairs its log"
-        case "retired": "removed"
+        case .learner: "catching up"
+        case .recovering: "repairs its log"
+        case .retired: "removed"
         case _ where row.conflictIndex != nil: "log conflict"
         // This covers candidates, pre-candidates, and followers that have lost their leader.
         case _ where row.leader == nil: "looks for a leader"
-        default: row.role
+        default: row.role.rawValue
         }
     }
 

@@ -135,7 +135,7 @@ struct UpgradeReport {
         var lines = ["The cluster is at release \(releaseName(level)). Every node can roll back to that release."]
         for row in outdatedNodes {
             let reason =
-                row.role == "unreachable"
+                !row.isReachable
                 ? "does not answer." : "has release \(row.version): start it with release \(releaseName(targetLevel))."
             lines.append("Node \(row.id) \(reason)")
         }

@@ -23,7 +23,7 @@ extension NodeContext {
             return ClusterStatus.NodeRow(
                 id: record.id.raw, peerAddress: record.peerAddress.description,
                 apiAddress: record.apiAddress.description,
-                role: status.map(view.role) ?? "unreachable", leader: status?.leader, voter: voters.contains(record.id),
+                role: status.map(view.role) ?? .unreachable, leader: status?.leader, voter: voters.contains(record.id),
                 term: status?.term,
                 applied: status?.applied,
                 lag: status.flatMap(view.lag),
@@ -31,7 +31,7 @@ extension NodeContext {
                 certificateDays: status.map { Int(($0.certificateNotAfter - now) / 86_400) },
                 version: status?.version ?? record.version,
                 levelMax: status?.levelMax,
-                state: record.state == .active ? "active" : "leaving", stateHash: hash?.hash,
+                state: record.state == .active ? .active : .leaving, stateHash: hash?.hash,
                 stateHashIndex: hash?.index, audit: status?.audit,
                 clock: view.clocks[record.id]?.verdict.rawValue,
                 sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil,
@@ -57,9 +57,9 @@ extension NodeContext {
         guard view.hasMajority(of: voters) else { return .noQuorum }
         guard let leader = view.leader else { return .degraded }
         let areNodesHealthy = rows.allSatisfy { row in
-            row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active"
+            row.leader == leader.id && row.diskLow != true && row.voter && row.state == .active
                 && (row.certificateDays ?? 99) >= 3
-                && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true
+                && row.audit != .failing && row.clockVerdict?.isContradicted != true && row.diskHangs != true
                 && row.verification?.isHealthy != false
         }
         return areNodesHealthy && view.allStatuses.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded

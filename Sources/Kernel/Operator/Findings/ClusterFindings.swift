@@ -67,7 +67,7 @@ struct ClusterFindings {
     }
 
     private func unreachableFinding(_ row: ClusterStatus.NodeRow) -> Finding? {
-        guard !row.isReachable, row.state == "active" else { return nil }
+        guard !row.isReachable, row.state == .active else { return nil }
         if row.sealed == true {
             return Finding(
                 "node-sealed", .warning, subject: "node \(row.id)",
@@ -108,7 +108,7 @@ struct ClusterFindings {
                 Finding(code, severity, subject: "node \(row.id)", text: text, advice: advice, gracePeriod: gracePeriod)
             )
         }
-        guard row.state == "active" else {
+        guard row.state == .active else {
             add(
                 "node-leaving", .warning,
                 "Node \(row.id) is removed, but counts as a voter until enough of the other nodes answer.",
@@ -227,7 +227,5 @@ struct ClusterFindings {
 }
 
 extension ClusterStatus.NodeRow {
-    var isReachable: Bool { role != "unreachable" }
-
     fileprivate var isInConsensus: Bool { conflictIndex == nil && verification?.damage == nil }
 }

@@ -70,7 +70,7 @@ struct GetStatus: AdminQuery {
         var report: StatusReport
         do {
             report = try JSONText.value(StatusReport.self, from: try node.sendRequest(ClusterRequest.findings))
-        } catch let refusal as CommandFailure where refusal.description == AdminHandler.Response.unknownRequest.error {
+        } catch let refusal as CommandFailure where refusal.isUnknownRequest {
             report = StatusReport(ofOlderNode: try node.status().status, at: WallClock.now)
         }
         report.fillIn(dataDirectory: node.directory.path)
