@@ -52,6 +52,14 @@ struct CommitLedger {
         throw BrokenRule(rule: "V4 leader completeness", text: "the leader of term \(term) lacks the committed entry \(id)")
     }
 
+    /// V11: a proposal is called committed only if it is.
+    func check(_ results: [ProposalResult]) throws(BrokenRule) {
+        for result in results {
+            guard case .committed(let id) = result.outcome, !isCommitted(id) else { continue }
+            throw BrokenRule(rule: "V11 durability", text: "\(result), but that entry is not committed")
+        }
+    }
+
     private func isCommitted(_ id: EntryID) -> Bool { id.index.raw < UInt64(committed.count) && committed[Int(id.index.raw)] == id }
 
     /// - Returns: Whether this is the first time that any node applies the entry.

@@ -9,9 +9,13 @@ struct NodeLedgers {
     private var departure = DepartureLedger()
     /// What its clients wait for.
     var requests = ProposalRetryTracker()
+    private(set) var tickets: TicketLedger
 
     /// - Parameter lifeBegan: On the node's clock.
-    init(lifeBegan: Instant) { campaigns = CampaignLedger(lifeBegan: lifeBegan) }
+    init(lifeBegan: Instant) {
+        campaigns = CampaignLedger(lifeBegan: lifeBegan)
+        tickets = TicketLedger(lifeBegan: lifeBegan)
+    }
 
     /// - Parameters:
     ///   - core: After the step.
@@ -21,6 +25,7 @@ struct NodeLedgers {
         try reads.stepped(input, effects, core, before: before, now: now)
         try proposals.stepped(input, effects, core, before: before)
         try departure.stepped(input, core, now: now)
+        try tickets.recordStep(input, effects, now: now)
         requests.recordStep(input, effects)
     }
 }

@@ -6,7 +6,7 @@ package import WriteAheadLog
 ///
 /// Which rule is kept where: V1 and V9 ``ElectionLedger``; V3 and V21 ``LogLedger``; V4, V5, V18, V19, V26 and V29 ``CommitLedger``; V7, V10, V18 and V21
 /// ``DiskLedger``; V11 to V14 and V27 ``ClientHistoryTracker`` and ``AnswerTracker``; V15 ``MembershipLedger``; V14 ``ReadLedger``; V16 and V28 ``CampaignLedger``; V17
-/// ``IdentityLedger``; V22 ``SpaceRules``; V26 and V27 ``ProposalLedger``; V23 ``ProposalRetryTracker``; V2, V6, V8, V16, V17 and V28 here. The world itself notices V20
+/// ``IdentityLedger``; V22 ``SpaceRules``; V26 and V27 ``ProposalLedger``; V23 ``ProposalRetryTracker`` and ``TicketLedger``; V2, V6, V8, V16, V17 and V28 here. The world itself notices V20
 /// and, when nothing goes on, V23. Each event costs a few look-ups; nothing is scanned again but at elections and restarts.
 ///
 /// V24, the search for canaries, is for where secrets are encrypted: a register's value is none, and belongs in every entry, message and image. What can
@@ -89,6 +89,7 @@ package final class SafetyChecker: WorldObserver {
             if core.commit > before.commit { try commits.commits(before.commit.next...core.commit, in: core.term, term: core.term(at:)) }
         }
         if before.role == .leader, core.role == .leader, core.commit > before.commit { try checkQuorum(node, before, world) }
+        try check(world, node) { () throws(BrokenRule) in try commits.check(effects.proposals) }
     }
 
     private func countStep(_ node: SimulatedNode, _ world: World) throws(Finding) {
@@ -254,6 +255,11 @@ package final class SafetyChecker: WorldObserver {
         try compareStates(world)
         if commits.appliedThrough < commits.last.index {
             throw world.finding("V23 progress", nil, "\(commits.last) is committed and nobody has applied it")
+        }
+        for node in world.survivors.map({ world.nodes[$0] }) where node.isRunning && memberships.newest.contains(node.id) {
+            try check(world, node) { () throws(BrokenRule) in
+                try cores[node.position].tickets.checkNoneIsLost(electionTimeout: world.mix.electionTimeout)
+            }
         }
     }
 
