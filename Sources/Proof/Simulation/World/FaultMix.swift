@@ -96,6 +96,8 @@ struct FaultMix: Sendable {
     }
 
     var electionTimeout: Interval { settings.electionTimeout }
+    /// Whether logs are also cut on request, which matters only where they keep many trailing entries.
+    var rotatesKeys: Bool { settings.limits.trailingEntries == 100 }
 
     private mutating func drawSettings(_ rng: inout SplitMix) {
         let scale = rng.one(of: [300, 1_000, 1_000, 2_000] as [UInt64])

@@ -55,5 +55,8 @@ extension World {
         planCheckpoint(node)
         let durable = isPlanted(.logDroppedToLastCheckpoint) ? node.checkpoints.last.applied.index : node.checkpoints.durable
         try step(node, .stateDurable(durable))
+        // A key rotation cuts the log, and may ask for more than is durable.
+        let applied = node.machine.applied.index
+        if mix.rotatesKeys, node.isRunning, applied.raw.isMultiple(of: 16) { try step(node, .cutLog(through: applied.next)) }
     }
 }
