@@ -64,7 +64,6 @@ extension Scenario {
         case .install(let meta):
             guard let state = images[meta.image] else { throw ClusterFailure("node \(node.id) installs an image nobody made") }
             node.install(state)
-            checker.noteInstall()
             try checker.noteState(of: node)
             try noting(under: "\(node.id) has installed \(meta.image)") { try step(node, .snapshotInstalled(meta.image)) }
         }

@@ -17,11 +17,4 @@ struct TestMachine: Hashable {
         applied = entry.id
         if let membership = entry.membership { self.membership = .init(index: entry.index, membership: membership) }
     }
-
-    /// An image of the state; `maker` makes images of the same state differ between nodes, as real ones do.
-    func image(maker: NodeID, byteCount: UInt64) -> SnapshotMeta {
-        SnapshotMeta(
-            image: SnapshotImage(last: applied, fingerprint: hash &+ maker.raw), membership: membership.membership,
-            membershipIndex: membership.index, byteCount: byteCount)
-    }
 }

@@ -17,19 +17,6 @@ struct ClusterChecker {
     /// The highest index whose effect some client has seen.
     private(set) var seen = LogIndex.zero
     private var readFloors: [Ticket: LogIndex] = [:]
-    private(set) var counts = Counts()
-
-    struct Counts {
-        var elections = 0
-        var committedProposals = 0
-        var refusedProposals = 0
-        var unknownProposals = 0
-        var reads = 0
-        var failedReads = 0
-        var installs = 0
-        var membershipChanges = 0
-        var recoveries = 0
-    }
 
     private struct Vote: Hashable {
         let node: NodeID
@@ -59,7 +46,6 @@ struct ClusterChecker {
             return
         }
         leaders[core.term] = core.id
-        counts.elections += 1
         for id in committed.dropFirst() where id.term < core.term && id.index >= core.firstIndex && core.term(at: id.index) != id.term {
             throw ClusterFailure("leader \(core.id) of term \(core.term) lacks the committed entry \(id)")
         }
@@ -144,19 +130,17 @@ struct ClusterChecker {
             guard let payload = open.removeValue(forKey: result.ticket) else { throw ClusterFailure("\(result) answers nothing, or again") }
             switch result.outcome {
             case .committed(let id):
-                counts.committedProposals += 1
                 guard committed.count > Int(id.index.raw), committed[Int(id.index.raw)] == id else { throw ClusterFailure("\(result), but it is not") }
                 if let entry = applied[id.index], entry.body != .command(Command(payload)) , case .command(let command) = entry.body, command.payload != payload {
                     throw ClusterFailure("\(result), but another command is there")
                 }
                 seen = max(seen, id.index)
             case .refused:
-                counts.refusedProposals += 1
                 refused.insert(payload)
                 if places[payload] != nil {
                     throw ClusterFailure("\(result), but it was applied")
                 }
-            case .unknown: counts.unknownProposals += 1
+            case .unknown: break
             }
         }
     }
@@ -169,19 +153,13 @@ struct ClusterChecker {
                 for ticket in tickets {
                     guard let floor = readFloors.removeValue(forKey: ticket) else { throw ClusterFailure("\(result) answers nothing, or again") }
                     if index < floor { throw ClusterFailure("stale read: \(result), but \(floor) had been seen") }
-                    counts.reads += 1
                 }
                 seen = max(seen, index)
             case .failed(let tickets, _):
                 for ticket in tickets where readFloors.removeValue(forKey: ticket) == nil { throw ClusterFailure("\(result) answers nothing, or again") }
-                counts.failedReads += tickets.count
             }
         }
     }
-
-    mutating func noteInstall() { counts.installs += 1 }
-    mutating func noteMembershipChange() { counts.membershipChanges += 1 }
-    mutating func noteRecovery() { counts.recoveries += 1 }
 
     // MARK: Now and then
 
@@ -198,11 +176,5 @@ struct ClusterChecker {
                 }
             }
         }
-    }
-
-    /// Everything that was asked was answered.
-    func checkAllAnswered() throws {
-        if let ticket = open.keys.min(by: { $0.raw < $1.raw }) { throw ClusterFailure("proposal \(ticket) was never answered") }
-        if let ticket = readFloors.keys.min(by: { $0.raw < $1.raw }) { throw ClusterFailure("read \(ticket) was never answered") }
     }
 }
