@@ -3,10 +3,10 @@ package import CommandLine
 package import Crypto
 internal import Glibc
 
-/// Spawns a program in its own process group, so that Ctrl-C does not reach it and it can be killed along with its
-/// descendants.
+/// Starts child processes and waits for them.
 package enum ChildProcess {
-    /// Starts a program. It inherits the working directory, and only the descriptors passed here.
+    /// Starts a program in its own process group, so that Ctrl-C does not reach it and it can be killed along with its
+    /// descendants. It inherits the working directory, and only the descriptors passed here.
     ///
     /// - Parameter environment: Entries terminated by nil; see ``EnvironmentVariables/entries(where:)``.
     /// - Parameter input: Standard input, or nil for `/dev/null`.
@@ -18,13 +18,8 @@ package enum ChildProcess {
         extraDescriptors: [CInt] = []
     ) throws(CommandFailure) -> pid_t {
         var fileActions = posix_spawn_file_actions_t()
-        var attributes = posix_spawnattr_t()
         posix_spawn_file_actions_init(&fileActions)
-        posix_spawnattr_init(&attributes)
-        defer {
-            posix_spawn_file_actions_destroy(&fileActions)
-            posix_spawnattr_destroy(&attributes)
-        }
+        defer { posix_spawn_file_actions_destroy(&fileActions) }
         if let input {
             posix_spawn_file_actions_adddup2(&fileActions, input, STDIN_FILENO)
         } else {
@@ -44,25 +39,52 @@ package enum ChildProcess {
         }
         // Close all other descriptors, since the child would otherwise inherit NIO's sockets.
         linux_close_from(&fileActions, firstUnusedDescriptor)
-        // Reset signal handling, since the child would otherwise inherit ignored and blocked signals.
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        posix_spawnattr_setsigmask(&attributes, &signals)
-        for signal in [SIGHUP, SIGINT, SIGTERM, SIGPIPE] { sigaddset(&signals, signal) }
-        posix_spawnattr_setsigdefault(&attributes, &signals)
-        posix_spawnattr_setpgroup(&attributes, 0)
-        posix_spawnattr_setflags(
-            &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP))
-
-        var argv = ([program] + arguments).map { strdup($0) } + [nil]
-        defer { for argument in argv { free(argument) } }
-        var environment = environment
-        var process: pid_t = 0
-        let status = posix_spawn(&process, program, &fileActions, &attributes, &argv, &environment)
-        guard status == 0 else {
-            throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(status)))")
+        let (process, errorNumber) = spawn(
+            program, argv: [program] + arguments, environment: environment, fileActions: &fileActions,
+            defaultSignals: [SIGHUP, SIGINT, SIGTERM, SIGPIPE], flags: POSIX_SPAWN_SETPGROUP)
+        guard errorNumber == 0 else {
+            throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(errorNumber)))")
         }
         return process
+    }
+
+    /// Starts a shell command that can use the terminal: it stays in this process's group, and inherits the environment
+    /// and the open files.
+    package static func startInForeground(_ command: String) throws(CommandFailure) -> pid_t {
+        let (process, errorNumber) = spawn(
+            "/bin/sh", argv: ["sh", "-c", command], environment: EnvironmentVariables.entries { _ in true } + [nil],
+            fileActions: nil, defaultSignals: [SIGINT, SIGQUIT, SIGPIPE], flags: 0)
+        guard errorNumber == 0 else {
+            throw CommandFailure(description: "cannot run /bin/sh: \(String(cString: strerror(errorNumber)))")
+        }
+        return process
+    }
+
+    /// Starts a process whose output this process reads.
+    ///
+    /// - Parameter start: Starts the process, given the write end of a new pipe.
+    package static func startWithPipe(_ start: (CInt) throws -> pid_t) throws -> (pid_t, reader: OwnedDescriptor) {
+        var ends: [CInt] = [-1, -1]
+        pipe(&ends)
+        let reader = try OwnedDescriptor(ends[0], "make a pipe")
+        defer { close(ends[1]) }
+        return (try start(ends[1]), reader)
+    }
+
+    /// Blocks until a child has ended, and reaps it. Returns nil and sets `errno` if it was already reaped.
+    @discardableResult
+    package static func wait(for process: pid_t) -> ProcessExit? {
+        var status: CInt = 0
+        while waitpid(process, &status, 0) < 0 {
+            guard errno == EINTR else { return nil }
+        }
+        return ProcessExit(waitStatus: status)
+    }
+
+    /// Reaps a child without blocking. Returns nil if it is still running or was already reaped.
+    package static func reapIfEnded(_ process: pid_t) -> ProcessExit? {
+        var status: CInt = 0
+        return waitpid(process, &status, WNOHANG) == process ? ProcessExit(waitStatus: status) : nil
     }
 
     /// The path of this program's executable.
@@ -97,5 +119,28 @@ package enum ChildProcess {
                 program, arguments, environment: environment + [entryPointer, nil], input: input, output: output,
                 error: error)
         }
+    }
+
+    /// Unblocks all signals and resets `defaultSignals`, since a child inherits blocked and ignored signals.
+    private static func spawn(
+        _ program: String, argv: [String], environment: [UnsafeMutablePointer<CChar>?],
+        fileActions: UnsafePointer<posix_spawn_file_actions_t>?, defaultSignals: [CInt], flags: CInt
+    ) -> (process: pid_t, errorNumber: CInt) {
+        var attributes = posix_spawnattr_t()
+        posix_spawnattr_init(&attributes)
+        defer { posix_spawnattr_destroy(&attributes) }
+        var signals = sigset_t()
+        sigemptyset(&signals)
+        posix_spawnattr_setsigmask(&attributes, &signals)
+        for signal in defaultSignals { sigaddset(&signals, signal) }
+        posix_spawnattr_setsigdefault(&attributes, &signals)
+        posix_spawnattr_setpgroup(&attributes, 0)
+        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | flags))
+
+        let argv = argv.map { strdup($0) } + [nil]
+        defer { for argument in argv { free(argument) } }
+        var process: pid_t = 0
+        let errorNumber = posix_spawn(&process, program, fileActions, &attributes, argv, environment)
+        return (process, errorNumber)
     }
 }

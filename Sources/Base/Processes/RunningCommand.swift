@@ -6,15 +6,13 @@ package struct RunningCommand: Sendable {
     private static let timeout = Swift.Duration.seconds(60)
 
     package enum ExitStatus: Equatable, Sendable, CustomStringConvertible {
-        case exited(CInt)
-        case signalled(CInt)
+        case ended(ProcessExit)
         case timedOut
 
         /// Completes a sentence that begins with the command.
         package var description: String {
             switch self {
-            case .exited(let status): "ended with status \(status)"
-            case .signalled(let signal): "was ended by signal \(signal)"
+            case .ended(let exit): exit.description
             case .timedOut: "took too long and was killed"
             }
         }
@@ -40,13 +38,12 @@ package struct RunningCommand: Sendable {
         while waitpid(process, &status, WNOHANG) == 0 {
             guard ContinuousClock.now < deadline else {
                 kill(-process, SIGKILL)
-                waitpid(process, nil, 0)
+                ChildProcess.wait(for: process)
                 return .timedOut
             }
             do { try await Task.sleep(for: .milliseconds(20)) } catch { return nil }
         }
-        // The lowest seven bits hold the terminating signal, if any (wait(2)).
-        return status & 0x7f == 0 ? .exited(status >> 8 & 0xff) : .signalled(status & 0x7f)
+        return .ended(ProcessExit(waitStatus: status))
     }
 
     /// Sends SIGTERM to the command's process group.

@@ -77,20 +77,16 @@ package struct WatchedProcess: Sendable {
         return run
     }
 
-    private func start() throws(CommandFailure) -> (pid_t, OwnedDescriptor) {
-        var ends: [CInt] = [-1, -1]
-        pipe(&ends)
-        let reader = try OwnedDescriptor(ends[0], "make a pipe")
-        defer { close(ends[1]) }
-        // Lets another user reopen the pipe as /dev/stderr.
-        fchmod(ends[1], 0o622)
+    private func start() throws -> (pid_t, OwnedDescriptor) {
         let entries = environment.map { strdup($0) }
         defer { for entry in entries { free(entry) } }
-        let process = try ChildProcess.start(
-            command[0], Array(command.dropFirst()), environment: entries + [nil], input: input?.rawValue,
-            output: ends[1], error: ends[1],
-            extraDescriptors: extraDescriptors.map(\.rawValue))
-        return (process, reader)
+        return try ChildProcess.startWithPipe { pipe in
+            // Lets another user reopen the pipe as /dev/stderr.
+            fchmod(pipe, 0o622)
+            return try ChildProcess.start(
+                command[0], Array(command.dropFirst()), environment: entries + [nil], input: input?.rawValue,
+                output: pipe, error: pipe, extraDescriptors: extraDescriptors.map(\.rawValue))
+        }
     }
 
     private func watch(_ process: pid_t, _ pipe: CInt, _ timer: ProcessTimer) -> RunResult {
@@ -112,9 +108,8 @@ package struct WatchedProcess: Sendable {
         }
         sandbox?.killIfFound()
         output.read(waiting: 0)
-        // The lowest seven bits hold the terminating signal, if any (wait(2)).
         return RunResult(
-            exitStatus: limitExceeded?.ending ?? .exited(status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f),
+            exitStatus: limitExceeded?.ending ?? .exited(ProcessExit(waitStatus: status).shellStatus),
             output: output.tail)
     }
 

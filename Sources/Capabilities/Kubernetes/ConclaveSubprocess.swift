@@ -11,23 +11,14 @@ enum ConclaveSubprocess {
     /// - Throws: ``CommandFailure`` with the tail of the command's standard error.
     static func run(_ arguments: [String]) async throws {
         try await runBlocking {
-            let devNull = open("/dev/null", O_WRONLY | O_CLOEXEC)
-            defer { close(devNull) }
-            var pipeEnds: [CInt] = [0, 0]
-            guard devNull >= 0, pipe(&pipeEnds) == 0 else {
-                throw CommandFailure(description: "cannot open a file: \(String(cString: strerror(errno)))")
+            let devNull = try OwnedDescriptor(open("/dev/null", O_WRONLY | O_CLOEXEC))
+            let (process, reader) = try ChildProcess.startWithPipe { pipe in
+                try ChildProcess.startConclave(
+                    arguments, variables: Set(EnvironmentVariables.names), output: devNull.rawValue, error: pipe)
             }
-            defer { close(pipeEnds[0]) }
-            let process: pid_t
-            do {
-                defer { close(pipeEnds[1]) }
-                process = try ChildProcess.startConclave(
-                    arguments, variables: Set(EnvironmentVariables.names), output: devNull, error: pipeEnds[1])
-            }
-            let errorOutput = readTail(of: pipeEnds[0])
-            var status: CInt = 0
-            while waitpid(process, &status, 0) < 0, errno == EINTR {}
-            guard status != 0 else { return }
+            defer { withExtendedLifetime((devNull, reader)) {} }
+            let errorOutput = readTail(of: reader.rawValue)
+            guard let exit = ChildProcess.wait(for: process), exit != .success else { return }
             let name = arguments.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
             throw CommandFailure(
                 description: "'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))

@@ -30,7 +30,7 @@ struct ShellCommand: Sendable {
         ///   command keeps running and can be waited for again.
         func waitForExit() async -> Result<Void, ClientFailure>? {
             guard let exitStatus = await command.waitForExit() else { return nil }
-            return exitStatus == .exited(0)
+            return exitStatus == .ended(.success)
                 ? .success(())
                 : .failure(ClientFailure("the reload command \(exitStatus)", isRetryable: exitStatus == .timedOut))
         }

@@ -35,30 +35,21 @@ enum LocalClusterInitializer {
     }
 
     private static func run(_ arguments: [String], _ variables: Set<String>) throws -> SecretBytes {
-        var pipeDescriptors: [CInt] = [0, 0]
-        guard pipe(&pipeDescriptors) == 0 else {
-            throw CommandFailure(description: "cannot make a pipe: \(String(cString: strerror(errno)))")
+        let (process, reader) = try ChildProcess.startWithPipe { pipe in
+            try ChildProcess.startConclave(arguments, variables: variables, output: pipe, error: STDERR_FILENO)
         }
-        defer { close(pipeDescriptors[0]) }
-        let process: pid_t
-        do {
-            defer { close(pipeDescriptors[1]) }
-            process = try ChildProcess.startConclave(
-                arguments, variables: variables, output: pipeDescriptors[1], error: STDERR_FILENO)
-        }
+        defer { withExtendedLifetime(reader) {} }
         var text = [UInt8](repeating: 0, count: outputByteCountMax)
         defer { text.withUnsafeMutableBytes { wipe($0) } }
         var count = 0
         while case let readCount = text.withUnsafeMutableBytes({
-            read(pipeDescriptors[0], $0.baseAddress! + count, $0.count - count)
+            read(reader.rawValue, $0.baseAddress! + count, $0.count - count)
         }),
             readCount != 0
         {
             if readCount > 0 { count += readCount } else if errno != EINTR { break }
         }
-        var status: CInt = 0
-        while waitpid(process, &status, 0) < 0, errno == EINTR {}
-        guard status == 0 else { throw ExitCode.failure }
+        if let exit = ChildProcess.wait(for: process), exit != .success { throw ExitCode.failure }
         return text.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
     }
 }

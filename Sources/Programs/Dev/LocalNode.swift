@@ -158,11 +158,12 @@ struct LocalNode: Sendable {
     ///
     /// - Returns: Nil while it is running, and once its exit has been reported.
     func takeExitOutcome() -> ExitOutcome? {
-        var status: CInt = 0
-        guard let childPID, waitpid(childPID, &status, WNOHANG) == childPID else { return nil }
-        // The lowest seven bits are the signal that ended it (wait(2)).
-        if status == 0 { return .stopped }
-        return .failed(status & 0x7f == 0 ? "with status \(status >> 8 & 0xff)" : "by signal \(status & 0x7f)")
+        switch childPID.flatMap(ChildProcess.reapIfEnded) {
+        case nil: nil
+        case .exited(0): .stopped
+        case .exited(let status): .failed("with status \(status)")
+        case .signalled(let signal): .failed("by signal \(signal)")
+        }
     }
 
     /// Whether the node was ever started.

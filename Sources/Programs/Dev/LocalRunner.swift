@@ -71,12 +71,9 @@ struct LocalRunner {
 
     /// Restarts the runner if it has crashed. A runner that was stopped or exited by itself stays down.
     mutating func restartIfCrashed() {
-        var status: CInt = 0
-        guard let childPID, waitpid(childPID, &status, WNOHANG) == childPID else { return }
-        self.childPID = nil
-        // The lowest seven bits are the signal that ended it (wait(2)).
-        let signal = status & 0x7f
-        guard signal != 0, signal != SIGTERM, restartsLeft > 0 else {
+        guard let exit = childPID.flatMap(ChildProcess.reapIfEnded) else { return }
+        childPID = nil
+        guard case .signalled(let signal) = exit, signal != SIGTERM, restartsLeft > 0 else {
             return FileHandles.printToStandardError("the runner has ended, so no secret rotates; see '\(logFile)'")
         }
         restartsLeft -= 1

@@ -82,36 +82,14 @@ enum Editor {
         return names.contains { name in vimNames.contains { name.hasPrefix($0) } }
     }
 
-    /// Unlike a ``ChildProcess``, the editor stays in this process's group, which owns the terminal.
     private static func run(on path: String) throws {
         let editor = EnvironmentVariables.text("EDITOR") ?? EnvironmentVariables.text("VISUAL") ?? "vi"
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        var signals = sigset_t()
-        sigemptyset(&signals)
-        posix_spawnattr_setsigmask(&attributes, &signals)
-        for number in [SIGINT, SIGQUIT, SIGPIPE] { sigaddset(&signals, number) }
-        posix_spawnattr_setsigdefault(&attributes, &signals)
-        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-        let argv =
-            ["sh", "-c", "\(command(editor)) \(path.shellQuoted)"].map { (word: String) in strdup(word) } + [nil]
-        defer { for word in argv { free(word) } }
-        var child = pid_t(0)
-        var status = CInt(0)
-        errno = posix_spawn(
-            &child, "/bin/sh", nil, &attributes, argv, EnvironmentVariables.entries { _ in true } + [nil])
-        guard errno == 0 else { throw CommandFailure(attempt: "run /bin/sh") }
+        let child = try ChildProcess.startInForeground("\(command(editor)) \(path.shellQuoted)")
         editorPID.store(child, ordering: .relaxed)
         defer { editorPID.store(0, ordering: .relaxed) }
-        while waitpid(child, &status, 0) < 0 {
-            guard errno == EINTR else { throw CommandFailure(attempt: "wait for the editor") }
-        }
-        guard status != 0 else { return }
-        // The lowest seven bits are the signal that ended it (wait(2)).
-        let exitDescription =
-            status & 0x7F == 0 ? "ended with status \(status >> 8 & 0xFF)" : "was ended by signal \(status & 0x7F)"
+        guard let exit = ChildProcess.wait(for: child) else { throw CommandFailure(attempt: "wait for the editor") }
+        guard exit != .success else { return }
         throw CommandFailure(
-            description: "the editor '\(editor)' \(exitDescription), so nothing was stored; EDITOR chooses the editor")
+            description: "the editor '\(editor)' \(exit), so nothing was stored; EDITOR chooses the editor")
     }
 }

@@ -38,7 +38,7 @@ enum EventHandler: Sendable {
             command.terminate()
             throw CancellationError()
         }
-        return exitStatus == .exited(0) ? nil : "it \(exitStatus)"
+        return exitStatus == .ended(.success) ? nil : "it \(exitStatus)"
     }
 
     private static func start(_ text: String, for event: WatchEvent) throws(CommandFailure) -> RunningCommand {

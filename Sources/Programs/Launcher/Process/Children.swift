@@ -1,16 +1,12 @@
 internal import FoundationEssentials
 internal import Glibc
+internal import Processes
 
 /// The children of this process. Their IDs are not reused until this process reaps them, so a signal cannot reach an
 /// unrelated process.
 enum Children {
-    enum Termination {
-        case exited(CInt)
-        case killed(by: CInt)
-    }
-
     enum Change {
-        case ended(Termination)
+        case ended(ProcessExit)
         case stopped
         case continued
     }
@@ -27,11 +23,8 @@ enum Children {
         var status: CInt = 0
         let process = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED)
         guard process > 0 else { return nil }
-        // Decode the status as described in wait(2).
-        return switch status & 0x7f {
-        case 0: (process, .ended(.exited(status >> 8 & 0xff)))
-        case 0x7f: (process, status == 0xffff ? .continued : .stopped)
-        case let signal: (process, .ended(.killed(by: signal)))
-        }
+        // The lowest seven bits are all set unless the child has ended (wait(2)).
+        guard status & 0x7f == 0x7f else { return (process, .ended(ProcessExit(waitStatus: status))) }
+        return (process, status == 0xffff ? .continued : .stopped)
     }
 }

@@ -1,6 +1,7 @@
 internal import CLinux
 internal import Glibc
 internal import Logging
+internal import Processes
 
 /// The state machine of a ``Supervisor``: tracks the program and decides what to do next.
 struct SupervisorState {
@@ -13,7 +14,7 @@ struct SupervisorState {
         let deadline: ContinuousClock.Instant
         var lastSignals: [pid_t: CInt] = [:]
         /// How the old program exited.
-        var termination: Children.Termination?
+        var termination: ProcessExit?
     }
 
     private let program: UserProgram
@@ -47,7 +48,7 @@ struct SupervisorState {
         if let programPID, signal.shouldForward(to: programPID) { kill(programPID, number) }
         if number == SIGTSTP || number == SIGCONT { isSuspending = number == SIGTSTP }
         guard [SIGTERM, SIGINT, SIGQUIT, SIGHUP].contains(number), !linux_was_ignored(number) else { return }
-        if currentVariables == nil { Self.terminate(as: .killed(by: number)) }
+        if currentVariables == nil { Self.terminate(as: .signalled(number)) }
         // Many programs reload on SIGHUP. A program that signals its group during a restart, as `trap 'kill 0'` does,
         // is not asking this process to exit.
         guard number != SIGHUP || signal.is_from_kernel, restart?.lastSignals[signal.sender] == nil else { return }
@@ -141,10 +142,10 @@ struct SupervisorState {
     }
 
     /// Exits the way the program did. Skips libraries' exit handlers, since other threads still use those libraries.
-    private static func terminate(as termination: Children.Termination) -> Never {
+    private static func terminate(as termination: ProcessExit) -> Never {
         switch termination {
         case .exited(let status): _exit(status)
-        case .killed(let signal):
+        case .signalled(let signal):
             linux_raise_default(signal)
             // Process 1 cannot be killed by its own signal, so it reports the signal as a shell would.
             _exit(128 + signal)

@@ -68,23 +68,19 @@ package struct CredentialProcess: Equatable, Sendable {
         } catch { throw ClientFailure("\(displayName) \(error); run it by hand to see why") }
     }
 
-    private func start() throws(CommandFailure) -> (pid_t, OwnedDescriptor) {
+    private func start() throws -> (pid_t, OwnedDescriptor) {
         let devNull = try OwnedDescriptor(open("/dev/null", O_WRONLY | O_CLOEXEC))
-        var ends: [CInt] = [-1, -1]
-        pipe(&ends)
-        let reader = try OwnedDescriptor(ends[0], "make a pipe")
         let entry = strdup("\(Self.recursionGuardVariable)=1")
         defer {
-            close(ends[1])
             free(entry)
             withExtendedLifetime(devNull) {}
         }
         let environment = EnvironmentVariables.entries { $0 != Self.recursionGuardVariable } + [entry, nil]
         let arguments = ["-c", Self.script, "sh"] + commandWords
-        return (
+        return try ChildProcess.startWithPipe { pipe in
             try ChildProcess.start(
-                "/bin/sh", arguments, environment: environment, output: ends[1], error: devNull.rawValue), reader
-        )
+                "/bin/sh", arguments, environment: environment, output: pipe, error: devNull.rawValue)
+        }
     }
 
     private func run(_ timer: ProcessTimer) throws -> SecretBytes {
@@ -101,7 +97,7 @@ package struct CredentialProcess: Equatable, Sendable {
             }
         }
         if !hasEnded { kill(-process, SIGKILL) }
-        while waitpid(process, nil, 0) < 0, errno == EINTR {}
+        ChildProcess.wait(for: process)
         guard count < output.count else {
             throw ClientFailure("printed more than \(ExternalCredentials.byteCountMax >> 10) KiB")
         }
