@@ -40,9 +40,12 @@ struct ReloadAction: Sendable {
         }
         // IDs of 0 and below would signal process groups.
         guard let pid = pid_t(text), pid > 1 else { throw ClientFailure("'\(file)' holds no process id") }
-        if kill(pid, signal) != 0, errno != ESRCH {
-            throw ClientFailure(
-                "cannot signal the process \(pid) of '\(file)': \(String(cString: strerror(errno)))")
+        guard kill(pid, signal) == 0 else {
+            guard errno == ESRCH else {
+                throw ClientFailure(
+                    "cannot signal the process \(pid) of '\(file)': \(String(cString: strerror(errno)))")
+            }
+            return logger.info("no process to signal: it is not running", metadata: ["pid": "\(pid)"])
         }
         logger.notice("signalled the process", metadata: ["pid": "\(pid)"])
     }
