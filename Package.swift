@@ -111,6 +111,7 @@ let package = Package(
             module("TLS", on: ["Crypto", nioTLS], spans),
             module("JSON", on: ["Crypto", nioCore], optimizedInDebug),
             module("HTTPServer", on: ["TLS", logging]),
+            module("LoopbackServer", on: [nioHTTP1, nioPosix], small),
             module("CommandLine", on: ["CYAML", "Crypto", "Files", "Telemetry", argumentParser, logging, nioCore], small),
             module("Processes", on: ["CLinux", "CommandLine", "JSON"], small),
         ]),
@@ -169,10 +170,10 @@ let package = Package(
         ]),
 
         folder("Sources/Programs", [
-            module("Agent", on: ["AWSClient"], unoptimized),
-            module("Runner", on: ["AWSClient"], unoptimized),
+            module("Agent", on: ["AWSClient", "LoopbackServer"], unoptimized),
+            module("Runner", on: ["AWSClient", "LoopbackServer"], unoptimized),
             module("Import", on: ["AWSClient"], small),
-            module("Login", on: ["AWSClient"], unoptimized),
+            module("Login", on: ["AWSClient", "LoopbackServer"], unoptimized),
             module("Launcher", on: ["AWSClient"], unoptimized),
             module("Everyday", on: ["AWSClient"], unoptimized),
             module("Dev", on: ["Operator", "Runner"], unoptimized),

@@ -3,15 +3,24 @@ internal import CommandLine
 internal import Crypto
 internal import Glibc
 internal import Logging
+internal import LoopbackServer
 internal import NIOCore
 internal import NIOHTTP1
-internal import NIOPosix
-internal import Synchronization
+internal import TLS
+internal import Telemetry
 
 /// Serves the container credentials endpoint that all AWS SDKs support, on loopback.
 struct CredentialsServer: Sendable {
-    /// Further connections are closed immediately. Each connection carries one request and ends within seconds.
-    private static let connectionsMax = 64
+    private static var limits: LoopbackServer.Limits {
+        var limits = LoopbackServer.Limits()
+        limits.backlog = 64
+        limits.connections = .refuseNew(above: 64)
+        // SDKs wait at most two seconds.
+        limits.timeout = .seconds(10)
+        limits.decoder.maxHeaderListSize = 16_384
+        limits.decoder.maxHeaderFieldCount = 64
+        return limits
+    }
 
     /// The URL that the application must be configured with.
     let url: String
@@ -27,30 +36,14 @@ struct CredentialsServer: Sendable {
     {
         let token = makeToken()
         let authorizer = CredentialsAuthorizer(token: token, servedCredentials: served)
-        let connections = ConnectionSlots(count: connectionsMax)
         let refusalLog = RefusalLog(logger)
         // Bind by address, since the name could resolve to something other than loopback.
         let host = listener.host.lowercased() == "localhost" ? "127.0.0.1" : listener.host
-        let channel: any Channel
+        let server: LoopbackServer
         do {
-            channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .serverChannelOption(.backlog, value: CInt(connectionsMax)).serverChannelOption(
-                    .socketOption(.so_reuseaddr), value: 1
-                )
-                .childChannelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        guard connections.tryAcquire() else { throw ChannelError.ioOnClosedChannel }
-                        channel.closeFuture.whenComplete { _ in connections.release() }
-                        var limits = NIOHTTPDecoderLimitConfiguration()
-                        limits.maxHeaderListSize = 16_384
-                        limits.maxHeaderFieldCount = 64
-                        let pipeline = channel.pipeline.syncOperations
-                        try pipeline.configureHTTPServerPipeline(
-                            withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits)
-                        try pipeline.addHandler(CredentialsHandler(authorizer: authorizer, refusalLog: refusalLog))
-                    }
-                }
-                .bind(host: host, port: listener.port).get()
+            server = try await LoopbackServer.start(
+                host: host, port: listener.port, limits: limits,
+                onRequest: { respond(to: $0.head, authorizer, refusalLog) })
         } catch let error as IOError {
             throw CommandFailure(
                 description:
@@ -60,12 +53,26 @@ struct CredentialsServer: Sendable {
         do throws(ClientFailure) {
             try listener.token.write(token, at: try listener.token.locate())
         } catch {
-            try? await channel.close()
+            try? await server.channel.close()
             throw error
         }
-        let address = SocketAddress.text(host, channel.localAddress?.port ?? listener.port)
+        let address = SocketAddress.text(host, server.port)
         return CredentialsServer(
-            url: "http://\(address)\(CredentialsAuthorizer.path)", channel: channel, tokenFile: listener.token)
+            url: "http://\(address)\(CredentialsAuthorizer.path)", channel: server.channel, tokenFile: listener.token)
+    }
+
+    private static func respond(to head: HTTPRequestHead, _ authorizer: CredentialsAuthorizer, _ refusalLog: RefusalLog)
+        -> LoopbackResponse
+    {
+        func response(_ status: HTTPResponseStatus, _ json: ByteBuffer) -> LoopbackResponse {
+            LoopbackResponse(status, contentType: "application/json", body: json) { json.wipe() }
+        }
+        do throws(CredentialsAuthorizer.Refusal) {
+            return response(.ok, try authorizer.credentials(for: head).containerJSON(at: WallClock.seconds))
+        } catch {
+            refusalLog.record(error)
+            return response(error.status, error.json)
+        }
     }
 
     /// Returns 256 random bits in hexadecimal, with no trailing newline because SDKs send the file's whole content as a
@@ -89,21 +96,4 @@ struct CredentialsServer: Sendable {
         // The channel may have failed already; either way it accepts no more connections.
         try? await channel.close()
     }
-}
-
-/// Limits the number of open connections. Thread-safe.
-private final class ConnectionSlots: Sendable {
-    private let freeCount: Mutex<Int>
-
-    init(count: Int) { freeCount = Mutex(count) }
-
-    func tryAcquire() -> Bool {
-        freeCount.withLock { free in
-            guard free > 0 else { return false }
-            free -= 1
-            return true
-        }
-    }
-
-    func release() { freeCount.withLock { $0 += 1 } }
 }

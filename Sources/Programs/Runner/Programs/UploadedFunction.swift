@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import Crypto
+internal import LoopbackServer
 internal import Processes
 
 /// Runs uploaded function code under the Lambda Runtime API. Each invocation gets its own sandbox, because it has its
@@ -30,7 +31,7 @@ struct UploadedFunction: Sendable {
             var job = try makeJob(invocation, folder)
             let timer = ProcessTimer(.seconds(Self.startupTimeoutSeconds))
             let api = RuntimeAPI(invocation, timer: timer)
-            let listener = try await RuntimeListener.start(api)
+            let listener = try await api.listen()
             defer { listener.close() }
             job.loopbackName = api.host
             job.environment["AWS_LAMBDA_RUNTIME_API"] = "\(api.host):\(listener.port)"
