@@ -135,7 +135,15 @@ let package = Package(
             module("Access", on: ["JSON", "Threads"]),
             module("Policies", on: ["JSON"]),
             module("Identities", on: ["Policies"]),
-            module("AWSClient", on: ["Access", "Keyring", "Processes", "TLS", nioHTTP1], small),
+        ]),
+
+        // Outgoing calls: to a cluster, to AWS, and to other servers.
+        folder("Sources/Clients", [
+            module("HTTPClient", on: ["CommandLine", "Keyring", "TLS", nioHTTP1, nioPosix], small),
+            module("AgentConfig", on: ["CommandLine"], small),
+            module("AWSClient", on: ["Access", "AgentConfig", "HTTPClient", "Processes"], small),
+            module("S3", on: ["AWSClient"], small),
+            module("SecretReader", on: ["AWSClient"], small),
         ]),
 
         // Replicated state, the request path and the operator's commands. The kernel names no capability.
@@ -160,8 +168,8 @@ let package = Package(
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),
-            module("Audit", on: ["Secrets"], small),
-            module("Backups", on: ["Replicas", "Seals"], unoptimized),
+            module("Audit", on: ["S3", "Secrets"], small),
+            module("Backups", on: ["Replicas", "S3", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
             module("Explain", on: ["Audit", "SecretsManager", "SignIn"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
@@ -170,12 +178,12 @@ let package = Package(
         ]),
 
         folder("Sources/Programs", [
-            module("Agent", on: ["AWSClient", "LoopbackServer"], unoptimized),
+            module("Agent", on: ["LoopbackServer", "SecretReader"], unoptimized),
             module("Runner", on: ["AWSClient", "LoopbackServer"], unoptimized),
             module("Import", on: ["AWSClient"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], unoptimized),
-            module("Launcher", on: ["AWSClient"], unoptimized),
-            module("Everyday", on: ["AWSClient"], unoptimized),
+            module("Launcher", on: ["SecretReader"], unoptimized),
+            module("Everyday", on: ["SecretReader"], unoptimized),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             program(
                 "conclave", on: ["Agent", "Backups", "Console", "Dev", "Everyday", "Explain", "Import", "Kubernetes", "Launcher", "Login", "ParameterStore", "Watch"], unoptimized),
@@ -234,7 +242,13 @@ let package = Package(
             tests("AccessTests", on: ["IdentityProvider"]),
             tests("PoliciesTests", on: ["Policies", "SeededRandom"]),
             tests("IdentitiesTests", on: ["Identities", "SeededRandom"]),
+        ]),
+
+        folder("Tests/Clients", [
+            tests("HTTPClientTests", on: ["HTTPClient"]),
             tests("AWSClientTests", on: ["AWSClient"]),
+            tests("S3Tests", on: ["S3"]),
+            tests("SecretReaderTests", on: ["SecretReader"]),
         ]),
 
         folder("Tests/Kernel", [

@@ -1,6 +1,7 @@
-internal import AWSClient
 internal import AuditTrail
 internal import CommandLine
+internal import HTTPClient
+internal import S3
 
 /// The settings of the audit trail; docs/run/audit.md explains them.
 struct AuditSettings: Sendable {

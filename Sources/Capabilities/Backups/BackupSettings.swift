@@ -1,6 +1,6 @@
-internal import AWSClient
 package import CommandLine
 internal import Operator
+internal import S3
 
 /// The settings of a node that scheduled snapshots depend on.
 package struct BackupSettings: Sendable {

@@ -1,7 +1,9 @@
 internal import AWSClient
+internal import AgentConfig
 package import ArgumentParser
 internal import CommandLine
 internal import Glibc
+internal import HTTPClient
 internal import NIOCore
 internal import TLS
 

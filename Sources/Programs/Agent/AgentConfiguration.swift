@@ -1,6 +1,8 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 internal import Glibc
+internal import HTTPClient
 internal import Logging
 
 /// The agent's complete configuration, and the checks on the files that it names.

@@ -2,7 +2,9 @@ internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import HTTPClient
 internal import Logging
+internal import SecretReader
 internal import Telemetry
 
 /// The agent's main loop: renews its credentials and keeps the secret files up to date.

@@ -1,4 +1,5 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 internal import Glibc
 internal import Logging

@@ -1,4 +1,4 @@
-internal import AWSClient
+internal import SecretReader
 internal import Synchronization
 
 /// Collects the changes that a watcher reports while the agent is busy. Thread-safe, but only one task may wait.

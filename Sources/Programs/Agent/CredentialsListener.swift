@@ -1,6 +1,8 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 internal import Glibc
+internal import HTTPClient
 
 /// The address of the credentials endpoint and the location of its authorization token.
 struct CredentialsListener: Equatable, Sendable {

@@ -2,6 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import Glibc
+internal import HTTPClient
 internal import Logging
 internal import LoopbackServer
 internal import NIOCore

@@ -1,5 +1,8 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
+internal import HTTPClient
+internal import SecretReader
 
 extension FailoverClient {
     /// Error codes that a mistyped name can cause. A caller whose access is limited to certain names gets

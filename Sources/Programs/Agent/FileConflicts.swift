@@ -1,5 +1,5 @@
-internal import AWSClient
 internal import Glibc
+internal import HTTPClient
 
 /// Detects output files that are also used for something else. Compares the files themselves, not their path strings.
 struct FileConflicts {

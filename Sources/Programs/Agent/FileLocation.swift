@@ -1,6 +1,6 @@
-internal import AWSClient
 internal import CommandLine
 internal import Glibc
+internal import HTTPClient
 
 /// A resolved path: a directory that is held open, and a name in it that is not a symbolic link.
 ///

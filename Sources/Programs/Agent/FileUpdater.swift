@@ -1,6 +1,6 @@
-internal import AWSClient
 internal import Crypto
 internal import Glibc
+internal import HTTPClient
 internal import Logging
 
 /// Writes contents to files and notifies the application of each change at least once. It does not know where the

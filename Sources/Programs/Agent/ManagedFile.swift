@@ -1,8 +1,10 @@
-internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 internal import Crypto
 internal import Glibc
+internal import HTTPClient
 internal import Logging
+internal import SecretReader
 
 /// A file that the agent maintains for the application, and the source of its content.
 struct ManagedFile: Sendable {

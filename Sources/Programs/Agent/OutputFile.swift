@@ -1,7 +1,8 @@
-internal import AWSClient
+internal import AgentConfig
 internal import Crypto
 internal import Files
 internal import Glibc
+internal import HTTPClient
 
 /// A file that the agent writes atomically: it is always complete, and has its owner and mode before it appears under
 /// its name.

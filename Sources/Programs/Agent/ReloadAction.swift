@@ -1,6 +1,6 @@
-internal import AWSClient
 internal import CommandLine
 internal import Glibc
+internal import HTTPClient
 internal import Logging
 
 /// How the application is notified of new file contents: by a signal to a process, by a command, or both.

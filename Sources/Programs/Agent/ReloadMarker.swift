@@ -1,5 +1,5 @@
-internal import AWSClient
 internal import Glibc
+internal import HTTPClient
 
 /// An empty file next to a changed file, kept until the application has been reloaded. The next agent finds it after a
 /// stop or a kill.

@@ -1,4 +1,4 @@
-internal import AWSClient
+internal import HTTPClient
 
 extension RetrySchedule {
     /// Prevents a tight loop when a wrong clock makes credentials appear to expire immediately.

@@ -1,6 +1,6 @@
-internal import AWSClient
 internal import CommandLine
 internal import Glibc
+internal import HTTPClient
 internal import Processes
 
 /// An operator's command, run by /bin/sh.

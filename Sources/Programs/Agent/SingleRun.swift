@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import Crypto
+internal import HTTPClient
 internal import Logging
 
 /// `conclave agent --once`: writes the files, reloads the application, and exits.

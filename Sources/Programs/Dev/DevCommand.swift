@@ -3,6 +3,7 @@ package import ArgumentParser
 internal import CommandLine
 internal import FoundationEssentials
 internal import Glibc
+internal import HTTPClient
 internal import Operator
 internal import Processes
 internal import Runner

@@ -4,6 +4,7 @@ internal import Crypto
 internal import Files
 internal import FoundationEssentials
 internal import Glibc
+internal import HTTPClient
 internal import JSON
 internal import Node
 internal import Operator

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import Crypto
+internal import HTTPClient
 internal import Keyring
 
 /// The IAM user of a local cluster's function runner. It has only the permissions that a runner needs.

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import FoundationEssentials
+internal import HTTPClient
 internal import JSON
 
 /// The sample secret that a new cluster gets, so that there is something to read.

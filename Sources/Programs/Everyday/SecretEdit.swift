@@ -1,10 +1,12 @@
 internal import AWSClient
+internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
 internal import JSON
+internal import SecretReader
 
 struct SecretEdit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,12 @@
 internal import AWSClient
+internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import Glibc
 internal import JSON
 internal import NIOCore
+internal import SecretReader
 
 struct SecretGet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

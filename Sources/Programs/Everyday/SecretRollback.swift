@@ -2,6 +2,7 @@ internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import JSON
+internal import SecretReader
 
 struct SecretRollback: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

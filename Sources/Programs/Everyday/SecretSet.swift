@@ -5,6 +5,7 @@ internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
 internal import JSON
+internal import SecretReader
 
 struct SecretSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

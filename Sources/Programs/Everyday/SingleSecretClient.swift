@@ -1,7 +1,10 @@
 internal import AWSClient
+internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
+internal import SecretReader
 
 /// Makes one command's API calls for one secret.
 struct SingleSecretClient {

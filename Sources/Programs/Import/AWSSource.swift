@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
 
 /// Reads the secrets of an account in AWS, or in another cluster.

@@ -2,6 +2,7 @@ internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 internal import Crypto
+internal import HTTPClient
 internal import Keyring
 
 /// `conclave import`: migrates secrets from another store or from a file.

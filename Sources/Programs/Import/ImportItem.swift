@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import Crypto
+internal import HTTPClient
 
 /// A secret as read from the source.
 struct ImportedSecret {

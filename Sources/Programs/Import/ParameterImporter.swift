@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
 
 /// Imports parameters into the cluster, using only the public API. The next run completes an interrupted one.

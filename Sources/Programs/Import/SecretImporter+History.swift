@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
 
 /// Imports the versions that have no label in the source.

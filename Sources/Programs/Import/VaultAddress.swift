@@ -1,6 +1,6 @@
-internal import AWSClient
 internal import CommandLine
 internal import Encodings
+internal import HTTPClient
 
 /// The base URL of Vault's API: `https://HOST[:PORT][/PATH]`.
 struct VaultAddress: Equatable {

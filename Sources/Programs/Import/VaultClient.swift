@@ -1,7 +1,7 @@
-internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import HTTPClient
 internal import JSON
 
 /// Reads from the HTTP API of Vault or OpenBao with one token.

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
 
 /// Reads the secrets of a KV engine of HashiCorp Vault or OpenBao. Each version becomes a JSON object of its keys and

@@ -5,6 +5,7 @@ internal import CommandLine
 internal import Glibc
 internal import Logging
 internal import Processes
+internal import SecretReader
 
 /// `conclave run`: starts a program with secrets in its environment.
 package struct RunCommand: AsyncParsableCommand {

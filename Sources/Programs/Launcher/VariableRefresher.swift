@@ -1,5 +1,6 @@
-internal import AWSClient
+internal import HTTPClient
 internal import Logging
+internal import SecretReader
 
 /// Refetches the variables whenever a secret changes. After a failure the program keeps running, and the fetch is
 /// retried.

@@ -3,6 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import Encodings
 internal import Glibc
+internal import HTTPClient
 internal import Processes
 
 /// One run of the authorization code flow with PKCE (RFC 7636), using the AWS CLI's client IDs.

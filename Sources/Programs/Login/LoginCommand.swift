@@ -2,6 +2,7 @@ internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 internal import Glibc
+internal import HTTPClient
 
 /// `conclave login`: the equivalent of `aws login`, using the same profile and cache.
 package struct LoginCommand: AsyncParsableCommand {

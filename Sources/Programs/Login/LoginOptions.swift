@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
+internal import HTTPClient
 
 /// Options that select the profile and the cluster for `loginProfile` and `logout`.
 struct LoginOptions: ParsableArguments {

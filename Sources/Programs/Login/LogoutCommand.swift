@@ -1,6 +1,7 @@
 internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
+internal import HTTPClient
 
 /// `conclave logout`. Unlike `aws logout`, it also revokes the session in the cluster.
 package struct LogoutCommand: AsyncParsableCommand {

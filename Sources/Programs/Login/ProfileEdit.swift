@@ -2,6 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import Files
 internal import Glibc
+internal import HTTPClient
 
 /// The changes that a sign-in makes to the AWS config file: the session, and any settings missing from the profile.
 struct ProfileEdit {

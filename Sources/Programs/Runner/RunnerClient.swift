@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
 internal import NIOCore
 internal import Synchronization

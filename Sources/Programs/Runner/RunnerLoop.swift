@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import FoundationEssentials
+internal import HTTPClient
 internal import JSON
 internal import Logging
 internal import Processes

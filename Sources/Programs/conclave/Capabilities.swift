@@ -1,5 +1,4 @@
 internal import API
-internal import AWSClient
 internal import ArgumentParser
 internal import Audit
 internal import Backups
@@ -13,6 +12,7 @@ internal import ParameterStore
 internal import Providers
 internal import Replicas
 internal import Rotation
+internal import S3
 internal import Seals
 internal import Secrets
 internal import SecretsManager

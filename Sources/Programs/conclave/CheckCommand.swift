@@ -1,9 +1,9 @@
-internal import AWSClient
 internal import ArgumentParser
 internal import ClusterIdentity
 internal import CommandLine
 internal import Keyring
 internal import Operator
+internal import S3
 internal import Seals
 
 /// `conclave check`: tests whether a node can start with these settings. Changes nothing, so it is safe while the node

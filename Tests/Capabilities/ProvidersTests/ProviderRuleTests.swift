@@ -1,6 +1,6 @@
+import HTTPClient
 import Testing
 
-@testable import AWSClient
 @testable import Providers
 
 @Suite("URLs that nodes may fetch for an issuer")

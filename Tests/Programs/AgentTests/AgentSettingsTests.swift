@@ -1,6 +1,8 @@
 import Testing
 
 @testable import AWSClient
+@testable import AgentConfig
+@testable import HTTPClient
 
 @testable import Agent
 

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import AWSClient
+@testable import HTTPClient
 @testable import Agent
 
 @Suite("The agent's schedule")

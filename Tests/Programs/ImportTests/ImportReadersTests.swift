@@ -1,6 +1,5 @@
+import AWSClient
 import Testing
-
-@testable import AWSClient
 
 @testable import CommandLine
 

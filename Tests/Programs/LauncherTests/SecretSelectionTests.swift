@@ -1,4 +1,4 @@
-import AWSClient
+import AgentConfig
 import CommandLine
 import Testing
 

@@ -1,10 +1,11 @@
-internal import AWSClient
 internal import AuditRecords
 internal import AuditTrail
 internal import CZlib
 internal import CommandLine
 internal import Crypto
+internal import HTTPClient
 internal import Processes
+internal import S3
 
 /// Uploads records to S3 as gzipped JSON lines: `REGION/2026/01/31/node-1-FIRST-LAST-HASH.jsonl.gz`.
 ///

@@ -1,5 +1,5 @@
-internal import AWSClient
 internal import CommandLine
+internal import HTTPClient
 internal import NIOCore
 
 /// Posts JSON lines: each record, followed by the events that EventBridge would get for it.

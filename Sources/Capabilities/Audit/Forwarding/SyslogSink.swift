@@ -1,8 +1,8 @@
-internal import AWSClient
 internal import AuditTrail
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import HTTPClient
 internal import NIOCore
 internal import NIOPosix
 internal import Synchronization

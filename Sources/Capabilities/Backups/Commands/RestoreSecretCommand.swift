@@ -1,10 +1,10 @@
-internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
 internal import Keyring
 internal import Operator
+internal import S3
 internal import Seals
 internal import Secrets
 internal import State

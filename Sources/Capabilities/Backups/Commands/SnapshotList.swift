@@ -1,10 +1,10 @@
 internal import API
-internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
 internal import Keyring
 internal import Operator
+internal import S3
 internal import State
 
 /// Lists the cluster's scheduled snapshots in the node's snapshot-directory or under its snapshot-url, newest first.

@@ -1,6 +1,6 @@
-internal import AWSClient
 internal import CommandLine
 internal import Glibc
+internal import S3
 
 /// The snapshot that an operator gives a command to read: a file, an S3 object, or an S3 prefix, which selects its
 /// newest snapshot.

@@ -1,7 +1,7 @@
-internal import AWSClient
 internal import CommandLine
 internal import Glibc
 internal import Keyring
+internal import S3
 
 /// The destination of a saved snapshot.
 enum SnapshotTarget: Equatable {

@@ -1,7 +1,8 @@
-internal import AWSClient
 internal import CommandLine
 internal import Crypto
+internal import HTTPClient
 internal import Processes
+internal import S3
 internal import State
 internal import Synchronization
 

@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import Encodings
+internal import HTTPClient
 internal import JSON
 
 /// A role, user or group whose policies a command reads and changes through IAM's API. Every call is idempotent.

@@ -4,6 +4,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import HTTPClient
 internal import JSON
 internal import Keyring
 internal import NIOCore

@@ -1,7 +1,7 @@
-internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
+internal import HTTPClient
 internal import NIOCore
 internal import TLS
 

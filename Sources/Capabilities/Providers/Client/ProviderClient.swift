@@ -1,6 +1,6 @@
-internal import AWSClient
 package import Crypto
 internal import Encodings
+internal import HTTPClient
 package import JSON
 internal import Keyring
 internal import NIOCore

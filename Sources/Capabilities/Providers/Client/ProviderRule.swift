@@ -1,5 +1,5 @@
-internal import AWSClient
 internal import Encodings
+internal import HTTPClient
 internal import Policies
 
 /// What the operator allows for one issuer: which addresses nodes may connect to for it, and how.

@@ -1,4 +1,4 @@
-internal import AWSClient
+internal import HTTPClient
 package import JSON
 
 /// A provider's discovery document (OpenID Connect Discovery 1.0, section 3). Its URLs have not been checked against

@@ -2,6 +2,7 @@ internal import AWSClient
 package import ArgumentParser
 internal import CommandLine
 internal import Encodings
+internal import HTTPClient
 internal import JSON
 internal import NIOHTTP1
 

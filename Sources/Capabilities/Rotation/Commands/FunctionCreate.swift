@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
 internal import FoundationEssentials
+internal import HTTPClient
 internal import JSON
 internal import NIOHTTP1
 

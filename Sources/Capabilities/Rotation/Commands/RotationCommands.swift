@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
 internal import Operator
 

@@ -1,4 +1,5 @@
 internal import AWSClient
+internal import HTTPClient
 internal import JSON
 
 /// The role that `conclave function create` creates for a function. Its IAM path distinguishes it from roles created by

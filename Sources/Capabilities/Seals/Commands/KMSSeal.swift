@@ -2,6 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import HTTPClient
 internal import JSON
 internal import Keyring
 internal import NIOCore

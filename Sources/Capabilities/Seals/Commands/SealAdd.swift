@@ -1,8 +1,8 @@
-internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
+internal import HTTPClient
 internal import Keyring
 internal import Operator
 

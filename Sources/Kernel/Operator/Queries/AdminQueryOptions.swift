@@ -2,6 +2,7 @@ package import AWSClient
 package import ArgumentParser
 package import CommandLine
 internal import Crypto
+internal import HTTPClient
 
 /// The options of a read-only command, which queries either the node on this machine or the API.
 package struct AdminQueryOptions: ParsableArguments {

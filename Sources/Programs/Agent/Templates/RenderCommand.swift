@@ -1,10 +1,12 @@
 internal import AWSClient
+internal import AgentConfig
 package import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import Glibc
 internal import JSON
 internal import NIOCore
+internal import SecretReader
 internal import TLS
 
 /// `conclave render`: fills secrets into a template. Nothing is written unless every placeholder can be filled.

@@ -1,7 +1,9 @@
-internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 internal import Crypto
 internal import Encodings
+internal import HTTPClient
+internal import SecretReader
 
 /// A text with placeholders for secrets, and no logic. Substituted values are never scanned for placeholders.
 struct Template: Sendable {

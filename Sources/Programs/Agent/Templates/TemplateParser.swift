@@ -1,4 +1,4 @@
-internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 
 /// Splits a template into text and placeholders. Braces that do not start a placeholder are kept as text, since JSON

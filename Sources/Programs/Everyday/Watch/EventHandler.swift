@@ -1,7 +1,7 @@
-internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import Glibc
+internal import HTTPClient
 internal import Logging
 internal import Processes
 

@@ -1,8 +1,10 @@
 internal import AWSClient
+internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Logging
 internal import Processes
+internal import SecretReader
 
 /// `conclave secret watch`: prints each change of some secrets, or runs a command for it.
 struct SecretWatchCommand: AsyncParsableCommand {

@@ -1,5 +1,6 @@
-internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
+internal import SecretReader
 
 /// One line of `conclave secret watch`.
 struct WatchEvent: Encodable, Sendable {

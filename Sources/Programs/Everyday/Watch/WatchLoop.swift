@@ -1,7 +1,10 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
+internal import HTTPClient
 internal import JSON
 internal import Logging
+internal import SecretReader
 
 /// Delivers each change to a handler at least once, in order.
 struct WatchLoop: Sendable {

@@ -1,4 +1,4 @@
-internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 
 /// The secrets and parameters that a program gets.

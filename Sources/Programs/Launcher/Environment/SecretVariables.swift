@@ -1,6 +1,7 @@
 internal import AWSClient
 internal import CommandLine
 internal import Crypto
+internal import HTTPClient
 
 /// The variables that come from secrets, and the rules for adding one.
 struct SecretVariables: Sendable {

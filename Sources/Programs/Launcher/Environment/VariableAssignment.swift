@@ -1,4 +1,4 @@
-internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 
 /// A `VAR=REFERENCE` assignment, from `--env` or from a line of `--env-file`.

@@ -1,5 +1,8 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
+internal import HTTPClient
+internal import SecretReader
 
 /// Fetches all variables of a selection, or none.
 struct VariableFetcher: Sendable {

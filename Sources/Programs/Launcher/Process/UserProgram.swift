@@ -1,8 +1,8 @@
-internal import AWSClient
 internal import CLinux
 internal import CommandLine
 internal import Crypto
 internal import Glibc
+internal import HTTPClient
 
 /// The user's program, with its arguments and the variables that it inherits.
 struct UserProgram: Sendable {

@@ -1,6 +1,6 @@
-internal import AWSClient
 internal import Encodings
 internal import Glibc
+internal import HTTPClient
 
 extension HTTPSURL {
     /// Resolves the URL's host to IP addresses. Blocks the calling thread.

@@ -3,6 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import Encodings
 internal import FoundationEssentials
+internal import HTTPClient
 internal import JSON
 internal import NIOCore
 internal import Processes

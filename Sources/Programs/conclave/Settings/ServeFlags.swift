@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CommandLine
+internal import S3
 
 /// A flag for every node setting, plus the configuration file. Shared by all commands that read the full settings.
 struct ServeFlags: ParsableArguments {

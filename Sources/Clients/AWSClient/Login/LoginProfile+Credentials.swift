@@ -1,0 +1,85 @@
+internal import CommandLine
+internal import HTTPClient
+internal import NIOCore
+internal import Telemetry
+
+extension LoginProfile {
+    /// How long before expiry credentials are renewed. Matches AWS's tools.
+    private static let renewalLeadSeconds: Int64 = 300
+    /// Credentials with less time left would expire in transit.
+    private static let remainingSecondsMin: Int64 = 10
+    private static let sessionEndedCodes: Set<String?> = [
+        "TOKEN_EXPIRED", "USER_CREDENTIALS_CHANGED", "INSUFFICIENT_PERMISSIONS",
+    ]
+
+    /// Returns the session's credentials, renewing them if they expire soon. If no node can renew them, they are used
+    /// until they expire.
+    ///
+    /// - Parameter endpoint: The endpoint that the command calls. Used for renewal if the profile's own endpoint is
+    ///   missing or unresponsive, provided that it belongs to the cluster that issued the session.
+    func credentials(
+        calling endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount
+    ) async throws(ClientFailure) -> AccessCredentials {
+        let profileDescription = "the profile \(name.asOneLine)"
+        guard let cache, var token = try await cache.read(advice: signInAdvice) else {
+            throw ClientFailure(refusal: "\(profileDescription) is not signed in; \(signInAdvice)")
+        }
+        if !token.credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
+            do throws(ClientFailure) {
+                if let renewed = try await renew(
+                    token, calling: endpoint, caFile: caFile, responseTimeout: responseTimeout)
+                {
+                    token = renewed
+                    // A failed cache write only costs the next process a renewal.
+                    try? await cache.update(renewed)
+                } else if !token.credentials.isValid(at: WallClock.seconds + Self.remainingSecondsMin) {
+                    throw ClientFailure(
+                        "the credentials of \(profileDescription) have expired, and conclave renews none at AWS; renew them with the AWS CLI, "
+                            + "or give the profile of a cluster")
+                }
+            } catch {
+                if Self.sessionEndedCodes.contains(error.code) {
+                    let cause =
+                        error.code == "INSUFFICIENT_PERMISSIONS"
+                        ? "you may no longer assume its role" : "it has expired or was ended"
+                    throw ClientFailure(
+                        refusal: "the session of \(profileDescription) cannot be renewed: \(cause); \(signInAdvice)")
+                }
+                guard error.isRetryable, token.credentials.isValid(at: WallClock.seconds + Self.remainingSecondsMin)
+                else { throw error }
+            }
+        }
+        var credentials = token.credentials
+        credentials.rejectionMessage =
+            "the session of \(profileDescription) has ended, or belongs to another cluster or region; \(signInAdvice)"
+        return credentials
+    }
+
+    /// - Returns: Nil if the session or all endpoints belong to AWS. An AWS refresh token is never sent to a cluster,
+    ///   and no refresh token is ever sent to AWS.
+    private func renew(
+        _ token: LoginToken, calling endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount
+    ) async throws(ClientFailure) -> LoginToken? {
+        guard !token.isIssuedByAWS else { return nil }
+        let profileEndpoint = try? rawSetting("endpoint-url")?.parse(APIEndpoint.parse)
+        var failure: ClientFailure?
+        for endpoint in profileEndpoint == endpoint ? [endpoint] : [profileEndpoint, endpoint].compactMap(\.self) {
+            guard
+                let signInClient = try? SignInClient(endpoint, caFile: caFile, responseTimeout: responseTimeout)
+            else { continue }
+            do throws(ClientFailure) {
+                if endpoint != profileEndpoint { try await signInClient.checkIssuer(token) }
+            } catch {
+                failure = ClientFailure(
+                    [failure, error].compactMap { $0?.description }.joined(separator: "; "), isRetryable: true)
+                continue
+            }
+            do throws(ClientFailure) { return try await signInClient.renew(token) } catch {
+                guard error.isRetryable else { throw error }
+                failure = error
+            }
+        }
+        if let failure { throw failure }
+        return nil
+    }
+}

@@ -1,0 +1,92 @@
+internal import Glibc
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOPosix
+internal import TLS
+
+/// A client-side error, described in one sentence that contains no secrets.
+package struct ClientFailure: Error, CustomStringConvertible {
+    /// STS error codes that persist until a key, token or policy is changed.
+    private static let permanentErrorCodes: Set<String> = ["AccessDenied", "ExpiredToken", "InvalidClientTokenId"]
+
+    package private(set) var description: String
+    /// The service's error code, if it responded.
+    package private(set) var code: String?
+    /// Whether retrying the same request may succeed.
+    package var isRetryable = false
+    /// Whether the caller's own credentials were permanently rejected, such as the agent's.
+    package private(set) var isCallerRejected = false
+    /// The reason that the server's certificate is untrusted, if that caused the failure.
+    package var certificateError: String?
+    /// Whether the response exceeded the connection's size limit.
+    package private(set) var isResponseTooLong = false
+
+    package init(_ description: String, isRetryable: Bool = false) {
+        self.description = description
+        self.isRetryable = isRetryable
+    }
+
+    /// An error response, with the service's code and message.
+    package init(status: Int, code: String?, message: String?, from server: String = "the cluster") {
+        description = "\(server) refuses: \(code ?? "status \(status)")" + (message.map { ": \($0)" } ?? "")
+        self.code = code
+        isRetryable = status >= 500 || status == 429
+        isCallerRejected = !isRetryable && code.map(Self.permanentErrorCodes.contains) ?? false
+    }
+
+    /// A session that is unusable until the user signs in again.
+    package init(refusal: String) {
+        description = refusal
+        isCallerRejected = true
+    }
+
+    /// A response saying that the server is temporarily unavailable.
+    package init(unavailable endpoint: APIEndpoint, refusal: String) {
+        self.init("\(endpoint.url) is unavailable: \(refusal)", isRetryable: true)
+    }
+
+    /// A connection that could not be established or was lost.
+    package init(_ error: any Error, at endpoint: APIEndpoint, advice: String = ClientTLS.clusterAdvice) {
+        description = "no answer from \(endpoint.url): \(Self.reason(error, advice: advice))"
+        isRetryable = true
+        certificateError = Self.certificateError(in: error)
+        isResponseTooLong = error as? NIOHTTPObjectAggregatorError == .frameTooLong
+    }
+
+    /// Returns the same failure, with `context` prepended to its description.
+    package func withContext(_ context: String) -> ClientFailure {
+        var failure = self
+        failure.description = "\(context): \(description)"
+        return failure
+    }
+
+    package static func certificateError(in error: any Error) -> String? {
+        if let error = error as? TLSError, case .peerCertificateRejected = error.code { error.reason } else { nil }
+    }
+
+    /// - Parameter advice: Shown if the certificate was issued by an unknown CA.
+    package static func reason(_ error: any Error, advice: String) -> String {
+        switch error {
+        case let error as TLSError:
+            guard case .peerCertificateRejected(let result) = error.code else { return error.description }
+            // OpenSSL's X509_V_ERR_ codes: 9 and 10 are "not yet valid" and "expired"; 62 and 64 are host name and IP
+            // address mismatches.
+            let remedy: String =
+                switch result {
+                case 9, 10: "check its dates, and the clock of this machine"
+                case 62, 64: "call the server by a name that is in its certificate"
+                default: advice
+                }
+            return "its certificate is not trusted (\(error.reason)); \(remedy)"
+        case let error as NIOConnectionError:
+            if let first = error.connectionErrors.first { return reason(first.error, advice: advice) }
+            return "no address of this name can be found"
+        case let error as NIOHTTPObjectAggregatorError where error == .frameTooLong: return "its answer is too long"
+        case ChannelError.connectTimeout: return "it did not accept the connection in time"
+        case ChannelError.eof: return "it closed the connection"
+        // NIO's own description would name the system calls that it made.
+        case let error as IOError: return String(cString: strerror(error.errnoCode))
+        default: return "\(error)"
+        }
+    }
+}

@@ -1,0 +1,162 @@
+internal import CommandLine
+package import Crypto
+internal import Encodings
+package import NIOCore
+package import NIOHTTP1
+internal import NIOPosix
+package import TLS
+
+/// One HTTPS connection to the cluster's API or another server, for sequential requests. Thread-safe.
+package struct HTTPSConnection: Sendable {
+    private static let connectTimeout = TimeAmount.seconds(5)
+    /// The default response size limit. Exceeds the largest value with every character escaped.
+    package static let responseByteCountDefault = 1 << 20
+
+    package let endpoint: APIEndpoint
+    private let channel: any Channel
+
+    package var isOpen: Bool { channel.isActive }
+
+    /// - Parameter caFile: The file of trusted CAs. Reread for each connection, since it may have been replaced.
+    /// - Parameter responseTimeout: The default is longer than the time a node spends trying to reach the other nodes.
+    /// - Throws: ``ClientFailure`` if the connection fails or the server's identity cannot be verified.
+    package static func open(
+        _ endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount = .seconds(20)
+    ) async throws(ClientFailure) -> HTTPSConnection {
+        try await open(endpoint, tls: ClientTLS(caPath: caFile), responseTimeout: responseTimeout)
+    }
+
+    package static func open(
+        _ endpoint: APIEndpoint, tls: ClientTLS, responseTimeout: TimeAmount = .seconds(20),
+        responseByteCountMax: Int = responseByteCountDefault
+    ) async throws(ClientFailure) -> HTTPSConnection {
+        let context = try tls.context()
+        return try await open(
+            endpoint, dialing: endpoint.address.host, context: context, advice: tls.unknownCAAdvice,
+            responseTimeout: responseTimeout,
+            responseByteCountMax: responseByteCountMax)
+    }
+
+    /// - Parameter host: The endpoint's host name or one of its IP addresses. A proxy is given exactly this value, so
+    ///   it cannot choose a different address than the caller has checked.
+    package static func open(
+        _ endpoint: APIEndpoint, dialing host: String, context: TLSContext, advice: String = ClientTLS.clusterAdvice,
+        responseTimeout: TimeAmount,
+        responseByteCountMax: Int = responseByteCountDefault
+    ) async throws(ClientFailure) -> HTTPSConnection {
+        let address = endpoint.address
+        func connect(through proxy: OutgoingProxy?) async throws -> HTTPSConnection {
+            let loop = MultiThreadedEventLoopGroup.singleton.next()
+            let handshakeDone = loop.makePromise(of: Void.self)
+            do {
+                // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
+                let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing {
+                    channel in
+                    let pipeline = channel.pipeline.syncOperations
+                    try pipeline.addHTTPClientHandlers()
+                    try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: responseByteCountMax))
+                    try pipeline.addHandler(
+                        OutgoingRequestHandler(ready: handshakeDone, responseTimeout: responseTimeout))
+                    // TLS is added last because that starts the handshake, but sits before the HTTP handlers in the
+                    // pipeline.
+                    let tls = TLSHandler(session: try context.makeClientSession(to: .host(address.host)))
+                    try pipeline.addHandler(tls, position: .before(try pipeline.handler(type: HTTPRequestEncoder.self)))
+                    return channel
+                }.get()
+                try await handshakeDone.futureResult.get()
+                return HTTPSConnection(endpoint: endpoint, channel: channel)
+            } catch {
+                // If the connection failed, no handler exists to complete the promise.
+                handshakeDone.fail(error)
+                throw error
+            }
+        }
+        if let proxy = OutgoingProxy.choose(for: address, dialing: host, environmentValue: EnvironmentVariables.text) {
+            return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) {
+                try await connect(through: $0)
+            }
+        }
+        do { return try await connect(through: nil) } catch { throw ClientFailure(error, at: endpoint, advice: advice) }
+    }
+
+    /// Opens a channel to the host, directly or through a proxy tunnel.
+    private static func dial(_ host: String, port: UInt16, through proxy: OutgoingProxy?, on loop: any EventLoop) throws
+        -> EventLoopFuture<
+            any Channel
+        >
+    {
+        let bootstrap = ClientBootstrap(group: loop).connectTimeout(connectTimeout).channelOption(
+            .tcpOption(.tcp_nodelay), value: 1)
+        guard let proxy else { return bootstrap.connect(host: host, port: Int(port)) }
+        guard let target = NodeAddress(host: host, port: port) else {
+            throw ClientFailure("no proxy can be asked for the address \(host)")
+        }
+        // Verify the proxy against the system's CAs, as curl does. The server's CAs do not apply to it.
+        let context = proxy.hasTLS ? try TLSContext.apiClient(trusting: nil) : nil
+        return bootstrap.connect(host: proxy.address.host, port: Int(proxy.address.port)).flatMap { channel in
+            let tunnelOpened = loop.makePromise(of: Void.self)
+            do {
+                let tunnel = TunnelHandler(to: target, through: proxy, openPromise: tunnelOpened)
+                try channel.pipeline.syncOperations.addHandler(tunnel)
+                if let session = try context?.makeClientSession(to: .host(proxy.address.host)) {
+                    try channel.pipeline.syncOperations.addHandler(TLSHandler(session: session), position: .first)
+                }
+                tunnel.start(on: channel)
+            } catch { tunnelOpened.fail(error) }
+            return tunnelOpened.futureResult.map { channel }.flatMapErrorThrowing { error in
+                channel.close(promise: nil)
+                guard let reason = ClientFailure.certificateError(in: error) else { throw error }
+                throw ClientFailure(
+                    "the proxy's own certificate is not trusted (\(reason)); add its authority to the system's")
+            }
+        }
+    }
+
+    /// - Parameter body: Wiped after sending, so its storage must not be shared.
+    package func post(_ uri: String = "/", headers: [(name: String, value: String)], body: ByteBuffer)
+        async throws(ClientFailure) -> ClientResponse
+    {
+        try await send(.POST, uri, headers: headers, body: body)
+    }
+
+    /// - Parameter uri: Percent-encoded.
+    package func get(_ uri: String, headers: [(name: String, value: String)]) async throws(ClientFailure)
+        -> ClientResponse
+    {
+        try await send(.GET, uri, headers: headers, body: ByteBuffer())
+    }
+
+    package func send(
+        _ method: HTTPMethod, _ uri: String, headers: [(name: String, value: String)], body: ByteBuffer
+    ) async throws(ClientFailure) -> ClientResponse {
+        var head = HTTPRequestHead(version: .http1_1, method: method, uri: uri)
+        for (name, value) in headers { head.headers.add(name: name, value: value) }
+        head.headers.add(name: "content-length", value: "\(body.readableBytes)")
+        let responsePromise = channel.eventLoop.makePromise(of: ClientResponse.self)
+        channel.writeAndFlush(OutgoingRequest(head: head, body: body, responsePromise: responsePromise)).whenFailure {
+            responsePromise.fail($0)
+        }
+        do {
+            return try await withTaskCancellationHandler {
+                try await responsePromise.futureResult.get()
+            } onCancel: {
+                channel.close(promise: nil)
+            }
+        } catch { throw ClientFailure(error, at: endpoint) }
+    }
+
+    package func close() async {
+        // The channel may already be closed.
+        try? await channel.close()
+    }
+}
+
+/// An HTTP response from the cluster or another server.
+package struct ClientResponse: Sendable {
+    package let status: Int
+    package let body: SecretBytes
+    package var location: String?
+    package var retryAfter: String?
+    package var entityTag: String?
+    package var contentRange: String?
+}

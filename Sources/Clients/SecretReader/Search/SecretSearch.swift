@@ -1,0 +1,118 @@
+internal import AWSClient
+package import HTTPClient
+package import JSON
+
+/// A search among the secrets that the caller may describe.
+package struct SecretSearch: Sendable {
+    /// The results of a search, sorted by name.
+    package struct Results: Sendable {
+        /// Entries of `SecretList`, with the same members as in ListSecrets.
+        package var secrets: [JSONValue] = []
+        /// Folder names, each ending in a slash. Clusters before release 0.9 return the folders' secrets instead.
+        package var folders: [String] = []
+        /// False if the search stopped at the page limit.
+        package var isComplete = false
+
+        package var names: [String] { secrets.compactMap { $0["Name"]?.text } }
+    }
+
+    /// A substring of the name; case-insensitive.
+    package var text: String
+    /// A prefix of the name; case-sensitive.
+    package var prefix: String
+    /// Whether to include secrets that are scheduled for deletion.
+    package var includesDeleted: Bool
+    /// Whether a name with a slash after ``prefix`` is reported as its folder.
+    package var groupsByFolder = false
+
+    package init(text: String = "", prefix: String = "", includesDeleted: Bool = false) {
+        self.text = text
+        self.prefix = prefix
+        self.includesDeleted = includesDeleted
+    }
+
+    fileprivate func writeSearchRequest(to json: inout JSONWriter) {
+        json.member("Text", text)
+        json.member("Prefix", prefix)
+        json.member("Folders", groupsByFolder)
+    }
+
+    /// Writes a ListSecrets request, whose filter matches a superset of the names with the prefix. A prefix with `!` is
+    /// not sent, since the filter reads a leading `!` as negation.
+    fileprivate func writeListRequest(to json: inout JSONWriter) {
+        json.member("SortBy", "name")
+        guard prefix.hasOnlySecretNameCharacters, !prefix.isEmpty, !prefix.contains("!") else { return }
+        json.array("Filters", [prefix]) { json, prefix in
+            json.object { json in
+                json.member("Key", "name")
+                json.array("Values", [prefix]) { $0.string($1) }
+            }
+        }
+    }
+
+    fileprivate func matches(_ secret: JSONValue) -> Bool {
+        guard let name = secret["Name"]?.text, name.hasPrefix(prefix) else { return false }
+        return text.isEmpty || name.lowercased().firstRange(of: text.lowercased()) != nil
+    }
+}
+
+extension FailoverClient {
+    /// Calls SearchSecrets and follows its pages. On nodes before release 0.9 it falls back to ListSecrets, which
+    /// requires permission for that action.
+    ///
+    /// - Throws: The service's refusal, with its original message.
+    package mutating func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure)
+        -> SecretSearch.Results
+    {
+        do {
+            return try await fetchPages(
+                of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
+        } catch {
+            guard error.code == "UnknownOperationException" else { throw error }
+            var results = try await fetchPages(
+                of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
+            results.secrets.removeAll { !search.matches($0) }
+            return results
+        }
+    }
+
+    private mutating func fetchPages(
+        of operation: String, _ service: String, _ search: SecretSearch, pagesMax: Int,
+        _ writeRequest: (inout JSONWriter) -> Void
+    ) async throws(ClientFailure) -> SecretSearch.Results {
+        var results = SecretSearch.Results()
+        var token: String?
+        for _ in 0..<pagesMax {
+            let page = try await fetchPage(of: operation, service) { json in
+                writeRequest(&json)
+                json.member("IncludePlannedDeletion", search.includesDeleted)
+                json.member("NextToken", ifPresent: token)
+            }
+            results.secrets += page.list("SecretList")
+            results.folders += page.list("Folders").compactMap { $0["Name"]?.text }
+            token = page["NextToken"]?.text
+            results.isComplete = token == nil
+            if results.isComplete { break }
+        }
+        return results
+    }
+
+    /// Fetches one page, retrying for up to three seconds while the cluster throttles.
+    mutating func fetchPage(
+        of operation: String, _ service: String, _ writeRequest: (inout JSONWriter) -> Void
+    ) async throws(ClientFailure) -> JSONValue {
+        var answer = try await call(operation, of: service, writeRequest)
+        for milliseconds in [200, 400, 800, 1_600] where answer.isThrottled {
+            try? await Task.sleep(for: .milliseconds(milliseconds))
+            answer = try await call(operation, of: service, writeRequest)
+        }
+        return try answer.successBody()
+    }
+}
+
+extension String {
+    /// Whether every character is allowed in a secret's name.
+    var hasOnlySecretNameCharacters: Bool {
+        allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-/_+=.@!".contains($0)) }
+    }
+}

@@ -1,0 +1,84 @@
+package import AWSClient
+internal import HTTPClient
+package import Logging
+
+/// Notifies a long-running client when to reread its secrets: on each change that the cluster pushes, and otherwise at
+/// an interval.
+package struct SecretWatcher: Sendable {
+    package enum Event: Sendable {
+        case changed([SecretChange])
+        /// Anything may have changed. This is always the first event, and a read after it misses no change.
+        case readAgain
+    }
+
+    /// The cluster does not push changes made while the client had no access to the secret. An infrequent poll catches
+    /// those.
+    private static let pollIntervalWhileWatching = Swift.Duration.seconds(15 * 60)
+
+    private let pollInterval: Swift.Duration
+    private let logger: Logger?
+    private var client: WatchClient
+    private var retrySchedule = RetrySchedule(nextRunAt: .now)
+    private var pollSchedule = RetrySchedule(nextRunAt: .now)
+    /// Why the last call failed.
+    private var lastFailure: ClientFailure?
+
+    /// - Parameter pollInterval: Applies while the cluster is too old to push changes, refuses the call, or does not
+    ///   respond.
+    /// - Parameter credentials: Supplies credentials that the caller renews itself. If nil, the watcher fetches its
+    ///   own.
+    package init(
+        _ targets: WatchTargets, settings: ClientSettings, failover: Failover, pollInterval: Swift.Duration,
+        logger: Logger?,
+        credentials: (@Sendable () -> AccessCredentials?)? = nil
+    ) {
+        self.pollInterval = pollInterval
+        self.logger = logger
+        client = WatchClient(
+            targets, after: nil, settings: settings, failover: failover, logger: logger, credentials: credentials)
+    }
+
+    /// Waits for the next event. No event is repeated: a caller whose read fails retries that read itself.
+    ///
+    /// - Returns: Nil when the task is cancelled.
+    package mutating func next() async -> Event? {
+        while !Task.isCancelled {
+            let page = retrySchedule.nextRunAt <= .now ? await nextPage() : nil
+            if Task.isCancelled { break }
+            if let page, !page.changes.isEmpty, !page.mustReadAgain { return .changed(page.changes) }
+            if page?.mustReadAgain == true || pollSchedule.nextRunAt <= .now {
+                let pause = lastFailure == nil ? max(pollInterval, Self.pollIntervalWhileWatching) : pollInterval
+                pollSchedule.recordSuccess(at: .now, interval: pause, jitter: .random(in: 0...1))
+                return .readAgain
+            }
+            // If the task is cancelled, the loop ends.
+            if lastFailure != nil { try? await Task.sleep(until: min(retrySchedule.nextRunAt, pollSchedule.nextRunAt)) }
+        }
+        await client.close()
+        return nil
+    }
+
+    private mutating func nextPage() async -> ChangePage? {
+        do throws(ClientFailure) {
+            let page = try await client.next()
+            if lastFailure != nil { logger?.notice("watching for changes") }
+            lastFailure = nil
+            retrySchedule = RetrySchedule(nextRunAt: .now)
+            return page
+        } catch {
+            if !Task.isCancelled, lastFailure == nil || lastFailure?.code != error.code { logFailure(error) }
+            lastFailure = error
+            retrySchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
+            pollSchedule = RetrySchedule(nextRunAt: min(pollSchedule.nextRunAt, .now + pollInterval))
+            return nil
+        }
+    }
+
+    private func logFailure(_ failure: ClientFailure) {
+        if failure.isUnknownOperation {
+            logger?.notice("the cluster pushes changes from release 0.9.0 on; polling until then")
+        } else {
+            logger?.warning("cannot watch for changes; polling meanwhile", metadata: ["reason": "\(failure)"])
+        }
+    }
+}
