@@ -18,7 +18,7 @@ enum ConclaveSubprocess {
             }
             defer { withExtendedLifetime((devNull, reader)) {} }
             let errorOutput = readTail(of: reader.rawValue)
-            guard let exit = ChildProcess.wait(for: process), exit != .success else { return }
+            guard ChildProcess.wait(for: process) != .success else { return }
             let name = arguments.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
             throw CommandFailure(
                 description: "'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))

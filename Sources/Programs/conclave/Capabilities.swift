@@ -23,7 +23,7 @@ extension Conclave: Program, SecretObserverProvider, WatchKindProvider {
     /// All capabilities of the program. A node starts them in this order and closes them in reverse order.
     static var capabilities: [any Capability.Type] {
         [
-            // First, so that the others find its trail when they start, and until they have closed.
+            // Audit is first, because Seals needs its trail in `startEarly`, and nothing may serve before it records.
             AuditCapability.self,
             ProvidersCapability.self,
             IAMCapability.self,

@@ -51,7 +51,7 @@ struct PodTests {
     ) async throws -> Result<NodeID, JoinError> {
         let service = ClusterJoinService(
             store: cluster.store, logger: cluster.logs.logger, now: { TestCluster.now }, isLost: { lost.contains($0) },
-            pods: PodAuthenticator(store: cluster.store, logger: cluster.logs.logger), catchUp: {}
+            joinAuthenticator: PodAuthenticator(store: cluster.store, logger: cluster.logs.logger), catchUp: {}
         ) { [cluster] in try cluster.apply($0) }
         let member = try await TestListener.member(cluster, service: service)
         let pass = JoinPass.pod(token: token, authorities: [try Certificate(pem: cluster.first.authorityPEM).sha256])

@@ -7,7 +7,7 @@ package import State
 package enum Resource: Sendable {
     /// `*`: no specific resource.
     case any
-    /// A user, a role or another resource that is identified only by its ARN. `shown` is its name in AWS's
+    /// A user, a role or another resource that is identified only by its ARN. `displayName` is its name in AWS's
     /// access-denied messages.
     case identity(arn: String, displayName: String)
     /// An identity under a new name or path. `arn` is its current ARN; a nil `name` or `path` stays unchanged.

@@ -21,7 +21,7 @@ package struct ClusterJoinService: JoinService {
     private let propose: ClusterProposer
     private let catchUp: @Sendable () async throws -> Void
     private let level: @Sendable () -> FeatureLevel
-    private let pods: (any JoinAuthenticator)?
+    private let joinAuthenticator: (any JoinAuthenticator)?
     private let isLost: JoinAuthenticator.IsLost
     private let logger: Logger
 
@@ -31,11 +31,11 @@ package struct ClusterJoinService: JoinService {
     ///   - catchUp: Returns when queries of this node's store show all that the cluster has decided before.
     package init(
         store: StateStore, logger: Logger, now: @escaping @Sendable () -> Timestamp, level: @escaping @Sendable () -> FeatureLevel = { .v0_1 },
-        isLost: @escaping @Sendable (NodeID) async -> Bool = { _ in false }, pods: (any JoinAuthenticator)? = nil,
+        isLost: @escaping @Sendable (NodeID) async -> Bool = { _ in false }, joinAuthenticator: (any JoinAuthenticator)? = nil,
         catchUp: @escaping @Sendable () async throws -> Void, propose: @escaping ClusterProposer
     ) {
         self.level = level
-        self.pods = pods
+        self.joinAuthenticator = joinAuthenticator
         self.isLost = isLost
         self.catchUp = catchUp
         self.store = store
@@ -94,8 +94,8 @@ package struct ClusterJoinService: JoinService {
     }
 
     private func podAdmission(of node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> Command {
-        guard let pods else { throw .podRefused }
-        return try await pods.admission(of: node, token: token, now: now, isLost: isLost)
+        guard let joinAuthenticator else { throw .podRefused }
+        return try await joinAuthenticator.admission(of: node, token: token, now: now, isLost: isLost)
     }
 
     private func grant(_ id: NodeID, _ request: CertificateRequest, now: Timestamp) throws -> JoinGrant {

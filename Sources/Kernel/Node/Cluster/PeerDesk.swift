@@ -108,7 +108,7 @@ final class PeerDesk: PeerSender {
         }
         let joins = ClusterJoinService(
             store: store, logger: logger, now: { [clock = node.clock] in clock.now }, level: { [board = node.board] in board.featureLevel },
-            isLost: { [weak node, latest] peer in await node?.isLost(peer, by: latest) ?? false }, pods: configuration.joinAuthenticator,
+            isLost: { [weak node, latest] peer in await node?.isLost(peer, by: latest) ?? false }, joinAuthenticator: configuration.joinAuthenticator,
             catchUp: { [weak node] in try await node?.handle.catchUp() }
         ) {
             [weak node, handler = NIOLoopBound(handler, eventLoop: node.eventLoop)] command in

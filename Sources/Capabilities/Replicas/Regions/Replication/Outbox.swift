@@ -216,7 +216,8 @@ struct Outbox: Sendable {
             try await proposeSettlements(blocked.compactMap { delivery, result in result.map { (delivery, $0) } })
             state = .idle
         case .idle, .sendingAccounts, .sendingBatch, .sendingAttributes:
-            preconditionFailure("a session handles one response for each request")
+            // A region that fetches its deliveries sends an empty response first, and after each empty fetch.
+            _ = try results(of: [], in: response)
         }
     }
 

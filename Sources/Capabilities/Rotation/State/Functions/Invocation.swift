@@ -74,7 +74,7 @@ package struct Invocation: Equatable, Sendable {
     package enum Purpose: Equatable, Sendable {
         /// A step of a secret's rotation, for the given version.
         case rotationStep(RotationStep, of: SecretReference, VersionID, isTest: Bool)
-        /// A direct invocation through Lambda's Invoke. `hasWaiter` is true if the caller waits for the result.
+        /// A direct invocation through Lambda's Invoke. `isSynchronous` is true if the caller waits for the result.
         case directCall(payload: String, isSynchronous: Bool)
         /// A direct call has finished, and its caller has not fetched the result yet.
         case pendingResult(InvocationResult)

@@ -69,7 +69,7 @@ package enum FunctionCommand: Equatable, Sendable {
     /// Creates, updates or deletes a function, provided that its stored revision still equals `known`. A nil `known`
     /// expects that no function exists; a nil function deletes it.
     case putFunction(name: String, known: VersionID?, StoredFunction?)
-    /// Queues a call of Lambda's Invoke. If `hasWaiter` is true, the caller waits for the result and looks it up by
+    /// Queues a call of Lambda's Invoke. If `isSynchronous` is true, the caller waits for the result and looks it up by
     /// `number`.
     case invoke(function: String, number: UInt64, payload: String, isSynchronous: Bool)
     /// Assigns an invocation to a runner, if it is still unclaimed.
