@@ -46,7 +46,7 @@ extension AccessQuery {
         try Self.requireAccount(resource.name.account, toBe: account)
         if let answer = Self.answerWithoutPolicies(caller, action, resource) { return answer }
         var answer = try answerByPolicies(caller, action, resource, services, within: account)
-        if action.needsNoAllow, answer.decision == .implicitDeny {
+        if action.isAllowedUnlessDenied, answer.decision == .implicitDeny {
             answer = AccessAnswer(
                 decision: .allowed, principal: answer.principal, action: answer.action, resource: answer.resource,
                 reason:
@@ -140,7 +140,7 @@ extension AccessQuery {
                 }
             }
             if key.variesPerRequest(creatingSecret: action.createsSecret)
-                || resource.serviceDetails?.requestConditionKeys.contains(key) == true
+                || resource.explainerDetails?.requestConditionKeys.contains(key) == true
             {
                 requestOnlyKeys.insert(key)
             }
@@ -176,7 +176,7 @@ extension AccessQuery {
             changes: isLockoutExemption ? [] : explainer.suggestedChanges, notes: notes + typoNotes,
             missingContext: requestOnlyKeys.map(\.name).sorted(),
             statements: explanation.statements.map(explainer.statement))
-        if answer.allowed, let key = resource.serviceDetails?.encryptionKey {
+        if answer.allowed, let key = resource.explainerDetails?.encryptionKey {
             return try keyEvaluator.answer(answer, using: key, through: action.service)
         }
         guard answer.allowed, let address = resource.valueAddress else { return answer }

@@ -18,6 +18,7 @@ extension Service {
 }
 
 /// Tells a caller which of the given calls would certainly be refused, so that the console can disable their buttons.
+/// "Rights", in the API name, means permissions.
 ///
 /// It needs no permission, since it reveals only what trying the calls would. Nothing relies on its answer: each real
 /// call is authorized separately.
@@ -64,7 +65,7 @@ enum ListMissingRights: Operation {
         }
     }
 
-    static func isUnprivileged(_ record: AuditFields) -> Bool { true }
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
 
     static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
 
@@ -115,7 +116,8 @@ private struct CallerPermissionChecker: Sendable {
             return try firstMissingPermission(for: action, on: absentResource)
         }
         guard let missing = try firstMissingPermission(for: action, on: resource) else { return nil }
-        // As in a real call, a caller who would also be refused if the secret did not exist gets that refusal instead.
+        // Prefer the permission that would be missing if the secret did not exist, so that the answer does not reveal
+        // that it exists. Real calls do the same.
         return try firstMissingPermission(for: action, on: absentResource) ?? missing
     }
 
@@ -125,7 +127,7 @@ private struct CallerPermissionChecker: Sendable {
     }
 
     private func isAllowedOnAnyResource(_ action: QueriedAction) -> Bool {
-        if action.needsNoAllow || action.needsNoPermission { return true }
+        if action.isAllowedUnlessDenied || action.needsNoPermission { return true }
         let policies = permissions.policies
         let limitingPolicies = [policies.permissionsBoundary, policies.session].compactMap { $0 }
         return (call.principal.isRoot ? limitingPolicies : limitingPolicies + [policies.identity]).allSatisfy {
@@ -137,12 +139,13 @@ private struct CallerPermissionChecker: Sendable {
         -> Bool
     {
         let (decision, dependsOnRequest) = decide(permission, as: action, on: resource)
-        if decision.isAllowed || action.needsNoAllow && !decision.isForbidden { return true }
+        if decision.isAllowed || action.isAllowedUnlessDenied && !decision.isForbidden { return true }
         if let absentResource = resource.asIfAbsent(in: call.services.scope),
             !decide(Self.describeSecretAction, as: action, on: resource).decision.isAllowed
         {
-            // A condition that involves the secret's policy or tags must not reveal that the secret exists, unless a
-            // real call would.
+            // The caller may not describe this secret, so the answer must not reveal that it exists. Evaluate the call
+            // as if the secret were absent. If that is refused, use its `dependsOnRequest`. If it is allowed, a real
+            // call reveals the secret anyway, so use the real one.
             let resultIfAbsent = decide(permission, as: action, on: absentResource)
             if resultIfAbsent.decision.isAllowed ? dependsOnRequest : resultIfAbsent.dependsOnRequest { return true }
         } else if dependsOnRequest {
@@ -174,7 +177,7 @@ private struct CallerPermissionChecker: Sendable {
                 dependsOnRequest = true
             }
             // PutParameter creates or overwrites, so the tags of an existing parameter must not reveal that it exists.
-            if action.createsResource, resource.serviceDetails != nil, case .resourceTag = key {
+            if action.createsResource, resource.explainerDetails != nil, case .resourceTag = key {
                 dependsOnRequest = true
             }
             return value

@@ -129,7 +129,7 @@ struct QueriedAction {
     var needsLongTermKey: Bool { needsNoPermission || operation is GetFederationToken.Type }
     var needsNoPermission: Bool { operation is GetSessionToken.Type || operation is GetConsoleSession.Type }
     /// Whether only an explicit Deny refuses the action, because its results are authorized secret by secret.
-    var needsNoAllow: Bool {
+    var isAllowedUnlessDenied: Bool {
         ["conclave:ListMissingRights", "conclave:SearchParameters", "conclave:SearchSecrets", "conclave:WatchSecrets"]
             .contains(action.name)
     }

@@ -35,7 +35,7 @@ struct QueriedResource {
     private var function: LambdaFunction?
     private var newSecretName: String?
     /// The resource as described by its service's ``ResourceExplainer``.
-    private(set) var serviceDetails: ResourceAccessDetails?
+    private(set) var explainerDetails: ResourceAccessDetails?
     /// A reason why the call is refused regardless of policies, and how to fix it.
     private(set) var blocker: (reason: String, change: String)?
     /// A permission that the same call needs on another resource.
@@ -181,7 +181,7 @@ struct QueriedResource {
     /// Returns the resource's value for a condition key. Values of existing secrets come from ``secretAttributes``
     /// instead.
     func conditionValue(_ key: ConditionKey) -> ContextValue? {
-        if let value = serviceDetails?.conditions(key) { return value }
+        if let value = explainerDetails?.conditions(key) { return value }
         return switch key {
         case .resourceTag, .permissionsBoundary: iamAttributes?.condition(key) ?? function?.condition(key)
         case .known(.resourceAccount): .text(name.account)
@@ -196,13 +196,13 @@ struct QueriedResource {
         secretAddress.map { QueriedResource(ParsedSecretAttributes(missing: $0, in: scope)) }
     }
 
-    private init(_ serviceDetails: ResourceAccessDetails) {
-        name = serviceDetails.name
-        text = serviceDetails.arn
-        self.serviceDetails = serviceDetails
-        blocker = serviceDetails.blocker
-        dependency = serviceDetails.dependentPermission
-        note = serviceDetails.caveat
+    private init(_ explainerDetails: ResourceAccessDetails) {
+        name = explainerDetails.name
+        text = explainerDetails.arn
+        self.explainerDetails = explainerDetails
+        blocker = explainerDetails.blocker
+        dependency = explainerDetails.dependentPermission
+        note = explainerDetails.caveat
     }
 
     private init(_ secretAttributes: ParsedSecretAttributes) {

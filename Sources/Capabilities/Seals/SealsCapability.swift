@@ -6,7 +6,8 @@ internal import Node
 package import Operator
 package import State
 
-/// Seals, which unlock a node's root key, and the closing of a cluster.
+/// Manages the seals that protect a node's root key, and `conclave operator close`, which makes all nodes drop their
+/// keys from memory and stop serving until an operator opens them.
 package struct SealsCapability: Capability {
     package static var stateDescription: StateDescription { SealsState.description }
     package static var services: [Service] { [.adminQueries(ListSeals.self)] }
@@ -22,7 +23,8 @@ package struct SealsCapability: Capability {
     private let handler: SealHandler
     private let backgroundTasks: [Task<Void, Never>]
 
-    /// Lets peers close this node from their first message on.
+    /// Installs the handler for `conclave operator close` before the peer links start, so that no close request from a
+    /// peer is missed.
     package static func startEarly(_ settings: Void, on node: inout StartingNode) -> (SealKeyProvider, NodeCloser) {
         let closer = NodeCloser(
             closeMarker: CloseMarker(of: node.directory), store: node.store, trail: node.member.node.trail,

@@ -217,7 +217,7 @@ final class Watcher: @unchecked Sendable {
     private func deferFailure(_ error: APIError) {
         deferredError = error
         // Server errors reveal nothing about changes, and another node may succeed, so they are returned immediately.
-        if hasTimedOut || error.code.wire.status >= 500 { answerWithoutChanges() }
+        if hasTimedOut || error.code.jsonForm.status >= 500 { answerWithoutChanges() }
     }
 
     private func answerWithoutChanges() {

@@ -176,7 +176,7 @@ package final class Node: ReplicatedLog {
         }
         guard store.isTrusted else { return refuse(.stateUntrusted) }
         let needsReserve = isDiskLow || clusterDiskLow.load(ordering: .relaxed)
-        if needsReserve, mutation.command.revocation == nil { return refuse(.diskFull) }
+        if needsReserve, mutation.command.lowDiskExemption == nil { return refuse(.diskFull) }
         var mutation = mutation
         mutation.basis = max(applier.appliedIndex, 1)
         mutation.level = board.featureLevel
@@ -333,7 +333,7 @@ package final class Node: ReplicatedLog {
 
     /// - Returns: Whether the mutation may be written although a disk is low.
     private func takeFromReserve(_ entryByteCount: Int, for mutation: Mutation) -> Bool {
-        guard let kind = mutation.command.revocation, !applier.isStalled, (freeByteCount ?? .max) >= ReserveAllowance.freeByteCountMin else {
+        guard let kind = mutation.command.lowDiskExemption, !applier.isStalled, (freeByteCount ?? .max) >= ReserveAllowance.freeByteCountMin else {
             return false
         }
         let account = mutation.account

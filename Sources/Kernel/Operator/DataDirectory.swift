@@ -60,7 +60,7 @@ package struct DataDirectory: Sendable {
     /// Created by a crash inside a transaction, and kept until the next start has determined the cause.
     package var crashMarkerFile: String { path + "/state-crash" }
     /// Exists while a majority of the nodes agrees on a state that differs from this node's.
-    package var outvotedFile: String { path + "/state-differs" }
+    package var divergenceMarkerFile: String { path + "/state-differs" }
     /// The log of mutations.
     var logDirectory: String { path + "/log" }
     /// The audit trail, on a node that keeps one.

@@ -59,7 +59,7 @@ extension NodeProcess {
             return true
         }
         let repair = try NodeRepair(damageRecord, in: directory, configuration, findings: findings, logger: logger)
-        return try await servingOperators(repair.responder) { line, _ in
+        return try await withAdminListeners(repair.responder) { line, _ in
             await repair.answer(line)
         } during: {
             try await Self.startListener("peer-listen", settings.peerHost, settings.peerPort) {

@@ -43,7 +43,7 @@ extension NodeProcess {
     }
 
     /// Serves the admin socket, health and metrics while a node that cannot start yet runs `work`.
-    func servingOperators<Value>(
+    func withAdminListeners<Value>(
         _ responder: OpsResponder, answer: @escaping @Sendable (Data, any Channel) async -> AdminHandler.Response,
         during work: () async throws -> Value
     ) async throws -> Value {

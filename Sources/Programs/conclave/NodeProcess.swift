@@ -34,8 +34,8 @@ struct NodeProcess {
         directory = DataDirectory(path: settings.dataDirectory)
         let level = settings.logLevel
         logger = Logger(label: "conclave") { _ in JSONLogHandler(logLevel: level) }
-        // With short schedules, a finding's grace period is capped at five seconds, which still outlasts one failed
-        // check of the snapshot directory.
+        // The `short-schedules` setting caps the delay before a health problem is reported at five seconds. That is
+        // still long enough that one failed check of the snapshot directory is not reported.
         findings = FindingRegistry(logger: logger, gracePeriodMax: settings.allowsShortSchedules ? .seconds(5) : nil)
     }
 
@@ -104,7 +104,7 @@ struct NodeProcess {
         let unsealer = try Conclave.unsealer.init(
             in: directory, sealKeyFile: settings.sealKeyFile, findings: findings, logger: logger)
         if let keyring = try await unsealer.openWithoutWaiting() { return (keyring, []) }
-        return try await servingOperators(unsealer.responder) { line, channel in
+        return try await withAdminListeners(unsealer.responder) { line, channel in
             Conclave.isKnownRequest(line) ? await unsealer.answer(line, on: channel) : .unknownRequest
         } during: {
             // Ignore a port conflict here; the node reports it once it is unsealed.
@@ -116,7 +116,8 @@ struct NodeProcess {
         }
     }
 
-    /// Starts the capabilities' early parts, then the cluster member, then the capabilities.
+    /// Runs each capability's `startEarly`, which must precede peer traffic, then starts the cluster member, then the
+    /// capabilities.
     private func start(
         _ identity: NodeIdentity, _ store: StateStore, _ startupRecords: [AuditRecord],
         _ taskCounter: EventLoopTaskCounter
@@ -137,7 +138,8 @@ struct NodeProcess {
             try refuseIfRemoved(identity.node, store)
             member = try await startMember(startingNode)
         } catch let damage as StateDamage {
-            // Only the log can reveal that an otherwise intact state is too old.
+            // Opening the Raft log can show that it no longer has the entries that follow the stored state. The earlier
+            // verification of the store cannot detect that.
             try recordDamage(damage)
             try ProcessRestart.restartNow()
         }
@@ -162,7 +164,7 @@ struct NodeProcess {
                     // acknowledged.
                     _exit(1)
                 },
-                // May be called several times, since each peer can report it.
+                // May be called several times, since each peer can report that this node was removed.
                 ended: { [processEvents] in processEvents.stop(.node($0)) })
         }
     }
@@ -182,7 +184,7 @@ struct NodeProcess {
         var configuration = memberConfiguration(node, identity)
         configuration.keyringFile = directory.keyringFile
         configuration.logConflictFile = directory.logConflictFile
-        configuration.outvotedFile = directory.outvotedFile
+        configuration.divergenceMarkerFile = directory.divergenceMarkerFile
         if settings.allowsShortSchedules { configuration.verificationInterval = .seconds(5) }
         configuration.onDamage = { restart(after: $0, source: $1) }
         configuration.joinAddresses = settings.joinAddresses

@@ -170,7 +170,7 @@ final class NodeRepair: Sendable {
         // The `state-repaired` finding is reported for as long as this directory exists, so create it even if there is
         // no file to keep.
         _ = try DurableFile.makeDirectory(directory.damagedStateDirectory)
-        if source != .ownFile { try Self.remove(directory.outvotedFile) }
+        if source != .ownFile { try Self.remove(directory.divergenceMarkerFile) }
         var repaired = damageRecord
         repaired.recordRepair(from: source, at: WallClock.now)
         try repaired.write(in: directory)

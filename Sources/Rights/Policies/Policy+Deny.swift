@@ -12,7 +12,7 @@ package struct DenyCondition: Hashable, Sendable {
     package let statementLabel: String
     /// The operator and key, as written in the policy.
     package let text: String
-    /// A request without this key does not meet the condition.
+    /// The key that the condition tests. A request that lacks it does not meet the condition.
     package let key: ConditionKey
     /// False if no value of the key can meet the condition either: the condition's values are unparsable, or it applies
     /// a single-value operator to a list.

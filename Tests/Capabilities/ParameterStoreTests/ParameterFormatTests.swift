@@ -77,7 +77,7 @@ struct ParameterFormatTests {
         let all: [ParameterCommand] = [
             .put(put), .delete([id]), .label(id, version: nil, ["l"]), .unlabel(id, version: 2, ["l"]), .tag(id, [tag]),
             .untag(id, [tag.key]),
-            .enforcePolicies(id), .forgetRemovals,
+            .enforcePolicies(id), .pruneTombstones,
         ]
         #expect(all.map { Array(bytes($0).prefix(2)) } == (1...8).map { [36, $0] })
         #expect(bytes(all[2]) == [36, 3] + idBytes + [0, 1, 1, 0x6C])

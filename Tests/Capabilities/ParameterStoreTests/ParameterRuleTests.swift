@@ -73,7 +73,7 @@ struct ParameterRuleTests {
                 0, 0, 0, 3,
             ])
         let later = fixture.now.adding(days: 2)
-        for (account, command) in try PolicyEnforcer.commands(in: fixture.store, at: later, prunesRemovals: true) {
+        for (account, command) in try PolicyEnforcer.commands(in: fixture.store, at: later, prunesTombstones: true) {
             try fixture.apply(command, account: account, at: later)
         }
         #expect(try fixture.rowCount("parameterRemovals") == 1)
@@ -87,7 +87,7 @@ struct ParameterRuleTests {
         ]
         func finished() throws -> [Bool]? { try fixture.parameter("a")?.currentVersion.policies.map(\.isFinished) }
         func due(at time: Timestamp) throws -> Int {
-            try PolicyEnforcer.commands(in: fixture.store, at: time, prunesRemovals: false).count
+            try PolicyEnforcer.commands(in: fixture.store, at: time, prunesTombstones: false).count
         }
         func findings(at time: Timestamp) throws -> [String] {
             try ParameterFindings(store: fixture.store, now: time).all().map(\.code)

@@ -169,14 +169,15 @@ struct RotationTests {
         let left = CodeID(partCount: 2, at: fixture.now)
         func put(_ id: CodeID) -> Command {
             .function(
-                .putFunction(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: [])))
+                .putFunction(
+                    name: "f", expectedRevision: nil, StoredFunction(revision: VersionID("1"), code: id, content: [])))
         }
         for id in [kept, left] { try fixture.apply(.function(.putCode(id, part: 0, [1]))) }
         #expect(try fixture.apply(put(left)).failure == .rotation(.codeIncomplete))
         fixture.now = kept.deadline
         for command in try [put(kept)] + due() { try fixture.apply(command) }
         #expect(try fixture.rowCount("code") == 1 && fixture.store.code(kept, part: 0) == [1])
-        try fixture.apply(.function(.putFunction(name: "f", known: VersionID("1"), nil)))
+        try fixture.apply(.function(.putFunction(name: "f", expectedRevision: VersionID("1"), nil)))
         #expect(try fixture.rowCount("code") == 0)
     }
 
@@ -262,7 +263,7 @@ struct RotationTests {
         ]
         let functions: [FunctionCommand] = [
             .putCode(code, part: 1, [9]), .dropUpload(code),
-            .putFunction(name: "f", known: token, StoredFunction(revision: token, code: code, content: [8])),
+            .putFunction(name: "f", expectedRevision: token, StoredFunction(revision: token, code: code, content: [8])),
             .invoke(function: "f", number: 3, payload: "{}", isSynchronous: true), .expireInvocation(key),
             .removeInvocation(key),
             .claimInvocation(

@@ -86,7 +86,7 @@ struct SignInStateTests {
             try apply(.createPendingSession(foreign)) == .done
                 && apply(.redeemCode(foreign.id, role: "AROA", binding: "key")) == .done)
         let foreignChoice = try offer("a", in: other)
-        #expect(try apply(.endInAccount(own.person.sessionPrefix)) == .done)
+        #expect(try apply(.endInAccount(own.person.subjectDigest)) == .done)
         #expect(try subjects() == ["a", "b"] && fixture.store.signIn(own.id) == nil)
         #expect(
             try apply(.createPendingSession(own)) == .failed(.accessChanged)
@@ -150,15 +150,16 @@ struct SignInStateTests {
     @Test("a restored state keeps the settings, but no sessions or sealed messages")
     func restoring() throws {
         try begin("a")
-        let seal = SignInSeal(store: fixture.store)
+        let cipher = TicketCipher(store: fixture.store)
         let expiry = fixture.now.adding(days: 1)
-        let sealed = try seal.seal([1, 2], for: "code", until: expiry)
-        #expect(seal.open(sealed, for: "code", at: fixture.now) == [1, 2])
+        let sealed = try cipher.seal([1, 2], for: "code", until: expiry)
+        #expect(cipher.open(sealed, for: "code", at: fixture.now) == [1, 2])
         #expect(
-            seal.open(sealed, for: "state", at: fixture.now) == nil && seal.open(sealed, for: "code", at: expiry) == nil
+            cipher.open(sealed, for: "state", at: fixture.now) == nil
+                && cipher.open(sealed, for: "code", at: expiry) == nil
         )
         try fixture.store.separateFromOriginal()
-        #expect(try fixture.rowCount("signIn") == 1 && seal.open(sealed, for: "code", at: fixture.now) == nil)
+        #expect(try fixture.rowCount("signIn") == 1 && cipher.open(sealed, for: "code", at: fixture.now) == nil)
     }
 
     @Test("commands have a stable encoding")

@@ -40,7 +40,7 @@ struct JoinTokenTests {
         #expect(other.secretHash != token.secretHash)
         var dumped = ""
         dump(token, to: &dumped)
-        #expect("\(token)" == "<redacted>" && String(reflecting: token) == "<redacted>" && !dumped.contains("authority"))
+        #expect("\(token)" == "<redacted>" && String(reflecting: token) == "<redacted>" && !dumped.contains("caDigest"))
         #expect("\(token.text())" == "<redacted>")
     }
 

@@ -47,8 +47,8 @@ struct StoredChecksums: Equatable {
     var transactionID: UInt64
     var tables: [String: TableChecksum] = [:]
 
-    /// Returns the name of the table that holds a table's per-row checksums. The prefix sorts the two apart in LMDB's
-    /// list of tables, so that one damaged entry cannot hide both.
+    /// Returns the name of the table that holds a table's per-row checksums. The prefix keeps the two tables far apart
+    /// in LMDB's sorted list of tables, so that damage to one entry cannot make both appear to be missing.
     static func rowChecksumTableName(of table: String) -> String { "#" + table }
 
     static func isInternal(_ table: String) -> Bool { table == Self.table || table.hasPrefix("#") }

@@ -19,7 +19,7 @@ enum AuditRequest: AdminRequest {
     /// would not report gaps in them.
     case ask(node: UInt64, TrailRequest, takesCopies: Bool? = true)
 
-    static var envelope: String? { "audit" }
+    static var jsonWrapperKey: String? { "audit" }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

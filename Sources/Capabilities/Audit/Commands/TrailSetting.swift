@@ -10,7 +10,7 @@ struct TrailSetting: Codable, Sendable {
     enum Request: AdminRequest {
         case trailSetting
 
-        static var envelope: String? { nil }
+        static var jsonWrapperKey: String? { nil }
         var timeoutSeconds: Int { 10 }
         var auditFields: AuditFields? { nil }
     }

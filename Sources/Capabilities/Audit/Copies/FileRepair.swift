@@ -15,7 +15,7 @@ enum RepairRequest: AdminRequest {
     /// `isOfAnchor`, the first of the anchored records that the node no longer had when it started.
     case accept(ChainID, record: UInt64, isOfAnchor: Bool, reason: String)
 
-    static var envelope: String? { "auditRepair" }
+    static var jsonWrapperKey: String? { "auditRepair" }
     var timeoutSeconds: Int { 120 }
 
     var auditFields: AuditFields? {

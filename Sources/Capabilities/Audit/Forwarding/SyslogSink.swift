@@ -12,13 +12,15 @@ internal import TLS
 ///
 /// Syslog has no acknowledgements. However, a receiver closes its side once it has read the sender's close_notify (RFC
 /// 5425, section 4.4), and therefore everything before it. Each batch uses its own connection, and counts as delivered
-/// if the receiver closes in response to the node: not earlier, and not much later. A proxy without a backend closes
-/// immediately, or after retrying for some seconds. This is a heuristic, not a guarantee.
+/// if the receiver closes after the node's close_notify and within `closeTimeout` of it. Both bounds detect a proxy
+/// without a backend, which closes either immediately or after seconds of retries. This is a heuristic, not a
+/// guarantee.
 final class SyslogSink: AuditSink {
     private static let timeout = TimeAmount.seconds(20)
     /// How long the node stays connected after a batch, to see whether the receiver closes first.
     private static let lingerTime = TimeAmount.milliseconds(500)
-    /// Batches within this time after a successful linger do not linger, so that a busy node keeps up.
+    /// After a batch that waited `lingerTime` is delivered, batches skip that wait for this long, so that a busy node
+    /// keeps up.
     private static let lingerInterval = TimeAmount.seconds(1)
     private static let closeTimeout = TimeAmount.seconds(2)
     /// Facility 13 (log audit), severity 6 (informational).

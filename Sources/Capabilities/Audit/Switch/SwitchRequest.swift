@@ -13,7 +13,7 @@ enum SwitchRequest: AdminRequest {
     /// Waits until the nodes have applied the switch. The answer's body is a ``SwitchReport``.
     case wait
 
-    static var envelope: String? { "auditSwitch" }
+    static var jsonWrapperKey: String? { "auditSwitch" }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

@@ -14,7 +14,7 @@ enum BackupRequest: AdminRequest {
     /// Gets the root key as wrapped by each node's seals. The answer's body is a list of `RootSeal`.
     case seals
 
-    static var envelope: String? { "backups" }
+    static var jsonWrapperKey: String? { "backups" }
 
     /// A drill gets a long timeout: it reads and writes the whole state, and may first have to wait for a snapshot that
     /// is being saved.
@@ -37,7 +37,7 @@ enum RestoreRequest: AdminRequest {
     /// body is the encoded outcome.
     case propose(mutation: Data)
 
-    static var envelope: String? { nil }
+    static var jsonWrapperKey: String? { nil }
     var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { AuditFields(.write, BackupsAuditAction.restoreSecretFromSnapshot) }
 }

@@ -28,7 +28,7 @@ extension BackupCommand: StateCommand {
     }
 
     package func effects(in schema: Schema) -> CommandEffects { .none }
-    package var revocation: Revocation? { nil }
+    package var lowDiskExemption: Revocation? { nil }
 
     /// A save or test restore takes long, and its mutation carries the start time rather than the current time.
     package var requiresConfirmedTime: Bool { false }

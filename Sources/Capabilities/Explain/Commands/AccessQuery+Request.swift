@@ -3,7 +3,7 @@ internal import Operator
 
 /// Lets the command line send an ``AccessQuery`` as an admin request. The response body is an ``AccessAnswer``.
 extension AccessQuery: AdminRequest {
-    package static var envelope: String? { "explainAccess" }
+    package static var jsonWrapperKey: String? { "explainAccess" }
     package var timeoutSeconds: Int { 60 }
     package var auditFields: AuditFields? {
         AuditFields(

@@ -12,7 +12,7 @@ enum AccountRequest: AdminRequest {
     case createRootKey(account: String)
     case disableRootKey(String, account: String)
 
-    static var envelope: String? { "account" }
+    static var jsonWrapperKey: String? { "account" }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {
@@ -37,7 +37,7 @@ enum ProviderRequest: AdminRequest {
     /// The answer's body is a ``ProviderKeys``.
     case removeProviderKeys(of: String)
 
-    static var envelope: String? { nil }
+    static var jsonWrapperKey: String? { nil }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

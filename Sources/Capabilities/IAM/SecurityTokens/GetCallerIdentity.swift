@@ -23,7 +23,7 @@ enum GetCallerIdentity: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func isUnprivileged(_ record: AuditFields) -> Bool { true }
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         .now(Output(caller: call.principal))

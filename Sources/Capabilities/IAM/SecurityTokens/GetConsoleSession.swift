@@ -29,7 +29,7 @@ package enum GetConsoleSession: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func isUnprivileged(_ record: AuditFields) -> Bool { true }
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let caller = try LongTermCaller(call)

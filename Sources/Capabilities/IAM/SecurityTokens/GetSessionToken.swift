@@ -26,7 +26,7 @@ package enum GetSessionToken: Operation {
     }
 
     package static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    package static func isUnprivileged(_ record: AuditFields) -> Bool { true }
+    package static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
 
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let caller = try LongTermCaller(call)

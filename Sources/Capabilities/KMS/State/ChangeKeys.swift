@@ -8,15 +8,16 @@ package import State
 /// account has not changed since. The account's revision then advances, so decisions that depended on one of its keys
 /// are made again.
 package struct ChangeKeys: Equatable, Sendable {
+    /// The account's revision as the proposer read it.
     package var basis: AuthorizationRevision
     package var changes: [KeyChange]
     /// A hint for the proposing node only. It is not written to the log.
-    package var revocation: Revocation?
+    package var lowDiskExemption: Revocation?
 
-    package init(basis: AuthorizationRevision, changes: [KeyChange], revocation: Revocation? = nil) {
+    package init(basis: AuthorizationRevision, changes: [KeyChange], lowDiskExemption: Revocation? = nil) {
         self.basis = basis
         self.changes = changes
-        self.revocation = revocation
+        self.lowDiskExemption = lowDiskExemption
     }
 }
 

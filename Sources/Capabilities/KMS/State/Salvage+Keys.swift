@@ -41,7 +41,9 @@ extension Salvage {
             reportLoss(key.arn(in: store.scope), "is lost, and with it all that it has encrypted")
         }
         try forEachKey(tables.keys) { row, txn in
-            guard let key = try store.key(namedByRow: row, in: txn), !key.isDefault, !survivingKeys.contains(key) else {
+            guard let key = try store.kmsKeyID(referencedByRow: row, in: txn), !key.isDefault,
+                !survivingKeys.contains(key)
+            else {
                 return
             }
             try tables.keys.raw.delete(row.span.bytes, in: &txn)

@@ -252,8 +252,8 @@ extension StateStore {
         return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in try reader.keyRecord() }
     }
 
-    /// Returns the key that an alias or grant row refers to, or nil for a key row.
-    func key(namedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
+    /// Returns the KMS key that an alias or grant row refers to, or nil for the row of a KMS key itself.
+    func kmsKeyID(referencedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
         guard row.first != KeyRowKind.key.rawValue, let plaintext = try open(tables.keys, key: row.span.bytes, in: txn)
         else { return nil }
         return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in

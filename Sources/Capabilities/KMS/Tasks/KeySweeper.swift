@@ -24,7 +24,7 @@ package struct KeySweeper: LeaderTask {
     func sweep(with state: StateHandle) async throws {
         let store = state.store
         let now = state.now
-        let deletionHoldCutoff = try store.deletionHold(at: now)?.dueUpTo
+        let deletionHoldCutoff = try store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
         func isDue(_ key: KeyRecord) -> Bool {
             key.isRotationOrDeletionDue(at: now) && deletionHoldCutoff.map(key.isDeletionDue(by:)) != true
         }

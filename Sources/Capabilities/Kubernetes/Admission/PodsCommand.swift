@@ -55,7 +55,7 @@ extension PodsCommand: StateCommand {
 
     func effects(in schema: Schema) -> CommandEffects { .none }
 
-    var revocation: Revocation? {
+    var lowDiskExemption: Revocation? {
         switch self {
         case .trust(let trust): trust == nil ? .credential : nil
         case .admit: nil

@@ -16,7 +16,7 @@ enum PodsRequest: AdminRequest {
     case trustByFetchedKeys(issuer: String, token: String, file: String)
     case distrust
 
-    static var envelope: String? { "pods" }
+    static var jsonWrapperKey: String? { "pods" }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

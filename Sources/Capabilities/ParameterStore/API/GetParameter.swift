@@ -152,7 +152,7 @@ enum GetParameters: Operation {
     }
 
     /// If no name was well-formed, no permission was checked.
-    static func isUnprivileged(_ record: AuditFields) -> Bool { !record.has(.resource) }
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { !record.has(.resource) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let keys = input.names.compactMap { $0.wanted?.key(call) }

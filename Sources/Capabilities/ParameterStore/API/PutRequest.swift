@@ -3,7 +3,7 @@ internal import CPCRE2
 internal import Crypto
 internal import State
 
-/// Validation for PutParameter that needs no key: first of the input alone, then against the existing parameter.
+/// The PutParameter checks that need no encryption key: first of the input alone, then against the existing parameter.
 struct PutRequest: Sendable {
     enum Tier: Equatable {
         case fixed(ParameterTier)
@@ -104,9 +104,9 @@ extension ParameterSettings {
     /// Validates a value against the allowed pattern and the data type. Do not call it on an event loop, because
     /// ``JavaPattern/match(on:isList:)`` can take up to 200 ms.
     ///
-    /// - Parameter previousList: The current value, if it is a list under the same pattern. Release 0.9.0 matched a
-    ///   list as a whole. A list that it stored with non-matching items is still checked that way, until a value is
-    ///   written whose items all match.
+    /// - Parameter previousList: The current value, if it is a list under the same pattern. Each item of a list must
+    ///   match the pattern. If the current list has an item that does not, the new value is also accepted if it matches
+    ///   as one string.
     func validate(_ value: SecretBytes, previousList: SecretBytes? = nil) throws(APIError) {
         if let allowedPattern {
             func verdict(on value: SecretBytes, isList: Bool) -> PatternVerdict {

@@ -45,7 +45,7 @@ enum SearchParameters: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func isUnprivileged(_ record: AuditFields) -> Bool {
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool {
         !record.values(.detail).contains { $0.hasPrefix(resultCountDetailPrefix) }
     }
 

@@ -13,7 +13,7 @@ extension ParameterCommand: StateCommand {
     private var changesTags: Bool {
         switch self {
         case .tag, .untag: true
-        case .put, .delete, .label, .unlabel, .enforcePolicies, .forgetRemovals: false
+        case .put, .delete, .label, .unlabel, .enforcePolicies, .pruneTombstones: false
         }
     }
 
@@ -24,7 +24,7 @@ extension ParameterCommand: StateCommand {
             permissions: changesTags ? .resourceAttributes : .unchanged, commit: .batched)
     }
 
-    var revocation: Revocation? { changesTags ? .policy : nil }
+    var lowDiskExemption: Revocation? { changesTags ? .policy : nil }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         guard case .put(let put) = self, case .underDefaultKey(let value) = put.value,
@@ -50,7 +50,7 @@ extension ParameterCommand: StateCommand {
         case .tag(let id, let tags): try transition.retag(id, adding: tags, removing: [], in: &txn)
         case .untag(let id, let keys): try transition.retag(id, adding: [], removing: keys, in: &txn)
         case .enforcePolicies(let id): try transition.enforcePolicies(of: id, in: &txn)
-        case .forgetRemovals: try transition.pruneExpiredRemovals(of: ChangedParameter.self, in: &txn)
+        case .pruneTombstones: try transition.pruneExpiredTombstones(of: ChangedParameter.self, in: &txn)
         }
         return .done
     }

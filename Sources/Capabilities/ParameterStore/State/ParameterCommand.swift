@@ -31,7 +31,7 @@ enum ParameterCommand: Equatable, Sendable {
     /// Enforces the parameter's policies that are due at the mutation's time.
     case enforcePolicies(ParameterID)
     /// Drops the account's records of deleted parameters that no watcher can still request.
-    case forgetRemovals
+    case pruneTombstones
 
     var parameterIDs: [ParameterID] {
         switch self {
@@ -39,7 +39,7 @@ enum ParameterCommand: Equatable, Sendable {
         case .delete(let ids): ids
         case .label(let id, _, _), .unlabel(let id, _, _), .tag(let id, _), .untag(let id, _), .enforcePolicies(let id):
             [id]
-        case .forgetRemovals: []
+        case .pruneTombstones: []
         }
     }
 }
@@ -48,7 +48,7 @@ enum ParameterCommand: Equatable, Sendable {
 extension ParameterCommand: TaggedValue {
     private enum Case: UInt8 {
         case put = 1
-        case delete, label, unlabel, tag, untag, enforcePolicies, forgetRemovals
+        case delete, label, unlabel, tag, untag, enforcePolicies, pruneTombstones
     }
 
     static let tags = [36]
@@ -88,7 +88,7 @@ extension ParameterCommand: TaggedValue {
             writeHeader(.untag, id)
             bytes.write(list: keys) { $0.write($1) }
         case .enforcePolicies(let id): writeHeader(.enforcePolicies, id)
-        case .forgetRemovals: writeHeader(.forgetRemovals)
+        case .pruneTombstones: writeHeader(.pruneTombstones)
         }
     }
 
@@ -122,7 +122,7 @@ extension ParameterCommand: TaggedValue {
             self = .untag(
                 try reader.parameterID(), try reader.list { reader throws(DecodingFailure) in try reader.tagKey() })
         case .enforcePolicies: self = .enforcePolicies(try reader.parameterID())
-        case .forgetRemovals: self = .forgetRemovals
+        case .pruneTombstones: self = .pruneTombstones
         }
     }
 }

@@ -25,7 +25,7 @@ extension TableDescription {
     /// Account -> ``ParameterCounts``.
     static let parameterCounts = TableDescription("parameterCounts", snapshotOrder: 30, sweep: nil, verify: nil)
     /// Account and name -> 1, for each parameter that has policies. The due times are in the sealed records, and
-    /// ``PolicyGroup`` indexes them in memory.
+    /// ``PolicyDueTimeGroup`` indexes them in memory.
     static let parameterPolicies = TableDescription("parameterPolicies", snapshotOrder: 31, sweep: nil, verify: nil)
     /// Records of deleted parameters, kept for watchers in the layout that ``RemovalsHeader`` describes.
     static let parameterRemovals = TableDescription(

@@ -5,7 +5,7 @@ internal import State
 /// Reports upcoming expirations, parameters that are unchanged for longer than their policy allows, and nearly full
 /// tiers. It reads only the records of parameters that get a finding of their own.
 struct ParameterFindings {
-    static let codes = Set(PolicyGroup.Notice.allCases.map(\.code))
+    static let codes = Set(PolicyDueTimeGroup.Notice.allCases.map(\.code))
 
     let store: StateStore
     let now: Timestamp
@@ -14,13 +14,13 @@ struct ParameterFindings {
     func all() throws -> [Finding] { try policyFindings() + nearlyFullTierFindings() }
 
     private func policyFindings() throws -> [Finding] {
-        try store.withIndex(PolicyGroup.self) { index, txn in
+        try store.withIndex(PolicyDueTimeGroup.self) { index, txn in
             var accounts: Set<AccountID> = []
             for case .notice(_, let account) in index.entries.keys where scope.includes(account) {
                 accounts.insert(account)
             }
             var findings: [Finding] = []
-            for notice in PolicyGroup.Notice.allCases {
+            for notice in PolicyDueTimeGroup.Notice.allCases {
                 var remainingCount = scope.listedTotalMax
                 for account in accounts.sorted() {
                     let dueEntries = index.entries(of: .notice(notice, account), before: now)
@@ -42,7 +42,8 @@ struct ParameterFindings {
         }
     }
 
-    private func finding(_ notice: PolicyGroup.Notice, _ record: ParameterRecord, _ since: Timestamp) -> Finding {
+    private func finding(_ notice: PolicyDueTimeGroup.Notice, _ record: ParameterRecord, _ since: Timestamp) -> Finding
+    {
         let arn = record.id.arn(in: store.scope)
         let putArguments = [
             "ssm", "put-parameter", "--name", record.id.name.path, "--overwrite", "--value", "file://FILE",
@@ -86,7 +87,7 @@ struct ParameterFindings {
     }
 }
 
-extension PolicyGroup.Notice {
+extension PolicyDueTimeGroup.Notice {
     fileprivate var code: String { self == .expiresSoon ? "parameter-expires-soon" : "parameter-unchanged" }
     fileprivate var severity: Finding.Severity { self == .expiresSoon ? .warning : .advice }
 }

@@ -4,13 +4,13 @@ internal import Operator
 internal import Processes
 internal import State
 
-/// Proposes enforcement of the parameter policies that are due. `apply` makes the final decision, using a time that the
-/// majority has confirmed.
+/// Proposes enforcement of the parameter policies that are due. The state machine checks again that each policy is due,
+/// against the command's timestamp, which a majority of nodes has confirmed.
 struct PolicyEnforcer: LeaderTask {
-    /// Maximum number of due parameters, and of expired removal records, in one round.
+    /// Maximum number of due parameters, and of expired tombstones, in one round.
     private static let commandsMax = 200
     private static let interval = Swift.Duration.seconds(1)
-    /// Records of deleted parameters are kept for two days, so they need not be checked every second.
+    /// Tombstones of deleted parameters are kept for two days, so they need not be checked every second.
     private static let roundsPerPrune = 60
 
     let logger: Logger
@@ -22,7 +22,7 @@ struct PolicyEnforcer: LeaderTask {
             var appliedCount = 0
             do {
                 let commands = try await runBlocking {
-                    try Self.commands(in: store, at: now, prunesRemovals: round.isMultiple(of: Self.roundsPerPrune))
+                    try Self.commands(in: store, at: now, prunesTombstones: round.isMultiple(of: Self.roundsPerPrune))
                 }
                 appliedCount = await state.propose(all: commands, at: now)
             } catch {
@@ -36,22 +36,22 @@ struct PolicyEnforcer: LeaderTask {
         }
     }
 
-    static func commands(in store: StateStore, at now: Timestamp, prunesRemovals: Bool) throws -> [(
+    static func commands(in store: StateStore, at now: Timestamp, prunesTombstones: Bool) throws -> [(
         account: AccountID, command: Command
     )] {
-        let hold = try store.deletionHold(at: now)
-        let dueIDs = try store.withIndex(PolicyGroup.self) { index, txn in
+        let hold = try store.postRestoreDeletionHold(at: now)
+        let dueIDs = try store.withIndex(PolicyDueTimeGroup.self) { index, txn in
             let entries = index.entries(of: .pending, before: now).filter { entry in
                 guard let hold, let expiration = index.time(of: entry.key, in: .expiration) else { return true }
-                return expiration > hold.dueUpTo
+                return expiration > hold.holdsDeletionsDueBy
             }
             return try entries.prefix(commandsMax).compactMap {
                 try store.parameter(at: $0.key.span.bytes, in: txn)?.id
             }
         }
-        let expiredRemovals =
-            prunesRemovals ? try store.expiredRemovals(of: ChangedParameter.self, by: now, limit: commandsMax) : []
+        let expiredTombstones =
+            prunesTombstones ? try store.expiredTombstones(of: ChangedParameter.self, by: now, limit: commandsMax) : []
         return dueIDs.map { ($0.account, .parameters(.enforcePolicies($0))) }
-            + expiredRemovals.map { ($0.id.account, .parameters(.forgetRemovals)) }
+            + expiredTombstones.map { ($0.id.account, .parameters(.pruneTombstones)) }
     }
 }

@@ -4,7 +4,8 @@ internal import Policies
 
 /// What the operator allows for one issuer: which addresses nodes may connect to for it, and how.
 ///
-/// Any account's administrator can name an issuer, and an issuer can name any URL. Neither can extend this allowlist.
+/// Prevents server-side request forgery: an account administrator can register any issuer, and a discovery document can
+/// list any URL, but only the operator can change this allowlist.
 struct ProviderRule: Codable, Equatable, Sendable {
     /// Maximum number of allowed issuers in a region.
     static let countMax = 100
@@ -27,7 +28,8 @@ struct ProviderRule: Codable, Equatable, Sendable {
     /// The URL of the key set. If it is set, discovery is skipped.
     var keysURL: String?
     var refreshSeconds = refreshSecondsDefault
-    /// Whether the rule exists only for sign-in. Such a rule is removed when sign-in no longer uses the issuer.
+    /// Whether the rule was created for sign-in, not by the operator. Such a rule is removed when sign-in no longer
+    /// uses the issuer. The property's name is also its JSON key.
     var isImplied = false
 
     /// The canonical name of an issuer, which is the same for all its spellings; nil if the issuer is invalid or too

@@ -14,7 +14,7 @@ enum IssuerRequest: AdminRequest {
     case refresh(String)
     case remove(String)
 
-    static var envelope: String? { "issuer" }
+    static var jsonWrapperKey: String? { "issuer" }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

@@ -92,8 +92,9 @@ package final class IdentityProviders: Component {
         return try DiscoveryDocument(text, of: rule)
     }
 
-    /// Throws unless nodes may call these endpoints of an issuer, to the extent that its stored discovery document
-    /// names them. It makes no connection.
+    /// Checks the URLs that `endpoints` selects from the stored discovery document against the issuer's allowlist.
+    /// Skips absent URLs, and passes if no document is stored yet. Throws if the issuer does not use discovery. It
+    /// makes no connection.
     package func checkEndpoints(of issuer: String, _ endpoints: (DiscoveryDocument) -> [String?])
         throws(ProviderFailure)
     {

@@ -74,7 +74,7 @@ extension ProviderCommand: StateCommand {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }
 
-    var revocation: Revocation? {
+    var lowDiskExemption: Revocation? {
         switch self {
         case .remove: .credential
         case .storeDocuments: .policy

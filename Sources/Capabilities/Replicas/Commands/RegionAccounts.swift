@@ -6,7 +6,7 @@ struct RegionAccounts: Codable, Sendable {
     struct Row: Codable, Sendable {
         /// - `own`: Only this region has the account.
         /// - `follows`: The account is a read-only copy of the home region's.
-        /// - `contestedAccounts`: The home region shares the account, but it has identities of its own here, so it is not
+        /// - `contested`: The home region shares the account, but it has identities of its own here, so it is not
         ///   replicated until the operator replaces it.
         enum State: String, Codable, Sendable {
             case own, follows, contested

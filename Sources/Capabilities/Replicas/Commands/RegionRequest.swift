@@ -29,7 +29,7 @@ enum RegionRequest: AdminRequest {
     case replaceAccount(String)
     case leaveAccounts
 
-    static var envelope: String? { "region" }
+    static var jsonWrapperKey: String? { "region" }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

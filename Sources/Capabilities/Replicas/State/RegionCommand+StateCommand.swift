@@ -76,7 +76,7 @@ extension RegionCommand: StateCommand {
         }
     }
 
-    package var revocation: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         case .removeRegion: .credential
         case .removeReplicas: .policy

@@ -125,7 +125,7 @@ enum ReceiveInvocations: Operation {
         let reason = error.message ?? ""
         let result =
             invocation.secret == nil
-            ? .failure(error.code.wire.type, reason) : InvocationResult(isError: true, text: reason)
+            ? .failure(error.code.jsonForm.type, reason) : InvocationResult(isError: true, text: reason)
         return .completeInvocation(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result)
     }
 }

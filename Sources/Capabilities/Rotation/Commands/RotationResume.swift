@@ -55,7 +55,7 @@ enum RotationRequest: AdminRequest {
         let deletedAt: String?
     }
 
-    static var envelope: String? { nil }
+    static var jsonWrapperKey: String? { nil }
     var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { AuditFields(.write, RotationAuditAction.resumeRotations) }
 
@@ -63,7 +63,7 @@ enum RotationRequest: AdminRequest {
         let store = node.store
         let member = node.member
         try await member.catchUp()
-        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.stateHandle.now),
+        if try store.level() < .v0_10, let hold = try store.postRestoreDeletionHold(at: member.stateHandle.now),
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
         {
             throw OperatorError(
@@ -72,7 +72,7 @@ enum RotationRequest: AdminRequest {
         let outcome = try await member.proposeAndWait(.function(.resumeAllRotations))
         guard outcome == .done else { return AdminHandler.Response(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
-        let hold = try store.deletionHold(at: member.stateHandle.now)
+        let hold = try store.postRestoreDeletionHold(at: member.stateHandle.now)
         let overdue = try await runBlocking { try hold.map { try store.deletions(heldBy: $0) } ?? [] }
         let deletionTime =
             overdue.isEmpty

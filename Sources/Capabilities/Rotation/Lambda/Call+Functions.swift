@@ -94,7 +94,7 @@ extension Call {
             try change(&updatedFunction)
             updatedFunction.revision = .random()
             let command = FunctionCommand.putFunction(
-                name: currentFunction.arn.key.name, known: currentFunction.revision, updatedFunction.stored)
+                name: currentFunction.arn.key.name, expectedRevision: currentFunction.revision, updatedFunction.stored)
             return try Reply.result { () throws(APIError) in try propose(command) }.flatMap {
                 [updatedFunction] result throws(APIError) in
                 if case .failure(.functionChanged) = result, attemptsLeft > 1 {

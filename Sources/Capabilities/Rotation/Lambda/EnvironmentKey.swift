@@ -73,7 +73,7 @@ struct EnvironmentKey: Codable, Sendable {
         } catch {
             throw APIError(
                 error.code,
-                "Lambda was unable to decrypt the environment variables: \(error.message ?? error.code.wire.type)")
+                "Lambda was unable to decrypt the environment variables: \(error.message ?? error.code.jsonForm.type)")
         }
     }
 

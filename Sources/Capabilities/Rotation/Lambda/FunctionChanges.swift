@@ -71,7 +71,7 @@ enum CreateFunction: FunctionOperation {
             return try FunctionCode.upload(code, call) { [function] attachCode throws(APIError) in
                 var function = function
                 attachCode(&function)
-                return try call.propose(.putFunction(name: arn.key.name, known: nil, function.stored)).map {
+                return try call.propose(.putFunction(name: arn.key.name, expectedRevision: nil, function.stored)).map {
                     [function] _ in
                     function
                 }
@@ -171,7 +171,8 @@ enum DeleteFunction: FunctionOperation {
             throw .invalidValue("$LATEST version cannot be deleted without deleting the function.")
         }
         return try call.function().flatMap { function throws(APIError) in
-            try call.propose(.putFunction(name: function.arn.key.name, known: function.revision, nil)).map { _ in
+            try call.propose(.putFunction(name: function.arn.key.name, expectedRevision: function.revision, nil)).map {
+                _ in
                 NoOutput()
             }
         }

@@ -95,7 +95,7 @@ extension LambdaFunction: OutputStructure {
             if !variables.isEmpty { json.object("Environment") { $0.member("Variables", variables) } }
         case .failure(let error):
             json.object("Environment") {
-                $0.member("Error", ["ErrorCode": error.code.wire.type, "Message": error.message ?? ""])
+                $0.member("Error", ["ErrorCode": error.code.jsonForm.type, "Message": error.message ?? ""])
             }
         }
     }

@@ -49,7 +49,7 @@ extension SecretRotationCommand: StateCommand {
             resource: secret.name.rawValue, otherResources: [], permissions: permissionChange, commit: .batched)
     }
 
-    package var revocation: Revocation? { nil }
+    package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] {

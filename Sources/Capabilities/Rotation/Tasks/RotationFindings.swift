@@ -65,7 +65,7 @@ final class RotationFindings: Sendable {
         advice: "conclave rotation resume --data-dir DIRECTORY")
 
     private func overdueDeletionFindings(at now: Timestamp) throws -> [Finding] {
-        guard let hold = try store.deletionHold(at: now), let holdEnd = hold.endsAt,
+        guard let hold = try store.postRestoreDeletionHold(at: now), let holdEnd = hold.endsAt,
             try !store.deletions(heldBy: hold, limit: 1).isEmpty
         else {
             return []
@@ -77,7 +77,7 @@ final class RotationFindings: Sendable {
                 text:
                     "Secrets, parameters or KMS keys were overdue for deletion after the restore. They will be deleted at \(time).",
                 advice: "List them, and keep those that you need: conclave rotation resume --data-dir DIRECTORY",
-                since: hold.dueUpTo, expires: holdEnd)
+                since: hold.holdsDeletionsDueBy, expires: holdEnd)
         ]
     }
 

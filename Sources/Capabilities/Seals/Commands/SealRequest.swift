@@ -36,7 +36,7 @@ enum SealRequest: AdminRequest {
     /// is a ``SealState``.
     case open(share: [UInt8]?)
 
-    static var envelope: String? { "seals" }
+    static var jsonWrapperKey: String? { "seals" }
 
     var timeoutSeconds: Int {
         switch self {

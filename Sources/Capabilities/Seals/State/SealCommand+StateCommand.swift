@@ -27,7 +27,7 @@ extension SealCommand: StateCommand {
     }
 
     package func effects(in schema: Schema) -> CommandEffects { .none }
-    package var revocation: Revocation? { nil }
+    package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }

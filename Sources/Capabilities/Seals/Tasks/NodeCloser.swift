@@ -8,8 +8,8 @@ package import State
 
 internal import struct Raft.NodeID
 
-/// Closes running nodes. Reachable nodes are notified directly, which needs no quorum. The others find the close
-/// command in the log.
+/// Closes running nodes: each restarts without its keys and waits for an operator, even if a seal is available.
+/// Reachable nodes are notified directly, which needs no quorum. The others find the close command in the log.
 package struct NodeCloser: Sendable {
     /// How long to wait for the close command to commit before closing the nodes that are needed to commit it.
     private static let commitTimeoutMilliseconds: UInt64 = 1_000

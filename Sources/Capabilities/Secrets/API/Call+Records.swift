@@ -23,7 +23,7 @@ extension Call {
         state.audit?.add { fields in
             guard let address = try? target(secretID).address else { return }
             fields.add(requested: address, in: services.scope, isDenied: error.code == .accessDenied)
-            fields.add(.detail, "failed=\(address.key.name.rawValue) (\(error.code.wire.type))")
+            fields.add(.detail, "failed=\(address.key.name.rawValue) (\(error.code.jsonForm.type))")
         }
     }
 }

@@ -73,8 +73,8 @@ package struct WatchedSecrets: WatchableResources {
 
 extension StateStore {
     /// Returns each account's oldest removed secret, if its retention period has ended.
-    func expiredRemovals(by time: Timestamp, limit: Int) throws -> [SecretARN] {
-        try expiredRemovals(of: ChangedSecret.self, by: time, limit: limit).map(\.arn)
+    func expiredTombstones(by time: Timestamp, limit: Int) throws -> [SecretARN] {
+        try expiredTombstones(of: ChangedSecret.self, by: time, limit: limit).map(\.arn)
     }
 }
 
@@ -94,6 +94,6 @@ extension Transition {
     }
 
     mutating func pruneExpiredTombstones(in txn: inout WriteTransaction) throws {
-        try pruneExpiredRemovals(of: ChangedSecret.self, in: &txn)
+        try pruneExpiredTombstones(of: ChangedSecret.self, in: &txn)
     }
 }

@@ -28,7 +28,7 @@ package struct DeletionSweeper: LeaderTask {
     func sweep(with state: StateHandle) async -> Int {
         let now = state.now
         do {
-            let heldThrough = try state.store.deletionHold(at: now)?.dueUpTo
+            let heldThrough = try state.store.postRestoreDeletionHold(at: now)?.holdsDeletionsDueBy
             let dueSecrets = try state.store.dueDeletions(after: heldThrough, by: now, limit: Self.secretsPerSweepMax)
             return await state.propose(all: dueSecrets.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
         } catch {
@@ -42,7 +42,7 @@ package struct DeletionSweeper: LeaderTask {
     func pruneTombstones(with state: StateHandle) async {
         let now = state.now
         do {
-            let expiredTombstones = try state.store.expiredRemovals(by: now, limit: Self.secretsPerSweepMax)
+            let expiredTombstones = try state.store.expiredTombstones(by: now, limit: Self.secretsPerSweepMax)
             _ = await state.propose(
                 all: expiredTombstones.map { ($0.account, .purgeDeletedSecret($0.reference)) }, at: now)
         } catch {

@@ -49,7 +49,7 @@ enum BatchGetSecretValue: Operation {
             for failure in errors {
                 json.beginObject()
                 json.member("SecretId", failure.secretID)
-                json.member("ErrorCode", failure.error.code.wire.type)
+                json.member("ErrorCode", failure.error.code.jsonForm.type)
                 if let message = failure.error.message { json.member("Message", message) }
                 json.endObject()
             }
@@ -82,7 +82,7 @@ enum BatchGetSecretValue: Operation {
     }
 
     /// A batch that returns no value may come from a caller who has no read permission.
-    static func isUnprivileged(_ record: AuditFields) -> Bool { !record.has(.versionRead) }
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { !record.has(.versionRead) }
 
     /// Audits the call as denied if any of its secrets was denied.
     static func finalizeAuditRecord(_ record: inout AuditFields) {

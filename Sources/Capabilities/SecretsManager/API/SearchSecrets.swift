@@ -92,7 +92,7 @@ package enum SearchSecrets: Operation {
         }
     }
 
-    package static func isUnprivileged(_ record: AuditFields) -> Bool {
+    package static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool {
         !record.values(.detail).contains { $0.hasPrefix(foundDetailPrefix) }
     }
 

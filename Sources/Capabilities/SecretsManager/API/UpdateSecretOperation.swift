@@ -121,7 +121,7 @@ enum UpdateSecretOperation: SecretOperation {
                     try $0.valueCipher.rewrapped(storedValue, from: oldMaterial, to: newMaterial)
                 })
         } catch {
-            guard error.code.wire.status < 500 else { throw error }
+            guard error.code.jsonForm.status < 500 else { throw error }
             return nil
         }
     }

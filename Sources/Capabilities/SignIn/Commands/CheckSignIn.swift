@@ -26,7 +26,7 @@ struct CheckSignIn: AdminRequest {
 
     private static let signingAlgorithms = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512"]
 
-    static var envelope: String? { "signInCheck" }
+    static var jsonWrapperKey: String? { "signInCheck" }
     var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? { nil }
 

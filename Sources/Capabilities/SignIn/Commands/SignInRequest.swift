@@ -36,7 +36,7 @@ enum SignInRequest: AdminRequest {
         var people: [String]?
     }
 
-    static var envelope: String? { "signIn" }
+    static var jsonWrapperKey: String? { "signIn" }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

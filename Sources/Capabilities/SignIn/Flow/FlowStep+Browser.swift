@@ -69,17 +69,17 @@ extension FlowStep {
         }
 
         let returningUser = request.cookie(Self.returningUserCookieName).flatMap {
-            signInService.seal.open(ReturningUserTicket.self, $0, under: settings, at: services.now())
+            signInService.ticketCipher.open(ReturningUserTicket.self, $0, under: settings, at: services.now())
         }
         guard
-            let charge = site.chargeRedemption(
-                as: returningUser.map { .person($0.sessionPrefix) } ?? .network(request.network))
+            let quota = site.takeCodeRedemptionQuota(
+                as: returningUser.map { .person($0.subjectDigest) } ?? .network(request.network))
         else { throw FlowRefusal.tooManyAttempts }
         let person = try await RelyingParty(settings: settings, services: services).authenticate(for: code, state)
         site.failureTracker.withLock { $0.recordSuccess() }
         let (roles, hasMore) = try await signInService.roles(for: person, from: request.origin)
         guard !roles.isEmpty else { throw Self.noRoleRefusal(person) }
-        site.refundRedemption(charge)
+        site.returnCodeRedemptionQuota(quota)
 
         let ticket = try sealTicket(
             RoleChoiceTicket(state, person), settings, seconds: Person.validMilliseconds / 1_000)
@@ -109,7 +109,7 @@ extension FlowStep {
         guard let role = form["other"] ?? form["role"] else { throw FlowRefusal.invalidRequest("No role was chosen.") }
         let offer = try await signInService.createPendingSession(
             role, to: choice.person, client: clientRequest.client.name, from: request.origin)
-        let code = try signInService.seal.seal(
+        let code = try signInService.ticketCipher.seal(
             CodeTicket(sessionID: offer.id, clientRequest), under: settings, until: offer.endsAt)
         if let location = clientRequest.redirectLocation(with: "code", code) {
             return FlowPage.redirect(to: location, isUnauthenticated: false)

@@ -129,7 +129,7 @@ extension FlowStep {
     ) throws -> HTTPResponse {
         let session = grant.session
         let credentials = grant.credentials
-        let refreshToken = try signInService.seal.seal(
+        let refreshToken = try signInService.ticketCipher.seal(
             RefreshTicket(sessionID: session.id, client: client), under: settings, until: session.endsAt)
         return Self.response(isUnauthenticated: false) { json in
             json.object("accessToken") { json in

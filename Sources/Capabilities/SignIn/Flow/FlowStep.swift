@@ -32,7 +32,7 @@ struct FlowStep {
     }
 
     func sealTicket(_ ticket: some SignInTicket, _ settings: SignInSettings, seconds: Int64) throws -> String {
-        try signInService.seal.seal(
+        try signInService.ticketCipher.seal(
             ticket, under: settings, until: services.now().adding(milliseconds: seconds * 1_000))
     }
 
@@ -41,10 +41,12 @@ struct FlowStep {
         -> Kind?
     {
         guard let text else { return nil }
-        if let ticket = signInService.seal.open(kind, text, under: settings, at: services.now()) { return ticket }
+        if let ticket = signInService.ticketCipher.open(kind, text, under: settings, at: services.now()) {
+            return ticket
+        }
         // Another node may have sealed the ticket with a key that this node has not applied yet.
         try await catchUp()
-        return signInService.seal.open(kind, text, under: settings, at: services.now())
+        return signInService.ticketCipher.open(kind, text, under: settings, at: services.now())
     }
 
     private func catchUp() async throws(SignInFailure) {

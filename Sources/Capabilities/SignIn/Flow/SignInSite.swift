@@ -50,10 +50,12 @@ final class SignInSite: Site {
         return .later(eventLoop.makeFutureWithTask { await self.response(to: request, route, context.services) })
     }
 
-    func chargeRedemption(as requester: CodeRedemptionLimiter.Requester) -> CodeRedemptionLimiter.Charge? {
+    func takeCodeRedemptionQuota(as requester: CodeRedemptionLimiter.Requester) -> CodeRedemptionLimiter.Charge? {
         redemptionLimiter.withLock { $0.take(for: requester, at: .now) }
     }
-    func refundRedemption(_ charge: CodeRedemptionLimiter.Charge) { redemptionLimiter.withLock { $0.refund(charge) } }
+    func returnCodeRedemptionQuota(_ charge: CodeRedemptionLimiter.Charge) {
+        redemptionLimiter.withLock { $0.refund(charge) }
+    }
 
     /// Returns the authentication method that the provider last accepted for this client.
     func authentication(for settings: SignInSettings) -> ClientAuthentication? {

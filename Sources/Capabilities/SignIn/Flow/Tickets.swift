@@ -5,14 +5,14 @@ internal import State
 
 /// Sealed state that one sign-in step passes to the next through the browser or the client.
 protocol SignInTicket {
-    /// The label that ``SignInSeal`` binds into the ticket, so that a ticket of one kind cannot be used as another.
+    /// The label that ``TicketCipher`` binds into the ticket, so that a ticket of one kind cannot be used as another.
     static var purpose: String { get }
 
     init(from reader: inout ByteReader) throws(DecodingFailure)
     func write(to bytes: inout [UInt8])
 }
 
-extension SignInSeal {
+extension TicketCipher {
     /// Seals a ticket. It opens only under the same issuer and client ID, so that a provider never receives a code that
     /// another provider issued.
     func seal<Kind: SignInTicket>(_ ticket: Kind, under settings: SignInSettings, until expiry: Timestamp)
@@ -158,13 +158,13 @@ struct RefreshTicket: SignInTicket {
 struct ReturningUserTicket: SignInTicket {
     static let purpose = "visitor"
 
-    /// The user's ``Person/sessionPrefix``.
-    let sessionPrefix: [UInt8]
+    /// The user's ``Person/subjectDigest``.
+    let subjectDigest: [UInt8]
 
-    init(_ sessionPrefix: Person) { self.sessionPrefix = sessionPrefix.sessionPrefix }
-    init(from reader: inout ByteReader) throws(DecodingFailure) { sessionPrefix = try reader.field() }
+    init(_ person: Person) { subjectDigest = person.subjectDigest }
+    init(from reader: inout ByteReader) throws(DecodingFailure) { subjectDigest = try reader.field() }
 
-    func write(to bytes: inout [UInt8]) { bytes.write(field: sessionPrefix) }
+    func write(to bytes: inout [UInt8]) { bytes.write(field: subjectDigest) }
 }
 
 extension String {

@@ -25,7 +25,7 @@ enum RenewConsoleSession: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func isUnprivileged(_ record: AuditFields) -> Bool { true }
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
         try call.whenCurrent().map { call throws(APIError) in

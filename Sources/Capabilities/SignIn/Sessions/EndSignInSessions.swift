@@ -30,7 +30,7 @@ enum EndSignInSessions: Operation {
     }
 
     private struct Matches: Sendable {
-        /// Session names, keyed by ``Person/sessionPrefix``. Includes people who have chosen a role but not yet
+        /// Session names, keyed by ``Person/subjectDigest``. Includes people who have chosen a role but not yet
         /// redeemed the code.
         var people: [[UInt8]: String] = [:]
         var sessionCount = 0
@@ -71,12 +71,12 @@ enum EndSignInSessions: Operation {
     {
         var matches = Matches(otherRegions: try store.pairedClusters().map(\.name))
         try store.environment.read { txn in
-            try store.forEachSignIn(prefix: input.subject.map(Person.sessionPrefix(ofSubject:)) ?? [], in: txn) {
+            try store.forEachSignIn(prefix: input.subject.map(Person.subjectDigest(ofSubject:)) ?? [], in: txn) {
                 session in
                 if session.role.account == account, now < session.endsAt,
                     input.person.map(session.person.hasName) ?? true
                 {
-                    matches.people[session.person.sessionPrefix] = session.person.name
+                    matches.people[session.person.subjectDigest] = session.person.name
                 }
                 return .continue
             }
@@ -90,18 +90,18 @@ enum EndSignInSessions: Operation {
         return matches
     }
 
-    private static func endSessions(_ sessionPrefixes: ArraySlice<[UInt8]>, _ call: Call) throws(APIError) -> Reply<
+    private static func endSessions(_ subjectDigests: ArraySlice<[UInt8]>, _ call: Call) throws(APIError) -> Reply<
         Void
     > {
-        guard let sessionPrefix = sessionPrefixes.first else { return .now(()) }
-        return try call.state.propose(Command(SignInCommand.endInAccount(sessionPrefix))).flatMap {
+        guard let subjectDigest = subjectDigests.first else { return .now(()) }
+        return try call.state.propose(Command(SignInCommand.endInAccount(subjectDigest))).flatMap {
             outcome throws(APIError) in
             if case .failed(let failure) = outcome { throw APIError(failure) }
             // The first proposal was checked against the caller's permissions, and applying it has invalidated that
             // permit.
             var call = call
             call.state.permit = nil
-            return try endSessions(sessionPrefixes.dropFirst(), call)
+            return try endSessions(subjectDigests.dropFirst(), call)
         }
     }
 }

@@ -58,9 +58,9 @@ package struct Person: Equatable, Sendable {
         Self.nameClaims.flatMap { claims[$0]?.texts.prefix(2) ?? [] }.filter { (1...255).contains($0.utf8.count) }
     }
     /// A digest of `sub` that starts the IDs of all of this person's sessions.
-    var sessionPrefix: [UInt8] { Self.sessionPrefix(ofSubject: subject) }
+    var subjectDigest: [UInt8] { Self.subjectDigest(ofSubject: subject) }
 
-    static func sessionPrefix(ofSubject subject: String) -> [UInt8] { SignInKey.digest(Array(subject.utf8)) }
+    static func subjectDigest(ofSubject subject: String) -> [UInt8] { SignInKey.digest(Array(subject.utf8)) }
 
     /// Whether `text` is one of the person's names, verified or not.
     package func hasName(_ text: String) -> Bool {

@@ -33,7 +33,7 @@ package struct SignInService: Sendable {
 
     package init(_ services: Services) { self.services = services }
 
-    package var seal: SignInSeal { SignInSeal(store: store) }
+    package var ticketCipher: TicketCipher { TicketCipher(store: store) }
 
     /// Lists the roles that admit the person, ordered by account and name. If there are none, the refusal is audited.
     ///

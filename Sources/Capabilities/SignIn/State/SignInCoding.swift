@@ -30,7 +30,7 @@ extension StoredSignInSettings {
 }
 
 extension Person {
-    /// Encodes the person, for a stored session or for a message that ``SignInSeal`` seals.
+    /// Encodes the person, for a stored session or for a message that ``TicketCipher`` seals.
     package func write(to bytes: inout [UInt8]) {
         bytes.write(raw: attemptID)
         bytes.write(verifiedAt)

@@ -22,7 +22,7 @@ enum SignInCommand: Equatable, Sendable {
     /// Marks a console session of the mutation's account as revoked, in the row with the given key, until the session
     /// would have expired anyway.
     case revokeConsoleSession([UInt8], until: Timestamp)
-    /// Ends the sessions in roles of the mutation's account whose IDs begin with the given ``Person/sessionPrefix``.
+    /// Ends the sessions in roles of the mutation's account whose IDs begin with the given ``Person/subjectDigest``.
     case endInAccount([UInt8])
 }
 
@@ -101,7 +101,7 @@ extension SignInCommand: StateCommand {
         }
     }
 
-    var revocation: Revocation? {
+    var lowDiskExemption: Revocation? {
         switch self {
         case .configure(nil), .endSession, .endPerson, .revokeConsoleSession, .endInAccount: .credential
         case .configure, .createPendingSession, .redeemCode, .removeExpiredRows: nil

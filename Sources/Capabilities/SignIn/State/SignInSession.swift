@@ -4,7 +4,7 @@ package import State
 package struct SignInSession: Equatable, Sendable {
     /// A digest of the person's `sub`, so that one person's sessions are stored together, followed by
     /// ``Person/attemptID``.
-    package var id: [UInt8] { person.sessionPrefix + person.attemptID }
+    package var id: [UInt8] { person.subjectDigest + person.attemptID }
     package let person: Person
     package let role: SignInRole
     /// The display name of the client that requested the session: `console` or `command line`.

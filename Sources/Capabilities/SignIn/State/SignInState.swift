@@ -40,9 +40,9 @@ enum SignInKey {
     static func lastEnded(of name: String) -> [UInt8] { [3] + digest(name.foldedBytes) }
 
     /// The key of the row that stores when an account last ended the sessions of a person, who is identified by
-    /// ``Person/sessionPrefix``.
-    static func lastEnded(of sessionPrefix: [UInt8], in account: AccountID) -> [UInt8] {
-        [5] + digest(Array(account.description.utf8) + sessionPrefix)
+    /// ``Person/subjectDigest``.
+    static func lastEnded(of subjectDigest: [UInt8], in account: AccountID) -> [UInt8] {
+        [5] + digest(Array(account.description.utf8) + subjectDigest)
     }
 
     /// The key prefix shared by the revocations of all console sessions that were opened with the same access key as

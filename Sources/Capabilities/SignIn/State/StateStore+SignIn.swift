@@ -65,7 +65,7 @@ extension StateStore {
         _ person: Person, for account: AccountID, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
         let names = person.verifiedNames + (level >= .v0_10 ? person.otherNames : [])
-        for key in names.map(SignInKey.lastEnded(of:)) + [SignInKey.lastEnded(of: person.sessionPrefix, in: account)] {
+        for key in names.map(SignInKey.lastEnded(of:)) + [SignInKey.lastEnded(of: person.subjectDigest, in: account)] {
             if let time = try timestampRow(key, in: txn), time >= person.verifiedAt { return true }
         }
         return false

@@ -29,7 +29,7 @@ extension Transition {
             }
             return
         }
-        let existingSessions = try signIns(prefix: person.sessionPrefix, in: txn) { _ in true }.sorted {
+        let existingSessions = try signIns(prefix: person.subjectDigest, in: txn) { _ in true }.sorted {
             $0.endsAt < $1.endsAt
         }
         try deleteSessions(existingSessions.dropLast(Self.signInsPerPersonMax - 1), in: &txn)
@@ -56,25 +56,25 @@ extension Transition {
     mutating func endSignIns(of name: String, in txn: inout WriteTransaction) throws {
         // Match by subject, since a person's email address may have changed between two sign-ins.
         let matchesUnverifiedNames = mutation.level >= .v0_10
-        let sessionPrefixes = Set(
+        let subjectDigests = Set(
             try signIns(in: txn) { matchesUnverifiedNames ? $0.person.hasName(name) : $0.person.hasVerifiedName(name) }
                 .map(
-                    \.sessionPrefix))
-        try deleteSessions(try signIns(in: txn) { sessionPrefixes.contains($0.person.sessionPrefix) }, in: &txn)
+                    \.subjectDigest))
+        try deleteSessions(try signIns(in: txn) { subjectDigests.contains($0.person.subjectDigest) }, in: &txn)
         // Records the time, so that a person who is on the role selection page right now cannot start a session either.
         let key = SignInKey.lastEnded(of: name)
         let time = mutation.at
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
     }
 
-    /// - Parameter sessionPrefix: The person's ``Person/sessionPrefix``.
-    mutating func endSignInsInAccount(of sessionPrefix: [UInt8], in txn: inout WriteTransaction) throws {
+    /// - Parameter subjectDigest: The person's ``Person/subjectDigest``.
+    mutating func endSignInsInAccount(of subjectDigest: [UInt8], in txn: inout WriteTransaction) throws {
         let account = mutation.account
         let time = mutation.at
-        try deleteSessions(try signIns(prefix: sessionPrefix, in: txn) { $0.role.account == account }, in: &txn)
+        try deleteSessions(try signIns(prefix: subjectDigest, in: txn) { $0.role.account == account }, in: &txn)
         // Without this row, resubmitting the role selection form would start a new session without going through the
         // provider.
-        let key = SignInKey.lastEnded(of: sessionPrefix, in: account)
+        let key = SignInKey.lastEnded(of: subjectDigest, in: account)
         try seal(tables.signIn, key: key.span.bytes, in: &txn) { $0.write(time) }
     }
 
@@ -95,13 +95,13 @@ extension Transition {
     /// A session without its claims, which may be large.
     private struct Summary {
         let id: [UInt8]
-        let sessionPrefix: [UInt8]
+        let subjectDigest: [UInt8]
         let account: AccountID
         let endsAt: Timestamp
 
         init(_ session: SignInSession) {
             id = session.id
-            sessionPrefix = session.person.sessionPrefix
+            subjectDigest = session.person.subjectDigest
             account = session.role.account
             endsAt = session.endsAt
         }

@@ -182,7 +182,7 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
 extension APIError {
     /// Whether this is a 5xx error. Such an error reveals nothing to the caller, and leaves it unknown whether a write
     /// was applied.
-    fileprivate var isServerFault: Bool { code.wire.status >= 500 }
+    fileprivate var isServerFault: Bool { code.jsonForm.status >= 500 }
 
     /// Whether the call failed because its authorization is stale. In that case the call had no effect.
     fileprivate func isOutdated(for call: Call) -> Bool {

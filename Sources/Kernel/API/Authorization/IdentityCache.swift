@@ -14,6 +14,7 @@ package final class IdentityCache: Sendable {
     /// that passing it around copies only one reference.
     package final class Account: Sendable {
         package let identities: AccountIdentities
+        /// The account revision at which `identities` was read.
         package let basis: AuthorizationRevision
         /// The identities reflect all log entries up to this index.
         let appliedIndex: UInt64
@@ -34,7 +35,7 @@ package final class IdentityCache: Sendable {
                 case .revokesCredential: .credential
                 }
             let rows = newIdentities.takeChanges().map { ChangeIdentities.Row(key: $0.key, content: $0.content) }
-            return ChangeIdentities(basis: basis, rows: rows, revocation: revocation)
+            return ChangeIdentities(basis: basis, rows: rows, lowDiskExemption: revocation)
         }
     }
 

@@ -1,8 +1,9 @@
 package import Access
 package import Policies
 
-/// The ``Component`` that issues sessions which are valid only while a rotation runner holds its claim on the work that
-/// it took. If no capability provides this component, such sessions are refused.
+/// The ``Component`` that issues sessions to rotation runners, the processes that execute rotation functions. A session
+/// is valid only while its runner holds the claim (a lease) on an invocation. If no capability provides this component,
+/// such sessions are refused.
 package protocol RunnerSessionIssuer: Component {
     /// Checks that the runner still holds the claim.
     ///

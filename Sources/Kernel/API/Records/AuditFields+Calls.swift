@@ -59,7 +59,7 @@ extension AuditFields {
     }
 
     mutating func add(_ error: APIError, in format: ServiceProtocol) {
-        let wire = if case .query = format { error.code.queryForm } else { error.code.wire }
+        let wire = if case .query = format { error.code.queryForm } else { error.code.jsonForm }
         let outcome: AuditOutcome =
             wire.type.hasPrefix("AccessDenied") ? .denied : wire.status >= 500 ? .unknown : .failed
         // Drop large parameters, so that callers without permissions cannot fill the trail. Drop malformed ones too,

@@ -131,7 +131,7 @@ package final class CallRecorder: Component {
         guard refusal == nil else {
             return fields[.outcome] != AuditOutcome.unknown.rawValue && !fields.has(.versionRead)
         }
-        return exchange.endpoint?.operation.isUnprivileged(fields) ?? false
+        return exchange.endpoint?.operation.countsAgainstRefusalAuditQuota(fields) ?? false
     }
 
     /// The field size limits in the record of an unprivileged call. They fit the longest ARN and its access-denied

@@ -3,7 +3,7 @@ package import Identities
 /// The error that a call fails with. Any layer can throw one, but only ``ErrorResponses`` serializes it.
 package struct APIError: Error, Equatable, Sendable {
     /// The AWS error codes that several services share, and those of AWS's front end. A new case needs an entry in
-    /// ``wire``.
+    /// ``jsonForm``.
     package enum Code: Equatable, Sendable {
         case internalServiceError
         case invalidNextToken
@@ -73,7 +73,7 @@ extension APIError.Code {
 
     /// AWS's HTTP status and error name. Nearly every client error is a 400, including a missing resource (behaviour
     /// 1.3).
-    package var wire: ErrorWireForm {
+    package var jsonForm: ErrorWireForm {
         func form(_ type: String, status: UInt16 = 400) -> ErrorWireForm { ErrorWireForm(status: status, type: type) }
         return switch self {
         case .internalServiceError: form("InternalServiceError", status: 500)

@@ -29,7 +29,7 @@ enum ErrorResponses {
 
     static func response(to error: APIError, in format: ServiceProtocol, id: RequestID) -> HTTPResponse {
         switch format {
-        case .json: json(error.code.wire, error.message)
+        case .json: json(error.code.jsonForm, error.message)
         case .rest: rest(error.code.restForm, error.message)
         case .query(_, let namespace): xml(error.code.queryForm, error.message ?? "", namespace: namespace, id: id)
         }
@@ -49,8 +49,8 @@ enum ErrorResponses {
             return fixedResponse(
                 404, type: "application/json",
                 #"{"Output":{"__type":"com.amazon.coral.service#UnknownOperationException"},"Version":"1.0"}"#)
-        case .notJSONObject: return json(APIError.Code.serialization.wire, nil)
-        case .unknownTarget: return json(APIError.Code.unknownOperation.wire, nil)
+        case .notJSONObject: return json(APIError.Code.serialization.jsonForm, nil)
+        case .unknownTarget: return json(APIError.Code.unknownOperation.jsonForm, nil)
         case .unknownAction(let action, let version):
             guard let action else {
                 return xml(
@@ -76,10 +76,10 @@ enum ErrorResponses {
             }
         }
         switch unsupported.format {
-        case .json: return json(code.wire, message)
-        case .restJSON: return rest(code.wire, message)
+        case .json: return json(code.jsonForm, message)
+        case .restJSON: return rest(code.jsonForm, message)
         case .xml: return xml(code.queryForm, message, namespace: "", id: id)
-        case .cbor: return cbor(code.wire, message)
+        case .cbor: return cbor(code.jsonForm, message)
         case .s3: writeError("NotImplemented", to: &writer)
         case .ec2:
             writer.element("Response") { xml in
@@ -110,27 +110,27 @@ enum ErrorResponses {
             case .version: ("HTTPVersionNotSupportedException", "Only HTTP/1.1 is spoken here.")
             case .expectation: ("ExpectationFailedException", "The expectation is not supported.")
             case .headersTooLarge: ("RequestHeaderFieldsTooLargeException", "The request headers are too large.")
-            case .bodyTooLarge: (APIError.bodyTooLarge.code.wire.type, APIError.bodyTooLarge.message ?? "")
+            case .bodyTooLarge: (APIError.bodyTooLarge.code.jsonForm.type, APIError.bodyTooLarge.message ?? "")
             }
         return closingConnection(json(ErrorWireForm(status: refusal.status, type: type), message))
     }
 
     /// The response when there is no memory to receive the rest of a request.
     static var overloaded: HTTPResponse {
-        closingConnection(json(APIError.Code.serviceUnavailable.wire, "The server is busy."))
+        closingConnection(json(APIError.Code.serviceUnavailable.jsonForm, "The server is busy."))
     }
 
     /// The response to a connection that has sent too many unauthenticated requests: a throttling error that replaces
     /// `refusal`, in XML if the refusal was XML and otherwise in JSON.
     static func throttled(inPlaceOf refusal: HTTPResponse, id: RequestID) -> HTTPResponse {
         let error = APIError.throttled
-        guard refusal.contentType == xmlType else { return json(error.code.wire, error.message) }
+        guard refusal.contentType == xmlType else { return json(error.code.jsonForm, error.message) }
         return xml(error.code.queryForm, error.message ?? "", namespace: "", id: id)
     }
 
     /// The response when a responder fails to produce one. The responder is responsible for logging the cause.
     static var internalFailure: HTTPResponse {
-        json(APIError.internalFailure.code.wire, APIError.internalFailure.message)
+        json(APIError.internalFailure.code.jsonForm, APIError.internalFailure.message)
     }
 
     private static func closingConnection(_ response: HTTPResponse) -> HTTPResponse {
@@ -205,10 +205,10 @@ enum ErrorResponses {
 extension APIError.Code {
     fileprivate var restForm: ErrorWireForm {
         switch self {
-        case .accessDenied, .unrecognizedClient: ErrorWireForm(status: 403, type: wire.type)
+        case .accessDenied, .unrecognizedClient: ErrorWireForm(status: 403, type: jsonForm.type)
         case .throttling: ErrorWireForm(status: 429, type: "TooManyRequestsException")
         case .internalServiceError: ErrorWireForm(status: 500, type: "ServiceException")
-        default: wire
+        default: jsonForm
         }
     }
 }
@@ -231,7 +231,7 @@ extension APIError.Code {
         case .invalidNextToken, .invalidParameter, .invalidRequest, .limitExceeded, .malformedPolicyDocument,
             .resourceNotFound, .tooLarge,
             .identity, .service:
-            wire
+            jsonForm
         }
     }
 }

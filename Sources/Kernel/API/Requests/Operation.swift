@@ -71,7 +71,7 @@ package protocol Operation: SendableMetatype {
 
     /// Whether a caller without any permission could have got the same result from this successful call. Such records
     /// count against the ``RefusalAuditQuota``.
-    static func isUnprivileged(_ record: AuditFields) -> Bool
+    static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool
 
     /// Whether the response only says that there is no work. Such a call is counted, but neither timed nor audited.
     static func isEmptyPoll(_ answer: ByteBuffer) -> Bool
@@ -91,7 +91,7 @@ extension Operation {
         ["Get", "BatchGet", "Simulate", "List", "Describe", "Validate", "Lookup"].contains(where: name.hasPrefix)
     }
     package static func finalizeAuditRecord(_ record: inout AuditFields) {}
-    package static func isUnprivileged(_ record: AuditFields) -> Bool { false }
+    package static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { false }
     package static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { false }
     package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { nil }
     package static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { [] }

@@ -36,7 +36,7 @@ enum Refusal: Error {
         case .unroutable(.notJSONObject): "SerializationException"
         case .unroutable: "UnknownOperationException"
         case .unauthenticated(let failure): failure.type
-        case .refused(let error): error.code.wire.type
+        case .refused(let error): error.code.jsonForm.type
         }
     }
 }

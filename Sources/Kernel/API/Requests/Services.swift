@@ -20,7 +20,8 @@ package final class Services: Sendable {
     let lastUseRecorder: LastUseRecorder
     /// Nil on a node without an audit trail.
     package let recorder: CallRecorder?
-    /// Whether schedules and waiting periods may be shorter than AWS allows, for testing.
+    /// The `short-schedules` setting: whether schedules and waiting periods may be shorter than AWS allows, for
+    /// testing.
     package let allowsShortSchedules: Bool
     private let clock: @Sendable () -> Timestamp
 

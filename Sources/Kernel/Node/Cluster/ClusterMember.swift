@@ -31,7 +31,7 @@ package final class ClusterMember: Sendable {
         package var logConflictFile: String?
         /// A marker file that exists while this node's state differs from the majority's
         /// (``NodeStatus/Integrity/isOutvoted``).
-        package var outvotedFile: String?
+        package var divergenceMarkerFile: String?
         package var verificationInterval = Duration.seconds(86_400)
         /// Called when the state must be replaced and no longer serves clients. `source` is the node whose state the
         /// operator has chosen, if any. The callback may block.

@@ -67,7 +67,7 @@ extension PeerDesk {
     /// Restores whether this node's state differs from the majority's. Called at startup, so that such a node does not
     /// serve clients between a restart and its first comparison.
     func restoreOutvoted() {
-        isOutvoted = configuration.outvotedFile.map(PrivateFile.exists) ?? false
+        isOutvoted = configuration.divergenceMarkerFile.map(PrivateFile.exists) ?? false
         if isOutvoted { store.isQuarantined = true }
     }
 
@@ -82,7 +82,7 @@ extension PeerDesk {
         } else {
             logger.notice("the state of this node no longer differs from that of the majority")
         }
-        guard let path = configuration.outvotedFile else { return }
+        guard let path = configuration.divergenceMarkerFile else { return }
         do { if newValue { try PrivateFile.write(RawSpan(), to: path) } else { try PrivateFile.remove(path) } } catch {
             logger.error("the result of the comparison cannot be recorded", metadata: ["error": "\(error)"])
         }

@@ -7,9 +7,9 @@ package import FoundationEssentials
 /// The request line is an object with one member, whose name is unique among requests. Commands and nodes of two
 /// releases must interoperate.
 package protocol AdminRequest: Codable, Sendable {
-    /// The name of the request's single member: the line is `{"ENVELOPE":{"_0":REQUEST}}`. Nil for an enum whose case
+    /// The name of the request's single member: the line is `{"KEY":{"_0":REQUEST}}`. Nil for an enum whose case
     /// names serve as the member names.
-    static var envelope: String? { get }
+    static var jsonWrapperKey: String? { get }
     /// How long the node may stay silent before or during its response, in seconds. A change must wait for consensus.
     var timeoutSeconds: Int { get }
     /// The fields of the request's audit record; nil for a status query, which is not audited.
@@ -19,15 +19,15 @@ package protocol AdminRequest: Codable, Sendable {
 extension AdminRequest {
     /// Encodes the request as a line, without the newline.
     func line() throws -> Data {
-        guard let envelope = Self.envelope else { return try JSONEncoder().encode(self) }
-        return try JSONEncoder().encode([envelope: ["_0": self]])
+        guard let jsonWrapperKey = Self.jsonWrapperKey else { return try JSONEncoder().encode(self) }
+        return try JSONEncoder().encode([jsonWrapperKey: ["_0": self]])
     }
 
     /// - Returns: Nil if the line is a different type of request.
     package init?(line: Data) {
         let request =
-            if let envelope = Self.envelope {
-                (try? JSONDecoder().decode([String: [String: Self]].self, from: line))?[envelope]?["_0"]
+            if let jsonWrapperKey = Self.jsonWrapperKey {
+                (try? JSONDecoder().decode([String: [String: Self]].self, from: line))?[jsonWrapperKey]?["_0"]
             } else {
                 try? JSONDecoder().decode(Self.self, from: line)
             }

@@ -30,7 +30,7 @@ package enum ClusterRequest: AdminRequest {
     /// The response body is a ``Compact/Report``.
     case compact
 
-    package static var envelope: String? { nil }
+    package static var jsonWrapperKey: String? { nil }
 
     package var timeoutSeconds: Int {
         switch self {

@@ -14,7 +14,8 @@ package struct KeysReport: Codable, Sendable {
     var rowsTotal: Int?
     /// Nodes that have not done their part of the phase.
     var waitingFor: [UInt64]
-    /// Describes the data that cannot be decrypted, if that blocks the rotation.
+    /// Describes the data that cannot be decrypted, if that blocks the rotation. The property's name is also its JSON
+    /// key.
     var obstacle: String?
     /// When the last rotation ended, in seconds since 1970.
     var rotatedAt: Int64?

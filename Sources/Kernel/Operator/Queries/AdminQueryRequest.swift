@@ -6,7 +6,7 @@ struct AdminQueryRequest<Query: AdminQuery>: AdminRequest {
     /// The query. The property's name is part of the request's JSON.
     let question: Query
 
-    static var envelope: String? { Query.name }
+    static var jsonWrapperKey: String? { Query.name }
     var timeoutSeconds: Int { 60 }
 
     var auditFields: AuditFields? {

@@ -11,7 +11,7 @@ package enum ClusterAccountRequest: AdminRequest {
     /// Nil unsets the cluster account.
     case set(String?)
 
-    package static var envelope: String? { "clusterAccount" }
+    package static var jsonWrapperKey: String? { "clusterAccount" }
     package var timeoutSeconds: Int { 60 }
 
     package var auditFields: AuditFields? {

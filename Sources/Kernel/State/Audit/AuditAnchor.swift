@@ -102,7 +102,7 @@ extension AnchorTrailCommand: StateCommand {
 
     package var level: FeatureLevel { hasCallKeys ? .v0_8 : .v0_5 }
     package func effects(in schema: Schema) -> CommandEffects { .none }
-    package var revocation: Revocation? { nil }
+    package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }

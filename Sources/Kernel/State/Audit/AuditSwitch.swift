@@ -90,7 +90,7 @@ extension SetAuditSwitch: StateCommand {
 
     package var level: FeatureLevel { .v0_9 }
     package func effects(in schema: Schema) -> CommandEffects { .none }
-    package var revocation: Revocation? { nil }
+    package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }

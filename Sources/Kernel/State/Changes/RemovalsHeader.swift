@@ -84,7 +84,8 @@ extension StateStore {
     }
 
     /// Returns each account's oldest removed resource, if its retention period is over.
-    package func expiredRemovals<Removed: ChangedResource>(of kind: Removed.Type, by time: Timestamp, limit: Int) throws
+    package func expiredTombstones<Removed: ChangedResource>(of kind: Removed.Type, by time: Timestamp, limit: Int)
+        throws
         -> [Removed]
     {
         let table = tables[Removed.removalsTable]
@@ -137,7 +138,7 @@ extension Transition {
     }
 
     /// Prunes the expired removal records of the mutation's account.
-    package mutating func pruneExpiredRemovals<Removed: ChangedResource>(
+    package mutating func pruneExpiredTombstones<Removed: ChangedResource>(
         of kind: Removed.Type, in txn: inout WriteTransaction
     ) throws {
         let table = tables[Removed.removalsTable]

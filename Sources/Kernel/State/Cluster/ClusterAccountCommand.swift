@@ -30,7 +30,7 @@ extension ClusterAccountCommand: StateCommand {
     package func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
     }
-    package var revocation: Revocation? { account == nil ? .credential : nil }
+    package var lowDiskExemption: Revocation? { account == nil ? .credential : nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }

@@ -36,7 +36,7 @@ extension ClusterCommand: StateCommand {
         }
     }
 
-    package var revocation: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         case .removeNode: .credential
         case .authority(.confirmTrust), .authority(.trustPairedCluster): .fromPairedCluster

@@ -84,11 +84,11 @@ extension AccountCommand: StateCommand {
         }
     }
 
-    package var revocation: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         case .create: nil
         case .putAccessKey(let key): key.isActive ? nil : .credential
-        case .changeIdentities(let change): change.revocation
+        case .changeIdentities(let change): change.lowDiskExemption
         }
     }
 

@@ -25,12 +25,12 @@ package struct ChangeIdentities: Equatable, Sendable {
     package var rows: [Row]
     /// Why the change is allowed while a disk is low on space. It is a hint from the proposer to its own node, and is
     /// not written to the log.
-    package var revocation: Revocation?
+    package var lowDiskExemption: Revocation?
 
-    package init(basis: AuthorizationRevision, rows: [Row], revocation: Revocation? = nil) {
+    package init(basis: AuthorizationRevision, rows: [Row], lowDiskExemption: Revocation? = nil) {
         self.basis = basis
         self.rows = rows
-        self.revocation = revocation
+        self.lowDiskExemption = lowDiskExemption
     }
 
     /// The first key byte of the rows that record last-used times.

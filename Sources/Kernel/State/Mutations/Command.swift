@@ -17,7 +17,7 @@ package protocol StateCommand: TaggedValue {
 
     /// The reason why the command is allowed while a disk is low on space; nil if it must wait until the disks have
     /// space.
-    var revocation: Revocation? { get }
+    var lowDiskExemption: Revocation? { get }
 
     /// Whether the mutation's timestamp is taken as the current time. If so, the log accepts the command only when a
     /// majority has confirmed that time.
@@ -52,7 +52,7 @@ package struct Command: Equatable, Sendable {
     package init(_ value: any StateCommand) { self.value = value }
 
     package var level: FeatureLevel { value.level }
-    package var revocation: Revocation? { value.revocation }
+    package var lowDiskExemption: Revocation? { value.lowDiskExemption }
 
     package static func == (a: Command, b: Command) -> Bool { a.value.isEqual(to: b.value) }
 }

@@ -42,7 +42,7 @@ extension RekeyCommand: StateCommand {
         return CommandEffects(resource: nil, otherResources: [], permissions: permissions, commit: commit)
     }
 
-    package var revocation: Revocation? { nil }
+    package var lowDiskExemption: Revocation? { nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }

@@ -13,7 +13,7 @@ package struct StateDescription: Sendable {
     /// - Parameter context: What the capability's rules need from the running program; see ``Schema/context(_:)``.
     /// - Parameter salvage: Makes the capability's rows consistent again when some are lost.
     /// - Parameter listOverdueDeletions: Needed by a capability that schedules deletions. The capability's leader task
-    ///   must respect ``StateStore/deletionHold(at:)``.
+    ///   must respect ``StateStore/postRestoreDeletionHold(at:)``.
     package init(
         commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [],
         refusals: [any StateRefusal.Type] = [],

@@ -21,7 +21,7 @@ package struct DeletionHold: Sendable {
     package static let days = 7
 
     /// Deletions scheduled at or before this time are held.
-    package let dueUpTo: Timestamp
+    package let holdsDeletionsDueBy: Timestamp
     /// When the hold ends; nil until the operator resumes.
     package let endsAt: Timestamp?
 }
@@ -51,22 +51,22 @@ extension StateStore {
     }
 
     /// Returns the current hold; nil if all due deletions may proceed.
-    package func deletionHold(at now: Timestamp) throws -> DeletionHold? {
+    package func postRestoreDeletionHold(at now: Timestamp) throws -> DeletionHold? {
         try environment.read { txn in
-            guard try !areRotationsPaused(in: txn) else { return DeletionHold(dueUpTo: now, endsAt: nil) }
+            guard try !areRotationsPaused(in: txn) else { return DeletionHold(holdsDeletionsDueBy: now, endsAt: nil) }
             let key = RestorePause.resumedKey
             guard let row = try open(tables.cluster, key: key.span.bytes, in: txn) else { return nil }
             let resumedAt = try decode(tables.cluster) {
                 try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.timestamp() }
             }
             let end = resumedAt.adding(days: DeletionHold.days)
-            return now < end ? DeletionHold(dueUpTo: resumedAt, endsAt: end) : nil
+            return now < end ? DeletionHold(holdsDeletionsDueBy: resumedAt, endsAt: end) : nil
         }
     }
 
     /// - Parameter limit: The maximum number of results per capability.
     package func deletions(heldBy hold: DeletionHold, limit: Int = .max) throws -> [OverdueDeletion] {
-        try schema.overdueDeletionListers.flatMap { try $0(self, hold.dueUpTo, limit) }
+        try schema.overdueDeletionListers.flatMap { try $0(self, hold.holdsDeletionsDueBy, limit) }
     }
 }
 

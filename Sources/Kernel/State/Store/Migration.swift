@@ -66,7 +66,7 @@ struct MigrationStep: StateCommand {
 
     var level: FeatureLevel { .v0_2 }
     func effects(in schema: Schema) -> CommandEffects { .none }
-    var revocation: Revocation? { nil }
+    var lowDiskExemption: Revocation? { nil }
     var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }

@@ -22,7 +22,8 @@ extension Keyring {
     /// Writes the keyring file of a node restored from a snapshot. Keeps the shared seals and, of the old per-node
     /// seals, only the one that opened the keyring.
     ///
-    /// - Parameter isInitialSeal: Whether `key` is in the new node's `seal-key-file`.
+    /// - Parameter isInitialSeal: Whether `key` comes from the new node's `seal-key-file`. If so, a new `.initial` seal
+    ///   for it replaces all old per-node seals.
     package func write(to path: String, restoredWith key: SealKey, isInitialSeal: Bool) throws(KeyringError) {
         guard file.sealKind == SealSlots.kind else { return try write(to: path) }
         let openingSeal =

@@ -52,7 +52,7 @@ private struct FillLocker: StateCommand {
 
     var level: FeatureLevel { .newest }
     func effects(in schema: Schema) -> CommandEffects { .none }
-    var revocation: Revocation? { nil }
+    var lowDiskExemption: Revocation? { nil }
     var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         WrappedKey.all([wrappedKey], in: .lockers, key: [number])

@@ -34,7 +34,7 @@ extension Call {
     ) throws(APIError) -> Reply<ClosureOutput> {
         let command = ChangeKeys(
             basis: key.basis, changes: changes,
-            revocation: changes.count == 1 ? key.record.revocation(by: changes[0]) : nil)
+            lowDiskExemption: changes.count == 1 ? key.record.revocation(by: changes[0]) : nil)
         return try services.changeQueue.propose(.changeKeys(command), in: key.id.account, self).map {
             outcome throws(APIError) in
             if case .failed(let failure) = outcome { throw APIError(failure) }

@@ -39,7 +39,7 @@ extension AccountReplicaCommand: StateCommand {
             resource: secret.name.rawValue, otherResources: others, permissions: .resourceAttributes, commit: .batched)
     }
 
-    package var revocation: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         case .disassociate: .policy
         case .create, .promote, .associate, .copy, .recordFailure: nil

@@ -12,8 +12,8 @@ package struct AccountsHome: Equatable, Sendable {
     package var promotionEpoch: UInt32 = 0
     /// The regions that the home shares its accounts with. Any of them may take over.
     package var sharedWithRegions: [String] = []
-    /// Whether this region was the home until another took over. All accounts then stay unchanged and read-only until
-    /// the operator decides. Not sent to other regions.
+    /// Whether this region was the home until another took over. All accounts in this region then stay unchanged and
+    /// read-only until the operator rejoins it to the new home. Not sent to other regions.
     package var isSuperseded = false
 
     var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
@@ -49,7 +49,8 @@ extension AccountsHome {
 package enum AccountSyncState: UInt8, Sendable {
     /// The account is a read-only copy of the home region's.
     case follows = 1
-    /// The account has its own users, roles or policies, which remain until the operator replaces them.
+    /// The local account has users, roles or policies that did not come from the home region. They remain until the
+    /// operator replaces them with the home's. `conclave region accounts show` prints this state as `contested`.
     case contested = 2
 }
 

@@ -17,10 +17,10 @@ extension ByteWriter {
         case .dropUpload(let id):
             write(UInt8(2))
             write(id)
-        case .putFunction(let name, let known, let function):
+        case .putFunction(let name, let expectedRevision, let function):
             write(UInt8(3))
             write(name)
-            write(optional: known) { $0.write($1) }
+            write(optional: expectedRevision) { $0.write($1) }
             write(optional: function) { $0.write($1) }
         case .invoke(let function, let number, let payload, let isSynchronous):
             write(UInt8(4))
@@ -110,7 +110,7 @@ extension ByteReader {
         case 2: .dropUpload(try codeID())
         case 3:
             .putFunction(
-                name: try functionNameOrARN(), known: try flag() ? try versionID() : nil,
+                name: try functionNameOrARN(), expectedRevision: try flag() ? try versionID() : nil,
                 try flag() ? try function() : nil)
         case 4:
             .invoke(

@@ -36,8 +36,8 @@ extension FunctionCommand: StateCommand {
         // the response.
         case .putFunction:
             CommandEffects(resource: nil, otherResources: [], permissions: .resourceAttributes, commit: .beforeResponse)
-        // Expiry may end a rotation step, but the command does not name the secret whose readers would have to wait. It
-        // therefore commits before the response.
+        // Expiry may end a rotation step and so change a secret. Reads wait for an uncommitted change only if its
+        // command names the secret. This one does not, so it commits before the response.
         case .expireInvocation:
             CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .beforeResponse)
         case .completeInvocation(_, _, let secret, _):
@@ -46,11 +46,11 @@ extension FunctionCommand: StateCommand {
         }
     }
 
-    package var revocation: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         // Updating or deleting a function can revoke access, since its row holds its policy and tags, so it is allowed
-        // while a disk is low. New code cannot get in that way, because its upload is refused first.
-        case .putFunction(_, let known, _): known == nil ? nil : .policy
+        // when disk space is low. Such an update cannot store new function code, because `putCode` is still refused.
+        case .putFunction(_, let expectedRevision, _): expectedRevision == nil ? nil : .policy
         case .putCode, .dropUpload, .invoke, .claimInvocation, .completeInvocation, .expireInvocation,
             .removeInvocation, .resumeAllRotations:
             nil
@@ -59,7 +59,8 @@ extension FunctionCommand: StateCommand {
 
     package var requiresConfirmedTime: Bool {
         switch self {
-        // This mutation carries the time at which its caller began to wait, not the current time.
+        // The timestamp is that of the Invoke call that waited for the result, so it may be old. Removal does not
+        // depend on the time.
         case .removeInvocation: false
         case .putCode, .dropUpload, .putFunction, .invoke, .claimInvocation, .completeInvocation, .expireInvocation,
             .resumeAllRotations:

@@ -66,9 +66,9 @@ package enum FunctionCommand: Equatable, Sendable {
     case putCode(CodeID, part: UInt16, [UInt8])
     /// Deletes uploaded code, unless a function references it.
     case dropUpload(CodeID)
-    /// Creates, updates or deletes a function, provided that its stored revision still equals `known`. A nil `known`
+    /// Creates, updates or deletes a function, provided that its stored revision still equals `expectedRevision`. Nil
     /// expects that no function exists; a nil function deletes it.
-    case putFunction(name: String, known: VersionID?, StoredFunction?)
+    case putFunction(name: String, expectedRevision: VersionID?, StoredFunction?)
     /// Queues a call of Lambda's Invoke. If `isSynchronous` is true, the caller waits for the result and looks it up by
     /// `number`.
     case invoke(function: String, number: UInt64, payload: String, isSynchronous: Bool)

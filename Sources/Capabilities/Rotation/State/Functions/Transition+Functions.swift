@@ -13,8 +13,8 @@ extension Transition {
         case .dropUpload(let id):
             let alarm = Alarm.upload(id, of: mutation.account).key(at: id.deadline)
             if try tables.alarms.raw.contains(alarm.span.bytes, in: txn) { try removeCode(id, in: &txn) }
-        case .putFunction(let name, let known, let function):
-            try put(function, as: FunctionKey(account: mutation.account, name: name), known, in: &txn)
+        case .putFunction(let name, let expectedRevision, let function):
+            try put(function, as: FunctionKey(account: mutation.account, name: name), expectedRevision, in: &txn)
         case .invoke(let function, let number, let payload, let isSynchronous):
             guard try store.hasRoomForInvocation(in: mutation.account, txn) else {
                 throw StoreFailure.rotation(.tooManyInvocations)

@@ -33,7 +33,7 @@ extension SecretCommand: StateCommand {
             resource: secretName?.rawValue, otherResources: [], permissions: permissionChange, commit: commitMode)
     }
 
-    package var revocation: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         case .putResourcePolicy, .deleteResourcePolicy, .tagResource, .untagResource: .policy
         case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret,

@@ -10,7 +10,7 @@ package import State
 ///
 /// The keys are derived from the session token keys, so a restore or `rotate-keys --end-sessions` invalidates every
 /// message. Thread-safe.
-package struct SignInSeal: Sendable {
+package struct TicketCipher: Sendable {
     private static let saltByteCount = 16
     /// A fixed nonce is safe because each message has its own key.
     private static let nonce = [UInt8](repeating: 0, count: AESGCM.nonceByteCount)

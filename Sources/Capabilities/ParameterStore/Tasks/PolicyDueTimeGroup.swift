@@ -3,7 +3,7 @@ internal import State
 
 /// Indexes parameters by the due times of their policies. The index is in memory only, since an LMDB key would expose
 /// the time in plaintext.
-enum PolicyGroup: RowGroup {
+enum PolicyDueTimeGroup: RowGroup {
     /// A kind of finding that a parameter's policies can cause.
     enum Notice: CaseIterable {
         case expiresSoon
@@ -50,7 +50,7 @@ enum PolicyGroup: RowGroup {
 
 extension StateStore {
     func expiredParameters(by time: Timestamp, limit: Int) throws -> [OverdueDeletion] {
-        try withIndex(PolicyGroup.self) { index, txn in
+        try withIndex(PolicyDueTimeGroup.self) { index, txn in
             try index.entries(of: .expiration, before: time.adding(milliseconds: 1)).prefix(limit).compactMap { entry in
                 try parameter(at: entry.key.span.bytes, in: txn).map {
                     OverdueDeletion(.parameter, arn: $0.id.arn(in: scope))
