@@ -3,8 +3,9 @@ package import ArgumentParser
 package import AuditRecords
 package import CommandLine
 internal import NIOCore
+internal import Node
 package import Operator
-package import Providers
+internal import Providers
 package import State
 
 /// Lets pods join by their tokens, and supports the Helm chart. The chart's logic is built into the executable because

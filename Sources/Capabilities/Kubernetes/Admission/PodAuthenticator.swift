@@ -1,12 +1,13 @@
 internal import Access
-package import ClusterIdentity
-package import Crypto
+internal import ClusterIdentity
+internal import Crypto
 internal import Encodings
 internal import Logging
-internal import Raft
-package import State
+internal import State
 internal import Synchronization
 internal import Telemetry
+
+internal import struct Raft.NodeID
 
 /// Authenticates a joining node as a Kubernetes pod, and determines which lost node it replaces. Checks that depend on
 /// the replicated state are left to ``AdmitPod``.

@@ -2,8 +2,9 @@ internal import AuditRecords
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
-internal import Raft
 internal import State
+
+internal import struct Raft.NodeID
 
 /// Lets Kubernetes pods join with tokens that Kubernetes, not this cluster, has issued.
 enum PodsCommand: Equatable, Sendable {

@@ -104,7 +104,8 @@ struct Outbox: Sendable {
         case .sendingAttributes(let blocked): return attributesDelivery(of: blocked)
         case .awaitingAccountsResponse, .awaitingDigestResults, .awaitingNameConflicts, .awaitingCopyResults,
             .awaitingAttributeResults:
-            preconditionFailure("a session handles each response before it sends the next request")
+            // The last request is unanswered, so the session must start over.
+            throw RegionRefusal.sessionEnded
         }
     }
 
