@@ -11,6 +11,11 @@ package import State
 /// Lets pods join by their tokens, and supports the Helm chart. The chart's logic is built into the executable because
 /// the image has neither a shell nor kubectl. It is inactive on a node that the chart did not start.
 package struct KubernetesCapability: Capability, IssuerUser {
+    package struct EarlyPart: Sendable {
+        let plan: ChartPlan?
+        let keyFetcher: IssuerKeyFetcher
+    }
+
     package static var stateDescription: StateDescription {
         StateDescription(commands: [PodsCommand.self], observers: [PodTrustObserver()])
     }
@@ -38,16 +43,16 @@ package struct KubernetesCapability: Capability, IssuerUser {
     }
 
     /// Pods ask to join on the peer port, so their authenticator must exist before it opens.
-    package static func startEarly(_ plan: ChartPlan?, on node: inout StartingNode) -> (ChartPlan?, PodAuthenticator) {
+    package static func startEarly(_ plan: ChartPlan?, on node: inout StartingNode) -> EarlyPart {
         let authenticator = PodAuthenticator(store: node.store, logger: node.logger)
         node.member.joinAuthenticator = authenticator
-        return (plan, authenticator)
+        return EarlyPart(plan: plan, keyFetcher: authenticator.keyFetcher)
     }
 
-    package init(on node: NodeContext, early: (ChartPlan?, PodAuthenticator)) {
-        let (plan, authenticator) = early
+    package init(on node: NodeContext, early: EarlyPart) {
+        let plan = early.plan
         self.node = node
-        keyFetcher = authenticator.keyFetcher
+        keyFetcher = early.keyFetcher
         keyFetcher.setSource { try await node.capability(ProvidersCapability.self).providers.keys(for: $0) }
         let failures = ReconcileFailures(logger: node.logger)
         releaseReconciler = plan.map {

@@ -3,15 +3,14 @@ internal import ClusterIdentity
 internal import Crypto
 internal import Encodings
 internal import Logging
+internal import Raft
 internal import State
 internal import Synchronization
 internal import Telemetry
 
-internal import struct Raft.NodeID
-
 /// Authenticates a joining node as a Kubernetes pod, and determines which lost node it replaces. Checks that depend on
 /// the replicated state are left to ``AdmitPod``.
-package final class PodAuthenticator: JoinAuthenticator {
+final class PodAuthenticator: JoinAuthenticator {
     let keyFetcher = IssuerKeyFetcher()
     private let store: StateStore
     private let logger: Logger
@@ -23,8 +22,8 @@ package final class PodAuthenticator: JoinAuthenticator {
         self.logger = logger
     }
 
-    package func admission(of node: NewNode, token: SecretBytes, now: Timestamp, isLost: IsLost)
-        async throws(JoinRefusal) -> Command
+    func admission(of node: NewNode, token: SecretBytes, now: Timestamp, isLost: IsLost)
+        async throws(JoinRefusal) -> State.Command
     {
         let trust: PodTrust?
         let nodes: [NodeRecord]
