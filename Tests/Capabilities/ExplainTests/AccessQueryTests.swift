@@ -8,6 +8,7 @@ import Testing
 
 @testable import IAM
 @testable import SecretsManagerSupport
+@testable import SignIn
 
 @Suite("Explaining access decisions", .timeLimit(.minutes(5)))
 struct AccessQueryTests {
@@ -24,7 +25,7 @@ struct AccessQueryTests {
     }
 
     @Test func `an allowed request names the statement that it depends on`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         let arn = try await service.makeSecret("db")
         _ = try await service.makeUser(
             "ann", policy: D.of(D.statement("Allow", ["iam:*"]), D.statement("Allow", [Self.read], on: arn)))
@@ -37,7 +38,7 @@ struct AccessQueryTests {
     }
 
     @Test func `a refusal names the statements that almost match`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         let arn = try await service.makeSecret("db", ["Tags": [["Key": "team", "Value": "blue"]]])
         let red = D.statement("Allow", [Self.read], if: #"{"StringEquals":{"aws:ResourceTag/team":"red"}}"#)
         _ = try await service.makeUser("ann", policy: D.of(red, D.statement("Allow", [Self.read], on: arn + "x")))
@@ -59,7 +60,7 @@ struct AccessQueryTests {
     }
 
     @Test func `a deny in the secret's policy overrides an identity policy`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         _ = try await service.makeSecret("db")
         _ = try await service.makeUser("ann", policy: D.everything)
         try await service.attach(D.of(D.statement("Deny", [Self.read], principal: #""*""#)), to: "db")
@@ -73,7 +74,7 @@ struct AccessQueryTests {
     }
 
     @Test func `missing context keys are reported`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         _ = try await service.makeSecret("db")
         let elsewhere = D.statement("Deny", if: #"{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}"#)
         _ = try await service.makeUser("ann", policy: D.of(D.statement(), elsewhere))
@@ -87,7 +88,7 @@ struct AccessQueryTests {
     }
 
     @Test func `groups, managed policies and boundaries are named`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         _ = try await service.makeSecret("db")
         _ = try await service.makeUser("ann", boundary: D.of(D.statement("Allow", ["iam:*"])))
         let policy = try await service.changeIdentities { identities in
@@ -111,7 +112,7 @@ struct AccessQueryTests {
     }
 
     @Test func `cross-account access needs an allow in both accounts`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         let arn = try await service.makeSecret("db")
         try await service.makeAccount(TestService.otherAccount)
         _ = try await service.makeUser("bob", policy: D.everything, in: TestService.otherAccount)
@@ -132,7 +133,7 @@ struct AccessQueryTests {
     }
 
     @Test func `a role can be assumed if its trust policy allows it`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         let role = try await service.makeRole("app", policy: D.of(D.statement("Allow", [Self.read]))).identity.arn
         _ = try await service.makeUser("ann")
         _ = try await service.makeSecret("db")
@@ -158,7 +159,7 @@ struct AccessQueryTests {
     }
 
     @Test func `unknown actions in a policy are flagged`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         _ = try await service.makeSecret("db")
         let actions = [
             "secretsmanager:GetSecretValues", "secretmanager:*", "secretsmanager:Describe*", "s3:GetObjects",
@@ -175,7 +176,7 @@ struct AccessQueryTests {
     }
 
     @Test func `a missing secret is evaluated like an existing one`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         _ = try await service.makeUser(
             "ann", policy: D.of(D.statement(on: "arn:aws:secretsmanager:*:*:secret:db-??????")))
         let answer = try await explain(service)
@@ -188,7 +189,7 @@ struct AccessQueryTests {
     }
 
     @Test func `a disabled account is denied everything`() async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         let signer = try await service.makeUser("ann", policy: D.everything)
         try await AccountManager(service.services).setDisabled(true, TestService.account)
         #expect(try await explain(service).decision == .accountDisabled)
@@ -215,7 +216,7 @@ struct AccessQueryTests {
     func `an invalid query is refused with an explanation`(
         principal: String, action: String, resource: String, sentence: String
     ) async throws {
-        let service = try TestService()
+        let service = try TestService(otherState: [SignInState.description])
         _ = try await service.makeUser("ann")
         let error = await #expect(throws: OperatorError.self) {
             try await explain(service, principal, action, on: resource)

@@ -25,7 +25,8 @@ struct KeyFormatTests {
         let bytes = mutation.encode()
         let expected = expectedHex.filter { !$0.isWhitespace }
         #expect(String(hex(bytes).suffix(expected.count)) == expected)
-        let decoded = try Mutation(decoding: bytes.span.bytes, schema: Schema([KMSState.description]))
+        let decoded = try Mutation(
+            decoding: bytes.span.bytes, schema: Schema([KMSState.description, SecretsState.description(observers: [])]))
         #expect(decoded == mutation)
     }
 

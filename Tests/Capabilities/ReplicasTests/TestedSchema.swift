@@ -7,7 +7,7 @@ import Keyring
 
 extension Schema {
     /// Replicas, with the other capabilities that observe secrets.
-    static let tested = Schema.secretsManager
+    static let tested = Schema.secretsManager()
 }
 
 extension StoreFixture {

@@ -7,7 +7,7 @@ import Keyring
 
 extension Schema {
     /// Secrets, with the capabilities that observe them.
-    static let tested = Schema.secretsManager
+    static let tested = Schema.secretsManager()
 }
 
 extension StoreFixture {

@@ -16,7 +16,7 @@ struct AdminRequestTests {
     private static let types: [any AdminRequest.Type] = [
         ClusterRequest.self, AccountRequest.self, ProviderRequest.self, AccessQuery.self, SealRequest.self,
         RotationRequest.self,
-        RegionRequest.self, AuditRequest.self, BackupRequest.self, RestoreRequest.self,
+        RegionRequest.self, AuditRequest.self, BackupRequest.self, RestoreRequest.self, PodsRequest.self,
     ]
 
     private static let examples: [(any AdminRequest, String)] = [

@@ -15,11 +15,14 @@ import SecretsManager
 
 extension Schema {
     /// The state of Secrets Manager and of the capabilities that it builds on, in the executable's order.
-    static let secretsManager = Schema([
-        ProvidersCapability.stateDescription, IAMCapability.stateDescription, KMSState.description,
-        SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
-        RotationState.description, ReplicasState.description,
-    ])
+    static func secretsManager(and others: [StateDescription] = []) -> Schema {
+        Schema(
+            [
+                ProvidersCapability.stateDescription, IAMCapability.stateDescription, KMSState.description,
+                SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
+                RotationState.description, ReplicasState.description,
+            ] + others)
+    }
 }
 
 extension TestService {
@@ -27,7 +30,7 @@ extension TestService {
     ///
     /// - Parameter extra: A test service to offer in addition.
     convenience init(
-        level: FeatureLevel = .newest, logger: Logger? = nil,
+        level: FeatureLevel = .newest, otherState: [StateDescription] = [], logger: Logger? = nil,
         extra: (service: Service, component: any Component)? = nil,
         wrap: (MemoryLog) -> any ReplicatedLog = { $0 }
     ) throws {
@@ -35,7 +38,9 @@ extension TestService {
             IAMCapability.services + KMSCapability.services + RotationCapability.services
             + SecretsManagerCapability.services
         if let extra { offered.append(extra.service) }
-        try self.init(schema: .secretsManager, offering: offered, level: level, logger: logger, wrap: wrap) {
+        try self.init(
+            schema: .secretsManager(and: otherState), offering: offered, level: level, logger: logger, wrap: wrap
+        ) {
             store, log, clock, quiet in
             let applier = log.applier
             var components: [any Component] = [

@@ -72,7 +72,7 @@ final class TestCluster: Sendable {
     }
 
     var joinService: ClusterJoinService {
-        ClusterJoinService(store: store, logger: logs.logger, now: { Self.now }, catchUp: {}) { [self] in try apply($0) }
+        ClusterJoinService(store: store, logger: logs.logger, now: { Self.now }, joinAuthenticator: PodAuthenticator(store: store, logger: logs.logger), catchUp: {}) { [self] in try apply($0) }
     }
 
     var renewalService: RenewalService { RenewalService(store: store, now: { Self.now }) { [self] in try apply($0) } }
