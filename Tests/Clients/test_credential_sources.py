@@ -1,4 +1,4 @@
-"""`credential_process` and the container endpoint as credential sources for `secret`, `run` and `render`."""
+"""`credential_process` and the container endpoint as credential sources."""
 
 # ruff: noqa: F811
 from __future__ import annotations
@@ -78,7 +78,8 @@ def test_agent_serves_as_the_container_endpoint(home, start, pod):
     assert "check AWS_CONTAINER_AUTHORIZATION_TOKEN" in home.refusal(**url, AWS_CONTAINER_AUTHORIZATION_TOKEN="s3cr3t")
     assert "on loopback" in home.refusal(**{name: text.replace("http:", "https:") for name, text in url.items()})
     assert ".aws/credentials" in home.refusal(**lines, AWS_PROFILE="mistyped")
-    assert ".aws/credentials" in home.refusal("agent", "credentials", **lines)
+    assert "ASIA1" in home.output("agent", "credentials", **lines)
+    assert "may name itself" in home.refusal("agent", "--token-file", str(home.folder / "t"), **lines)
 
 
 def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(
@@ -87,7 +88,6 @@ def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(
     lines = start(pod).lines
     home.write("config", "[default]\n" + process_setting)
     assert home.output(**lines) == "v4lue" and cluster.sessions == 2
-    assert ".aws/credentials" in home.refusal("agent", "credentials")
     home.write(
         "credentials",
         "[default]\naws_access_key_id = ASIA2\naws_secret_access_key = x\naws_session_token = t0k3n/2+=\n",
@@ -152,10 +152,7 @@ KEY = '"AccessKeyId": "A", "SecretAccessKey": "s3cr3t"'
         (f"""credential_process = echo '{{"Version": 1, {KEY}, "Expiration": "s3cr3t"}}'""", "RFC 3339"),
         ("credential_process = CONCLAVE secret get x", "ended with status 1"),
         ("sso_session = work", "has sso_session, which"),
-        (
-            f"role_arn = {ROLE}",
-            "credential_process = aws configure export-credentials --format process --profile default",
-        ),
+        (f"role_arn = {ROLE}", "role_arn without source_profile"),
     ],
 )
 def test_invalid_profile_gets_a_one_line_error(home, line, sentence):

@@ -237,6 +237,30 @@ def test_sign_in_profile_prints_a_config_for_users(server: Node) -> None:
         assert option in refusal(conclave("sign-in", "profile", option, text, **server.client_environment()))
 
 
+def test_login_lists_the_nodes_in_the_profile(
+    server: Node, unconfigured_laptop: Laptop, person: str
+) -> None:
+    laptop = unconfigured_laptop
+    alias = server.endpoint.replace("127.0.0.1", "localhost")
+    laptop.login(person, *PROFILE, "--endpoint-url", alias, *cluster_options(server)[2:], role="admin")
+    assert laptop.profile()["conclave_endpoints"] == f"{alias},{server.endpoint}"
+
+
+def test_login_renewal_and_logout_fail_over(server: Node, laptop: Laptop, person: str, dead_endpoint: str) -> None:
+    laptop.config.write_text(
+        laptop.config.read_text().replace(
+            f"\nendpoint_url = {server.endpoint}",
+            f"\nendpoint_url = {dead_endpoint}\nconclave_endpoints = {dead_endpoint},{server.endpoint}",
+        )
+    )
+    laptop.login(person, *PROFILE, role="admin")
+    old = laptop.expire_in()
+    assert f"assumed-role/admin/{person}" in laptop.run("whoami", *PROFILE).stdout
+    credentials = laptop.credentials()
+    assert credentials["aws_access_key_id"] != old
+    assert laptop.run("logout", *PROFILE).returncode == 0 and not credentials_work(server, credentials)
+
+
 # -- using the session
 
 
@@ -282,7 +306,7 @@ def test_access_key_takes_precedence_over_the_session(server: Node, signed_in_la
         ]
         == "KEY"
     )
-    assert "no cluster to ask" in refusal(signed_in_laptop.run("agent", "credentials", *PROFILE))
+    assert json.loads(signed_in_laptop.run("agent", "credentials", *PROFILE).stdout)["AccessKeyId"] == "KEY"
 
 
 def test_botocore_shares_the_token_cache(

@@ -11,11 +11,12 @@ package enum ChildProcess {
     /// - Parameter environment: Entries terminated by nil; see ``EnvironmentVariables/entries(where:)``.
     /// - Parameter input: Standard input, or nil for `/dev/null`.
     /// - Parameter extraDescriptors: Become the child's descriptors 3 and up.
+    /// - Parameter hasOwnProcessGroup: False keeps the program in this process's group, where it can read the terminal.
     /// - Throws: ``CommandFailure`` if the program does not exist or the process cannot be created.
     package static func start(
         _ program: String, _ arguments: [String], environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil,
         output: CInt, error: CInt,
-        extraDescriptors: [CInt] = []
+        extraDescriptors: [CInt] = [], hasOwnProcessGroup: Bool = true
     ) throws(CommandFailure) -> pid_t {
         var fileActions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&fileActions)
@@ -41,7 +42,7 @@ package enum ChildProcess {
         linux_close_from(&fileActions, firstUnusedDescriptor)
         let (process, errorNumber) = spawn(
             program, argv: [program] + arguments, environment: environment, fileActions: &fileActions,
-            defaultSignals: [SIGHUP, SIGINT, SIGTERM, SIGPIPE], flags: POSIX_SPAWN_SETPGROUP)
+            defaultSignals: [SIGHUP, SIGINT, SIGTERM, SIGPIPE], flags: hasOwnProcessGroup ? POSIX_SPAWN_SETPGROUP : 0)
         guard errorNumber == 0 else {
             throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(errorNumber)))")
         }

@@ -10,24 +10,7 @@ package struct Failover: Sendable {
 
     /// Reads `endpoint-url`, a comma-separated list of addresses.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
-        var endpoints = try source.endpoints()
-        // With no endpoints, `require` throws an error that names the missing setting.
-        if endpoints.isEmpty { endpoints = [try source.require("endpoint-url", "cluster to ask", APIEndpoint.parse)] }
-        self.endpoints = endpoints + (try Self.otherNodes(beside: endpoints, source))
-    }
-
-    /// `AWS_ENDPOINT_URL` holds only one address for AWS's tools, so `CONCLAVE_ENDPOINTS` lists all nodes. A list
-    /// without that address belongs to another cluster and is ignored.
-    private static func otherNodes(beside endpoints: [APIEndpoint], _ source: ClientSettingsSource)
-        throws(CommandFailure) -> [APIEndpoint]
-    {
-        let name = EnvironmentVariables.name(of: "endpoints")
-        guard endpoints.count == 1, source.rawSetting("endpoint-url", in: .flag) == nil,
-            let list = source.variable(name)
-        else { return [] }
-        var nodes: [APIEndpoint] = []
-        for item in RawSetting(text: list, origin: name).items { nodes.append(try item.parse(APIEndpoint.parse)) }
-        return nodes.contains(endpoints[0]) ? nodes.filter { $0 != endpoints[0] } : []
+        endpoints = try source.endpoints()
     }
 
     /// The timeout is shorter if there is another node to fail over to.
@@ -35,7 +18,7 @@ package struct Failover: Sendable {
 
     /// The settings for the first node to try.
     package func settings(_ source: ClientSettingsSource) throws(CommandFailure) -> ClientSettings {
-        try ClientSettings(source.withEndpoint(endpoints[0]))
+        try ClientSettings(source)
     }
 
     /// Tries each node once until one responds. A non-retryable error is thrown at once, since the next node would

@@ -22,7 +22,6 @@ package struct FailoverClient: Sendable {
 
     /// Fetches credentials on the first call, and again before they expire. Supports ``ExternalCredentials``.
     package init(_ source: ClientSettingsSource, logger: Logger? = nil) throws(CommandFailure) {
-        let source = try source.withExternalCredentials()
         let failover = try Failover(source)
         self.init(failover: failover, settings: try failover.settings(source), credentials: nil, logger: logger)
     }

@@ -19,6 +19,12 @@ struct AgentConfiguration: Sendable {
         self.nodes = nodes
         settings = try nodes.settings(source)
         agentSettings = try AgentSettings(source, flags: files)
+        if agentSettings.listener != nil, case .external(.container) = settings.identity {
+            throw CommandFailure(
+                description:
+                    "an agent that serves credentials cannot take its own from AWS_CONTAINER_CREDENTIALS_FULL_URI, "
+                    + "which may name itself; give it a key or a token, or --listen none")
+        }
         file = source.file
         flags = source.flags
         fileFlags = files
@@ -88,13 +94,14 @@ extension ClientSettings {
     var files: [(path: String, use: String)] {
         var files: [(path: String, use: String)] = []
         if let path = caFile { files.append((path, "the CA bundle")) }
-        switch identity {
+        switch identity.root {
         case .webIdentity(let path): files.append((path, "the web identity token file"))
         case .profile(_, let path): files.append((path, "the credentials file"))
+        case .configProfile(_, let path): files.append((path, "AWS's configuration file"))
         case .login(let profile):
             files.append((profile.configFile, "AWS's configuration file"))
             if let cache = profile.cache { files.append((cache.path, "the cache of the session")) }
-        case .environmentVariables, .external: break
+        case .environmentVariables, .external, .role: break
         }
         return files
     }

@@ -17,7 +17,7 @@ struct AuthorizationCodeFlow {
     init(signInClient: SignInClient) { self.signInClient = signInClient }
 
     /// Signs in with a local browser, which is redirected to a loopback port with the authorization code.
-    func signInWithCallback() async throws -> LoginToken {
+    func signInWithCallback() async throws -> SignInClient.Grant {
         let callback = try await CallbackServer.start(state: state)
         let clientID = Self.clientPrefix + "same-device"
         let url = authorizationURL(clientID: clientID, redirect: callback.url)
@@ -29,7 +29,7 @@ struct AuthorizationCodeFlow {
     }
 
     /// Signs in with a browser on any machine; the user pastes the authorization code into the terminal.
-    func signInWithPastedCode() async throws -> LoginToken {
+    func signInWithPastedCode() async throws -> SignInClient.Grant {
         let clientID = Self.clientPrefix + "cross-device"
         let redirect = signInClient.endpoint.url + "/v1/sessions/confirmation"
         FileHandles.printToStandardError(
@@ -59,7 +59,8 @@ struct AuthorizationCodeFlow {
             + query.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&")
     }
 
-    private func redeem(_ answer: AuthorizationResponse, clientID: String, redirect: String) async throws -> LoginToken
+    private func redeem(_ answer: AuthorizationResponse, clientID: String, redirect: String) async throws
+        -> SignInClient.Grant
     {
         switch answer {
         case .code(let code):

@@ -29,13 +29,18 @@ package struct LoginCommand: AsyncParsableCommand {
     package func run() async throws {
         let (profile, source) = try options.read(region: region)
         try await checkProfileIsUsable(profile, source)
-        let signInClient = try profile.makeSignInClient(source.rawSetting("endpoint-url"), source)
-        let edit = try ProfileEdit(profile, source, endpoint: signInClient.endpoint)
-        let publicURL = try await signInClient.publicURL()
+        let endpoints = try profile.configuredEndpoints(source)
+        let edit = try ProfileEdit(profile, source, endpoint: endpoints[0])
+        let caFile = try source.caFile()
+        let (signInClient, publicURL) = try await endpoints.firstResponse { endpoint async throws(ClientFailure) in
+            let client = try SignInClient(endpoint, caFile: caFile)
+            return (client, try await client.publicURL())
+        }
         // Credentials are renewed at the profile's endpoint, so that endpoint must belong to the cluster that issues
         // them.
-        if let profileEndpoint = try profile.rawSetting("endpoint-url")?.parse(APIEndpoint.parse),
-            profileEndpoint != signInClient.endpoint, profileEndpoint != (try? APIEndpoint.parse(publicURL))
+        let profileEndpoints = try profile.endpoints()
+        if let profileEndpoint = profileEndpoints.first, !profileEndpoints.contains(signInClient.endpoint),
+            profileEndpoint != (try? APIEndpoint.parse(publicURL))
         {
             throw CommandFailure(
                 description:
@@ -43,12 +48,12 @@ package struct LoginCommand: AsyncParsableCommand {
                     + "leave that out, or give another --profile")
         }
         let flow = AuthorizationCodeFlow(signInClient: signInClient)
-        let token = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
-        guard let session = token.sessionARN else {
+        let grant = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
+        guard let session = grant.token.sessionARN else {
             throw CommandFailure(description: "the answer of \(signInClient.endpoint.url) names no session")
         }
-        try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(token)
-        try await edit.write(session: session)
+        try await LoginCache(sessionARN: session, directory: profile.cacheDirectory).write(grant.token)
+        try await edit.write(session: session, nodes: endpoints + grant.nodes)
         await endPreviousSession(of: profile, at: signInClient)
         let result = ["profile": profile.name, "session": session, "endpoint_url": signInClient.endpoint.url]
         let hint =
@@ -68,7 +73,7 @@ package struct LoginCommand: AsyncParsableCommand {
     private func endPreviousSession(of profile: LoginProfile, at signInClient: SignInClient) async {
         guard let cache = profile.cache else { return }
         do {
-            guard try !LoginProfile.config(at: profile.configFile).has("login_session", value: cache.sessionARN),
+            guard try !SharedConfig.read(profile.configFile).has("login_session", value: cache.sessionARN),
                 let token = try await cache.read(advice: "delete it")
             else { return }
             try await signInClient.checkIssuer(token)

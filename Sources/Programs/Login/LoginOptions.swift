@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
 
-/// Options that select the profile and the cluster for `loginProfile` and `logout`.
+/// Options that select the profile and the cluster for `login` and `logout`.
 struct LoginOptions: ParsableArguments {
     @Option(help: "The profile in ~/.aws/config. (or AWS_PROFILE; default: default)")
     var profile: String?
@@ -22,10 +22,8 @@ struct LoginOptions: ParsableArguments {
     /// Loads the profile and its settings, even if an environment variable supplies an access key.
     func read(region: String? = nil) throws(CommandFailure) -> (profile: LoginProfile, source: ClientSettingsSource) {
         let flags = ["profile": profile, "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region]
-        var source = ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
-        let profile = try LoginProfile(source)
-        source.loginProfile = profile
-        return (profile, source)
+        let source = ClientSettingsSource(flags: flags.compactMapValues(\.self), variable: EnvironmentVariables.text)
+        return (try LoginProfile(source), source)
     }
 }
 
@@ -33,14 +31,14 @@ extension LoginProfile {
     /// The phrase "the profile NAME", for use in messages.
     var displayName: String { "the profile \(name.asOneLine)" }
 
-    func makeSignInClient(_ endpoint: RawSetting?, _ source: ClientSettingsSource) throws -> SignInClient {
-        guard let endpoint else {
+    /// The nodes that the settings name.
+    func configuredEndpoints(_ source: ClientSettingsSource) throws(CommandFailure) -> [APIEndpoint] {
+        guard source.rawSetting("endpoint-url") != nil || self["endpoint_url"] != nil else {
             throw CommandFailure(
                 description:
                     "\(displayName) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
             )
         }
-        return try SignInClient(
-            try endpoint.parse(APIEndpoint.parse), caFile: try source.read("ca-bundle", SettingParser.path))
+        return try source.endpoints()
     }
 }

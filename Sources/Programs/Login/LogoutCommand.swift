@@ -37,16 +37,17 @@ package struct LogoutCommand: AsyncParsableCommand {
         }
         // Prefer the profile's endpoint to the environment's, which may name another cluster that does not know the
         // session.
-        let endpoint =
-            options.endpointUrl == nil
-            ? profile.rawSetting("endpoint-url") ?? source.rawSetting("endpoint-url")
-            : source.rawSetting("endpoint-url")
-        let signInClient = try profile.makeSignInClient(endpoint, source)
+        var endpoints = options.endpointUrl == nil ? try profile.endpoints() : []
+        if endpoints.isEmpty { endpoints = try profile.configuredEndpoints(source) }
+        let caFile = try source.caFile()
         var failure: ClientFailure?
         do throws(ClientFailure) {
-            try await signInClient.revoke(token)
-            // A cluster reports success even for an unknown token, so check that this cluster issued it.
-            try await signInClient.checkIssuer(token)
+            try await endpoints.firstResponse { endpoint async throws(ClientFailure) in
+                let signInClient = try SignInClient(endpoint, caFile: caFile)
+                try await signInClient.revoke(token)
+                // A cluster reports success even for an unknown token, so check that this cluster issued it.
+                try await signInClient.checkIssuer(token)
+            }
         } catch { failure = error }
         // Delete the cached token even if revocation failed, since the user may be leaving the machine.
         try await cache.remove()

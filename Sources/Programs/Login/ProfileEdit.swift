@@ -19,7 +19,9 @@ struct ProfileEdit {
             throw CommandFailure(
                 description: "\(profile.displayName) names no region: give the cluster's with --region")
         }
-        let caFile = try source.read("ca-bundle", Self.absolutePath)
+        let caFile = try source.caFile().map {
+            try RawSetting(text: $0, origin: "the CA bundle").parse(Self.absolutePath)
+        }
         settings =
             [("region", region), ("endpoint_url", endpoint.url)] + (caFile.map { [("ca_bundle", $0)] } ?? [])
         self.profile = profile
@@ -38,10 +40,10 @@ struct ProfileEdit {
     private var directory: String { path.lastIndex(of: "/").map { String(path[...$0]) } ?? "." }
 
     /// Re-reads the file before editing it, since the sign-in may have taken minutes.
-    func write(session: String) async throws {
+    func write(session: String, nodes: [APIEndpoint]) async throws {
         try await SharedFolder.withLock(directory) {
-            let oldConfig = try LoginProfile.config(at: path)
-            let text = edited(oldConfig, session: session).text
+            let oldConfig = try SharedConfig.read(path)
+            let text = edited(oldConfig, session: session, nodes: nodes).text
             guard text != oldConfig.text else { return }
             let file = try DurableFile(path: path)
             var status = stat()
@@ -55,20 +57,23 @@ struct ProfileEdit {
         }
     }
 
-    private func edited(_ oldConfig: SharedConfig, session: String) -> SharedConfig {
+    private func edited(_ oldConfig: SharedConfig, session: String, nodes: [APIEndpoint]) -> SharedConfig {
         let section = SharedConfig.section(ofProfile: profile.name)
         let values = oldConfig.values(in: section) ?? [:]
         var config = oldConfig
         for (name, value) in settings where values[name, default: ""].isEmpty {
             config.set(name, to: value, in: section)
         }
+        let profileEndpoint = values["endpoint_url"].flatMap { try? APIEndpoint.parse($0) } ?? endpoint
+        if values[SharedConfig.nodesKey] == nil, let list = SharedConfig.nodeList(nodes, beside: profileEndpoint) {
+            config.set(SharedConfig.nodesKey, to: list, in: section)
+        }
         if values["services"] == nil {
             // An existing `services` section of that name belongs to other profiles, so pick an unused name.
             var name = profile.name
             while config.values(in: "services \(name)") != nil { name += "-sign-in" }
             config.set("services", to: name, in: section)
-            let profileEndpoint = values["endpoint_url"].flatMap { try? APIEndpoint.parse($0) }
-            config.append(SharedConfig.services(named: name, at: profileEndpoint ?? endpoint))
+            config.append(SharedConfig.services(named: name, at: profileEndpoint))
         }
         config.set("login_session", to: session, in: section)
         return config

@@ -27,9 +27,8 @@ final class RunnerClient: Sendable {
     /// - Throws: If a setting or file is unusable. Does not contact the cluster.
     init(_ source: ClientSettingsSource) throws {
         endpoints = try source.endpoints()
-        settings = try ClientSettings(source.withEndpoint(endpoints.first))
-        guard !endpoints.isEmpty else { throw CommandFailure(description: "--endpoint-url names no node") }
-        _ = try settings.identity.userCredentials()
+        settings = try ClientSettings(source)
+        _ = try settings.identity.root.userCredentials()
         if let file = settings.caFile { _ = try TextFile.readPEM(file) }
     }
 
@@ -37,10 +36,10 @@ final class RunnerClient: Sendable {
     var endpoint: APIEndpoint { endpoints[state.withLock { $0.nodeIndex }] }
 
     var identityFiles: [String] {
-        switch settings.identity {
-        case .webIdentity(let file), .profile(_, let file): [file]
+        switch settings.identity.root {
+        case .webIdentity(let file), .profile(_, let file), .configProfile(_, let file): [file]
         case .login(let profile): [profile.cacheDirectory]
-        case .environmentVariables, .external: []
+        case .environmentVariables, .external, .role: []
         }
     }
 

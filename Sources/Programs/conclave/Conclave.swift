@@ -26,11 +26,12 @@ struct Conclave: AsyncParsableCommand, Sendable {
             [
                 DevCommand.self, ServeCommand.self, CheckCommand.self, StatusCommand.self, ClusterGroup.self,
                 AgentCommands.self, FunctionGroup.self,
-                ImportCommands.self, LoginCommand.self, LogoutCommand.self, OperatorGroup.self, SecretGroup.self,
+                ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
+                SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand.self,
             ] + capabilities.flatMap { $0.commands },
             inOrder:
-                "dev login logout serve check status cluster account access region run render agent rotation function audit secret import operator"
+                "dev login logout whoami serve check status cluster account access region run render agent rotation function audit secret import operator"
         ))
 
     static func main() async {

@@ -12,6 +12,7 @@ struct SharedConfigTests {
         #expect(config.values(in: "profile a") == ["region": "r", "s3": ""])
         #expect(config.values(in: "default") == ["k": "v"])
         #expect(config.values(in: "b") == nil)
+        #expect(config.nestedValues(of: "s3", in: "profile a") == ["endpoint_url": "x"])
     }
 
     @Test(

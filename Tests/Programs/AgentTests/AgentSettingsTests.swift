@@ -42,7 +42,9 @@ struct AgentSettingsTests {
 
     @Test("the identity comes from the highest-priority source; among variables an access key wins, as in AWS's tools")
     func identity() throws {
-        let all = ["AWS_ACCESS_KEY_ID": "A", "AWS_WEB_IDENTITY_TOKEN_FILE": "/t", "AWS_PROFILE": "p", "HOME": "/h"]
+        let all = [
+            "AWS_ACCESS_KEY_ID": "A", "AWS_WEB_IDENTITY_TOKEN_FILE": "/t", "AWS_PROFILE": "default", "HOME": "/h",
+        ]
         func identity(_ flags: [String: String], without names: [String] = [], file: String? = nil) throws
             -> ClientIdentity
         {
@@ -52,9 +54,10 @@ struct AgentSettingsTests {
         #expect(try identity([:], without: ["AWS_ACCESS_KEY_ID"]) == .webIdentity(tokenFile: "/t"))
         #expect(
             try identity([:], without: ["AWS_ACCESS_KEY_ID", "AWS_WEB_IDENTITY_TOKEN_FILE"])
-                == .profile("p", file: "/h/.aws/credentials"))
-        #expect(try identity(["profile": "q"]) == .profile("q", file: "/h/.aws/credentials"))
-        #expect(try identity(["shared-credentials-file": "~/c"]) == .profile("p", file: "/h/c"))
+                == .profile("default", file: "/h/.aws/credentials"))
+        #expect(try identity(["profile": "default"]) == .profile("default", file: "/h/.aws/credentials"))
+        #expect(throws: CommandFailure.self) { try identity(["profile": "unknown"]) }
+        #expect(try identity(["shared-credentials-file": "~/c"]) == .profile("default", file: "/h/c"))
         #expect(try identity([:], file: "web-identity-token-file: /f") == .environmentVariables)
         let elsewhere = ["AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "HOME": "/h"]
         #expect(

@@ -44,9 +44,16 @@ extension SignInCommands {
                 )
             }
             let endpoint = try RawSetting(text: settings.publicUrl, origin: "the public URL").parse(APIEndpoint.parse)
+            if answer.endpoints == nil {
+                FileHandles.printToStandardError(
+                    "Warning: release 0.9.0 does not list its nodes, so the profile has no failover; print it again after the upgrade."
+                )
+            }
+            let nodes = (answer.endpoints ?? []).compactMap { try? APIEndpoint.parse($0) }
+            let nodesLine = SharedConfig.nodeList(nodes, beside: endpoint).map { "\n\(SharedConfig.nodesKey) = \($0)" }
             let commonSettings = """
                 region = \(answer.region)
-                endpoint_url = \(endpoint.url)
+                endpoint_url = \(endpoint.url)\(nodesLine ?? "")
                 \(caPath.map { "ca_bundle = \($0)" } ?? "# If the cluster has its own CA: ca_bundle = /path/to/ca.pem")
                 services = \(name)
                 """

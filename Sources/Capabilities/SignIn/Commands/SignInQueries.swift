@@ -12,6 +12,8 @@ package struct DescribeSignIn: AdminQuery {
         package let hasClientSecret: Bool
         package let redirectUrl: String?
         package let region: String
+        /// The API addresses of all nodes; nil from a node of release 0.9.0.
+        package let endpoints: [String]?
 
         init(_ store: StateStore) throws {
             let stored = try store.storedSignInSettings()
@@ -19,6 +21,7 @@ package struct DescribeSignIn: AdminQuery {
             hasClientSecret = stored?.wrappedSecret != nil
             redirectUrl = stored?.settings.redirectURL
             region = store.scope.region
+            endpoints = try store.memberEndpoints()
         }
     }
 

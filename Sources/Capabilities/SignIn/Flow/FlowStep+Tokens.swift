@@ -131,6 +131,8 @@ extension FlowStep {
         let credentials = grant.credentials
         let refreshToken = try signInService.ticketCipher.seal(
             RefreshTicket(sessionID: session.id, client: client), under: settings, until: session.endsAt)
+        // `conclave login` lists the nodes in the profile. Renewals, which have no ID token, do not change the profile.
+        let endpoints = idToken == nil ? nil : try services.state.store.memberEndpoints()
         return Self.response(isUnauthenticated: false) { json in
             json.object("accessToken") { json in
                 json.member("accessKeyId", credentials.accessKeyID)
@@ -143,6 +145,7 @@ extension FlowStep {
                 "sessionExpiresIn", session.reference.expiresAt - (credentials.expiresAt - Int64(grant.expiresIn)))
             json.member("refreshToken", refreshToken)
             json.member("idToken", ifPresent: idToken)
+            if let endpoints { json.array("endpoints", endpoints) { $0.string($1) } }
         }
     }
 

@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Encodings
 package import HTTPClient
 package import NIOCore
 
@@ -20,31 +21,59 @@ package struct CredentialsFetcher: Sendable {
 
     /// - Throws: ``ClientFailure``. If it is retryable, the same call may succeed later.
     package func fetch() async throws(ClientFailure) -> AccessCredentials {
-        var sourceCredentials = try settings.identity.userCredentials()
-        if case .login(let profile) = settings.identity {
-            sourceCredentials = try await profile.credentials(
-                calling: settings.endpoint, caFile: settings.caFile, responseTimeout: responseTimeout)
+        // The source of an import has a single endpoint, and at AWS that one does not serve STS.
+        if case .role = settings.identity, AWSHost.isAWS(settings.endpoint.address.host),
+            settings.endpoints(for: "sts")[0] == settings.endpoint
+        {
+            throw ClientFailure(
+                "conclave does not assume a profile's role_arn at AWS; use a second profile with: "
+                    + "credential_process = aws configure export-credentials --format process --profile NAME")
         }
-        if case .external(let external) = settings.identity { sourceCredentials = try await external.fetch() }
-        guard let role = settings.roleARN else {
-            guard let sourceCredentials else { throw ClientFailure("a web identity token requires a role") }
-            return sourceCredentials
+        let role = settings.roleARN.map { AssumedRole(arn: $0) }
+        return try await credentials(of: role.map { .role($0, source: settings.identity) } ?? settings.identity)
+    }
+
+    private func credentials(of identity: ClientIdentity) async throws(ClientFailure) -> AccessCredentials {
+        switch identity {
+        case .role(let role, let source): return try await assume(role, as: source)
+        case .external(let external): return try await external.fetch()
+        case .login(let profile):
+            return try await profile.credentials(
+                calling: settings.endpoints(for: "signin"), caFile: settings.caFile, responseTimeout: responseTimeout)
+        case .environmentVariables, .profile, .configProfile, .webIdentity:
+            guard let key = try identity.userCredentials() else {
+                throw ClientFailure("a web identity token requires a role")
+            }
+            return key
         }
-        var form: [(name: String, value: String)] = [("RoleArn", role), ("RoleSessionName", settings.sessionName)]
-        if case .webIdentity(let file) = settings.identity {
+    }
+
+    /// Tries each STS endpoint until one responds. The source's credentials are fetched once, since that may prompt.
+    private func assume(_ role: AssumedRole, as source: ClientIdentity) async throws(ClientFailure) -> AccessCredentials
+    {
+        var form: [(name: String, value: String)] = [
+            ("RoleArn", role.arn), ("RoleSessionName", role.sessionName ?? settings.sessionName),
+        ]
+        if let id = role.externalID { form.append(("ExternalId", id)) }
+        if let seconds = role.durationSeconds { form.append(("DurationSeconds", String(seconds))) }
+        var sourceCredentials: AccessCredentials?
+        if case .webIdentity(let file) = source {
             form += [("Action", "AssumeRoleWithWebIdentity"), ("WebIdentityToken", try Self.readToken(file))]
         } else {
+            sourceCredentials = try await credentials(of: source)
             form.append(("Action", "AssumeRole"))
         }
-        let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
-        let connection = try await HTTPSConnection.open(settings.endpoint, tls: tls, responseTimeout: responseTimeout)
-        let result: Result<AccessCredentials, ClientFailure>
-        do throws(ClientFailure) {
-            result = .success(
-                try await assumeRole(connection, form + [("Version", Self.version)], as: sourceCredentials))
-        } catch { result = .failure(error) }
-        await connection.close()
-        return try result.get()
+        form.append(("Version", Self.version))
+        return try await settings.endpoints(for: "sts").firstResponse { endpoint async throws(ClientFailure) in
+            let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
+            let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)
+            let result: Result<AccessCredentials, ClientFailure>
+            do throws(ClientFailure) {
+                result = .success(try await assumeRole(connection, form, as: sourceCredentials))
+            } catch { result = .failure(error) }
+            await connection.close()
+            return try result.get()
+        }
     }
 
     /// Rereads the token each time, since the platform replaces it before it expires.
@@ -70,7 +99,7 @@ package struct CredentialsFetcher: Sendable {
         guard let id = document.text("AccessKeyId"), let secret = document.secret("SecretAccessKey"),
             let token = document.text("SessionToken"),
             let expiry = document.time("Expiration"), id.isVisibleASCII, token.isVisibleASCII
-        else { throw ClientFailure("the answer of \(settings.endpoint.url) holds no credentials") }
+        else { throw ClientFailure("the answer of \(connection.endpoint.url) holds no credentials") }
         return AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token, expiry: expiry)
     }
 }

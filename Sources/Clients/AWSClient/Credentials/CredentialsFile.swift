@@ -13,12 +13,27 @@ enum CredentialsFile {
         }
     }
 
+    /// Returns the file's text with secret keys and tokens masked, so that its other settings can be kept in strings.
+    static func textWithoutSecrets(_ text: SecretBytes) -> String {
+        let secretKeys = ["aws_secret_access_key", "aws_session_token", "aws_security_token"]
+        return (TextEncoding.utf8(text) ?? text).withUnsafeBytes { bytes in
+            bytes.split(whereSeparator: isLineEnd).map { line in
+                let key = line.prefix { $0 != UInt8(ascii: "=") && $0 != UInt8(ascii: ":") }
+                let name = key.count < line.count ? String(decoding: key, as: UTF8.self) : ""
+                return secretKeys.contains(name.trimmed.lowercased())
+                    ? name + "= *" : String(decoding: line, as: UTF8.self)
+            }.joined(separator: "\n")
+        }
+    }
+
+    private static func isLineEnd(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "\r") }
+
     private static func read(_ text: UnsafeRawBufferPointer, section: String) -> AccessCredentials? {
         var isInSection = false
         var accessKeyID: String?
         var secret: SecretBytes?
         var token: String?
-        for line in text.split(whereSeparator: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }) {
+        for line in text.split(whereSeparator: isLineEnd) {
             let line = trimmed(withoutComment(line))
             if line.first == UInt8(ascii: "[") {
                 let name = line.dropFirst().prefix { $0 != UInt8(ascii: "]") }
@@ -34,6 +49,7 @@ enum CredentialsFile {
             case "aws_access_key_id": accessKeyID = String(decoding: value, as: UTF8.self)
             case "aws_secret_access_key": secret = SecretBytes(copying: UnsafeRawBufferPointer(rebasing: value))
             case "aws_session_token": token = String(decoding: value, as: UTF8.self)
+            case "aws_security_token": token = token ?? String(decoding: value, as: UTF8.self)
             default: break
             }
         }

@@ -15,10 +15,10 @@ extension LoginProfile {
     /// Returns the session's credentials, renewing them if they expire soon. If no node can renew them, they are used
     /// until they expire.
     ///
-    /// - Parameter endpoint: The endpoint that the command calls. Used for renewal if the profile's own endpoint is
-    ///   missing or unresponsive, provided that it belongs to the cluster that issued the session.
+    /// - Parameter endpoints: The nodes that the command calls. Used for renewal if the profile's own are missing or
+    ///   unresponsive, provided that they belong to the cluster that issued the session.
     func credentials(
-        calling endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount
+        calling endpoints: [APIEndpoint], caFile: String?, responseTimeout: TimeAmount
     ) async throws(ClientFailure) -> AccessCredentials {
         let profileDescription = "the profile \(name.asOneLine)"
         guard let cache, var token = try await cache.read(advice: signInAdvice) else {
@@ -27,7 +27,7 @@ extension LoginProfile {
         if !token.credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
             do throws(ClientFailure) {
                 if let renewed = try await renew(
-                    token, calling: endpoint, caFile: caFile, responseTimeout: responseTimeout)
+                    token, calling: endpoints, caFile: caFile, responseTimeout: responseTimeout)
                 {
                     token = renewed
                     // A failed cache write only costs the next process a renewal.
@@ -58,17 +58,17 @@ extension LoginProfile {
     /// - Returns: Nil if the session or all endpoints belong to AWS. An AWS refresh token is never sent to a cluster,
     ///   and no refresh token is ever sent to AWS.
     private func renew(
-        _ token: LoginToken, calling endpoint: APIEndpoint, caFile: String?, responseTimeout: TimeAmount
+        _ token: LoginToken, calling endpoints: [APIEndpoint], caFile: String?, responseTimeout: TimeAmount
     ) async throws(ClientFailure) -> LoginToken? {
         guard !token.isIssuedByAWS else { return nil }
-        let profileEndpoint = try? rawSetting("endpoint-url")?.parse(APIEndpoint.parse)
+        let ownEndpoints = (try? self.endpoints()) ?? []
         var failure: ClientFailure?
-        for endpoint in profileEndpoint == endpoint ? [endpoint] : [profileEndpoint, endpoint].compactMap(\.self) {
+        for endpoint in ownEndpoints + endpoints.filter({ !ownEndpoints.contains($0) }) {
             guard
                 let signInClient = try? SignInClient(endpoint, caFile: caFile, responseTimeout: responseTimeout)
             else { continue }
             do throws(ClientFailure) {
-                if endpoint != profileEndpoint { try await signInClient.checkIssuer(token) }
+                if endpoint != ownEndpoints.first { try await signInClient.checkIssuer(token) }
             } catch {
                 failure = ClientFailure(
                     [failure, error].compactMap { $0?.description }.joined(separator: "; "), isRetryable: true)

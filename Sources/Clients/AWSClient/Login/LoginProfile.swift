@@ -1,6 +1,5 @@
 package import CommandLine
-internal import Glibc
-internal import Keyring
+package import HTTPClient
 
 /// A profile in the AWS configuration file, as used by `aws login` and `conclave login`.
 package struct LoginProfile: Equatable, Sendable {
@@ -9,31 +8,24 @@ package struct LoginProfile: Equatable, Sendable {
         "aws_access_key_id", "credential_process", "role_arn", "sso_account_id", "sso_role_name", "sso_session",
         "web_identity_token_file",
     ]
-    private static let configKeyBySetting = [
-        "endpoint-url": "endpoint_url", "region": "region", "ca-bundle": "ca_bundle",
-    ]
 
     package let name: String
     package let configFile: String
     package let cacheDirectory: String
     /// Nil if the file has no such profile.
     package let values: [String: String]?
-    private let credentialsFile: String
+    private let credentialsFileWithKey: String?
 
-    /// Reads the profile named in the settings, or `default`.
-    package init(_ source: ClientSettingsSource) throws(CommandFailure) {
-        name = source.rawSetting("profile")?.text ?? "default"
-        configFile = try source.expandingHome(source.variable("AWS_CONFIG_FILE") ?? "~/.aws/config")
+    /// Reads the profile `name`, by default the one that the settings select.
+    package init(_ source: ClientSettingsSource, name: String? = nil) throws(CommandFailure) {
+        if let failure = source.profiles.failure { throw failure }
+        let name = name ?? source.profileName
+        self.name = name
+        configFile = try source.configFile()
         cacheDirectory = try source.expandingHome(source.variable("AWS_LOGIN_CACHE_DIRECTORY") ?? "~/.aws/login/cache")
-        credentialsFile = try source.credentialsFile()
-        values = try Self.config(at: configFile).values(in: SharedConfig.section(ofProfile: name))
-    }
-
-    /// Reads a configuration file. As in AWS's tools, anything but a regular file counts as empty.
-    package static func config(at path: String) throws(CommandFailure) -> SharedConfig {
-        var status = stat()
-        return SharedConfig(
-            stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? try TextFile.read(path) : "")
+        let hasKey = source.profiles.profile(named: name)?.hasKeyInCredentialsFile ?? false
+        credentialsFileWithKey = hasKey ? source.profiles.credentialsFile : nil
+        values = source.profiles.config.values(in: SharedConfig.section(ofProfile: name))
     }
 
     package subscript(_ key: String) -> String? { values?[key].flatMap { $0.isEmpty ? nil : $0 } }
@@ -46,8 +38,7 @@ package struct LoginProfile: Equatable, Sendable {
     /// Describes where the profile has another kind of credentials, if it has any.
     package var conflictingCredentials: String? {
         if let key = Self.conflictingKeys.first(where: { self[$0] != nil }) { return "\(key) in '\(configFile)'" }
-        let key = (try? PrivateFile.read(credentialsFile)).flatMap { CredentialsFile.credentials(of: name, in: $0) }
-        return key.map { _ in "a key in '\(credentialsFile)'" }
+        return credentialsFileWithKey.map { "a key in '\($0)'" }
     }
 
     /// Sign-in advice to append to a message about a missing or ended session.
@@ -56,9 +47,14 @@ package struct LoginProfile: Equatable, Sendable {
         return "run 'conclave login --profile \(quotedName)' or 'aws login --profile \(quotedName)'"
     }
 
-    /// - Parameter setting: The setting's flag name, such as `endpoint-url`.
-    package func rawSetting(_ setting: String) -> RawSetting? {
-        guard let key = Self.configKeyBySetting[setting], let text = self[key] else { return nil }
-        return RawSetting(text: text, origin: "\(key) of the profile \(name.asOneLine) in '\(configFile)'")
+    /// The profile's `endpoint_url`, followed by the other nodes that the profile lists.
+    package func endpoints() throws(CommandFailure) -> [APIEndpoint] {
+        let own = try setting("endpoint_url")?.endpoints() ?? []
+        let listed = try setting(SharedConfig.nodesKey)?.endpoints() ?? []
+        return own.contains(where: listed.contains) ? own + listed.filter { !own.contains($0) } : own
+    }
+
+    private func setting(_ key: String) -> RawSetting? {
+        self[key].map { RawSetting(text: $0, origin: "\(key) of the profile \(name.asOneLine) in '\(configFile)'") }
     }
 }

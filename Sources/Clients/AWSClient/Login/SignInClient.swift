@@ -9,6 +9,13 @@ internal import Telemetry
 /// A client for the unsigned calls that start, renew and end a session. Each carries a DPoP proof of the session's key
 /// (RFC 9449).
 package struct SignInClient: Sendable {
+    /// The result of a sign-in.
+    package struct Grant: Sendable {
+        package let token: LoginToken
+        /// The cluster's nodes; empty if the node is of release 0.9.0.
+        package let nodes: [APIEndpoint]
+    }
+
     private static let attemptsMax = 3
 
     package let endpoint: APIEndpoint
@@ -55,8 +62,7 @@ package struct SignInClient: Sendable {
     }
 
     /// Exchanges an authorization code for a session bound to a new key.
-    package func redeem(_ code: String, verifier: String, clientID: String, redirect: String) async throws -> LoginToken
-    {
+    package func redeem(_ code: String, verifier: String, clientID: String, redirect: String) async throws -> Grant {
         let key = try ES256Key.generate()
         let now = WallClock.seconds
         let answer = try await post("/v1/token", key: key) { json in
@@ -69,7 +75,8 @@ package struct SignInClient: Sendable {
         guard let token = LoginToken(answer: answer, clientID: clientID, key: key, at: now) else {
             throw noCredentialsError
         }
-        return token
+        guard case .array(let nodes)? = answer["endpoints"] else { return Grant(token: token, nodes: []) }
+        return Grant(token: token, nodes: nodes.compactMap { try? APIEndpoint.parse($0.text ?? "") })
     }
 
     func renew(_ token: LoginToken) async throws(ClientFailure) -> LoginToken {

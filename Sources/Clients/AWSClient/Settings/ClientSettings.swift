@@ -5,26 +5,28 @@ package import HTTPClient
 /// The cluster that a client calls, and the identity that it uses. Shared by the agent, the runner and the commands
 /// that call the API.
 package struct ClientSettings: Sendable {
-    /// `endpoint-url`: the cluster's API address. There is no default, since a client must never call AWS by mistake.
-    package var endpoint: APIEndpoint
+    /// The first of the cluster's nodes, or the one that ``withEndpoint(_:)`` chose.
+    package private(set) var endpoint: APIEndpoint
+    private var endpointsByService: [AWSService: [APIEndpoint]] = [:]
     /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's.
     package var caFile: String?
-    /// `parseRegion`: the signing region. There is no default.
+    /// `region`: the signing region. There is no default.
     package var region: String
     /// Set by `web-identity-token-file`, `profile`, `shared-credentials-file`, or the access key variables.
     package var identity: ClientIdentity
-    /// `role-arn`: the role to assume. If nil, the user's own credentials are used.
+    /// `role-arn`: a role that ``identity`` assumes. If nil, the identity's own credentials are used.
     package var roleARN: String?
     /// `role-session-name`: appears in the session's ARN. Defaults to the host name.
     package var sessionName: String
 
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
-        endpoint = try source.require("endpoint-url", "cluster to ask", APIEndpoint.parse)
+        endpoint = try source.clusterEndpoints().nodes[0]
+        for service in AWSService.allCases { endpointsByService[service] = try source.endpoints(for: service).nodes }
         region = try source.require("region", "region", Self.parseRegion)
-        caFile = try source.read("ca-bundle", SettingParser.path)
+        caFile = try source.caFile()
         identity = try ClientIdentity(source)
-        roleARN = try source.read("role-arn", Self.parseRoleARN)
+        roleARN = try source.roleSetting(for: identity)?.parse(Self.parseRoleARN)
         sessionName = try source.read("role-session-name", Self.parseSessionName) ?? Self.defaultSessionName
         if roleARN == nil, case .webIdentity(let file) = identity {
             throw source.missingSettingError(
@@ -42,10 +44,18 @@ package struct ClientSettings: Sendable {
         sessionName = Self.defaultSessionName
     }
 
-    /// Returns a copy that targets another node.
+    /// The nodes at which to call a service, in the order to try them. Never empty.
+    ///
+    /// - Parameter service: The signing name, such as `ssm`. Conclave's own service is where Secrets Manager is.
+    package func endpoints(for service: String) -> [APIEndpoint] {
+        endpointsByService[AWSService(rawValue: service) ?? .secretsManager] ?? [endpoint]
+    }
+
+    /// Returns a copy that calls only this node, for each service that the node serves.
     package func withEndpoint(_ endpoint: APIEndpoint) -> ClientSettings {
         var settings = self
         settings.endpoint = endpoint
+        settings.endpointsByService = endpointsByService.mapValues { $0.contains(endpoint) ? [endpoint] : $0 }
         return settings
     }
 
@@ -63,7 +73,7 @@ package struct ClientSettings: Sendable {
         return text
     }
 
-    private static func parseSessionName(_ text: String) throws(InvalidValue) -> String {
+    static func parseSessionName(_ text: String) throws(InvalidValue) -> String {
         guard (2...64).contains(text.utf8.count), text.unicodeScalars.allSatisfy(isSessionNameCharacter) else {
             throw InvalidValue("is not a session name: 2 to 64 letters, digits and characters of _+=,.@-")
         }

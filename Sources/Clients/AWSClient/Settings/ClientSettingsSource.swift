@@ -1,25 +1,26 @@
 package import AgentConfig
 package import CommandLine
-package import HTTPClient
 
 /// The sources of a client's settings, in order of precedence: flags, environment variables, the configuration file,
-/// and the login profile.
+/// and the AWS profile. A profile that `--profile` selects hides the variables for the settings that it defines.
 ///
 /// Settings that AWS's tools also have use AWS's variable names: `--role-arn` is `AWS_ROLE_ARN`. All other variables
 /// start with `CONCLAVE_AGENT_`.
 package struct ClientSettingsSource {
     enum Layer: CaseIterable { case flag, variable, file }
 
+    private static let profileKeyBySetting = [
+        "region": "region", "ca-bundle": "ca_bundle", "role-session-name": "role_session_name",
+    ]
+
     /// Command-line values, by setting name.
-    package var flags: [String: String]
+    package let flags: [String: String]
     /// Looks up an environment variable; returns nil if it is unset or empty.
-    package var variable: (String) -> String?
-    package var file: AgentConfigFile?
-    /// The login profile. Set only if the client has no other credentials, since a profile with an access key says
-    /// nothing about the cluster.
-    package var loginProfile: LoginProfile?
-    /// Set by ``withExternalCredentials()``. If set, `loginProfile` supplies only settings, not credentials.
-    var externalCredentials: ExternalCredentials?
+    package let variable: (String) -> String?
+    package let file: AgentConfigFile?
+    private(set) var profiles = SharedProfiles(configFile: nil, credentialsFile: nil)
+    /// The selected profile; nil if it does not exist.
+    private(set) var profile: SharedProfiles.Profile?
 
     package init(
         flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil },
@@ -28,30 +29,48 @@ package struct ClientSettingsSource {
         self.flags = flags
         self.variable = variable
         self.file = file
-        guard case .profile? = try? ClientIdentity(self), let profile = try? LoginProfile(self) else { return }
-        // Before the first sign-in, use the profile only if it is the sole source of an endpoint.
-        let usesLoginProfile =
-            profile.cache != nil || (profile["endpoint_url"] != nil && rawSetting("endpoint-url") == nil)
-        if usesLoginProfile, profile.conflictingCredentials == nil { loginProfile = profile }
+        // Without HOME there may be no files to look for.
+        profiles = SharedProfiles(configFile: try? configFile(), credentialsFile: try? credentialsFile())
+        profile = profiles.profile(named: profileName)
     }
+
+    package var profileName: String { rawSetting("profile")?.text ?? "default" }
+
+    /// Whether the profile's settings take precedence over variables.
+    var isProfileFromFlag: Bool { flags["profile"] != nil }
 
     func rawSetting(_ name: String, in layer: Layer) -> RawSetting? {
         switch layer {
         case .flag: flags[name].map { RawSetting(text: $0, origin: "--\(name)") }
         case .variable:
-            Self.variableNames(of: name).lazy.compactMap { variable in
-                self.variable(variable).map { RawSetting(text: $0, origin: variable) }
-            }.first
+            isProfileFromFlag && profileSetting(name) != nil
+                ? nil : Self.variableNames(of: name).lazy.compactMap(variableSetting).first
         case .file: file?.rawSetting(name)
         }
     }
 
+    /// For `endpoint-url`, returns the setting that applies to Secrets Manager.
     package func rawSetting(_ name: String) -> RawSetting? {
-        Layer.allCases.lazy.compactMap { rawSetting(name, in: $0) }.first ?? loginProfile?.rawSetting(name)
+        if name == "endpoint-url" { return try? endpointSetting(for: .secretsManager) }
+        return Layer.allCases.lazy.compactMap { rawSetting(name, in: $0) }.first ?? profileSetting(name)
+    }
+
+    func variableSetting(_ name: String) -> RawSetting? { variable(name).map { RawSetting(text: $0, origin: name) } }
+
+    func profileSetting(_ name: String) -> RawSetting? { Self.profileKeyBySetting[name].flatMap { profile?[$0] } }
+
+    func configFile() throws(CommandFailure) -> String {
+        try expandingHome(variable("AWS_CONFIG_FILE") ?? "~/.aws/config")
     }
 
     func credentialsFile() throws(CommandFailure) -> String {
         try expandingHome(rawSetting("shared-credentials-file")?.text ?? "~/.aws/credentials")
+    }
+
+    /// The PEM file of the CAs to trust; nil for the system's.
+    package func caFile() throws(CommandFailure) -> String? {
+        guard let path = try read("ca-bundle", SettingParser.path) else { return nil }
+        return try expandingHome(path)
     }
 
     func expandingHome(_ path: String) throws(CommandFailure) -> String {
@@ -77,22 +96,25 @@ package struct ClientSettingsSource {
         throws(CommandFailure) -> Value
     {
         if let value = try read(name, reader) { return value }
-        throw missingSettingError(
-            what, advice: "give --\(name), or \(Self.variableNames(of: name)[0]), or \(name) in the configuration file")
+        throw missingSettingError(name, what)
     }
 
-    /// Parses `endpoint-url` as a comma-separated list, for clients that accept several nodes.
-    package func endpoints() throws(CommandFailure) -> [APIEndpoint] {
-        var endpoints: [APIEndpoint] = []
-        for item in rawSetting("endpoint-url")?.items ?? [] { endpoints.append(try item.parse(APIEndpoint.parse)) }
-        return endpoints
+    /// Builds the error for a missing AWS setting, or for the profile that should have supplied it.
+    func missingSettingError(_ name: String, _ what: String) -> CommandFailure {
+        let key = name.map { $0 == "-" ? "_" : String($0) }.joined()
+        return profileFailure
+            ?? missingSettingError(
+                what,
+                advice: "give --\(name), or \(Self.variableNames(of: name)[0]), or \(name) in the file of --config, "
+                    + "or \(key) in the profile \(profileName.asOneLine)")
     }
 
-    /// Returns a copy whose `endpoint-url` is just one of ``endpoints()``.
-    package func withEndpoint(_ endpoint: APIEndpoint?) -> ClientSettingsSource {
-        var source = self
-        source.flags["endpoint-url"] = endpoint?.url
-        return source
+    /// Why the selected profile cannot be used: a file is unreadable, or the profile was named and does not exist.
+    package var profileFailure: CommandFailure? {
+        if let failure = profiles.failure { return failure }
+        guard profile == nil, profileName != "default", let setting = rawSetting("profile") else { return nil }
+        return CommandFailure(
+            description: "the profile \(setting.text.asOneLine) (\(setting.origin)) \(profiles.absenceDescription)")
     }
 
     /// Builds the error for a missing setting. If the configuration file is empty, reports that as the likelier cause.
@@ -106,7 +128,12 @@ package struct ClientSettingsSource {
     static func variableNames(of name: String) -> [String] {
         guard SettingNames.aws.contains(name) else { return [EnvironmentVariables.name(of: "agent-\(name)")] }
         let variable = "AWS_" + name.uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
-        return name == "region" ? [variable, "AWS_DEFAULT_REGION"] : [variable]
+        return switch name {
+        case "region": [variable, "AWS_DEFAULT_REGION"]
+        // botocore prefers the older variable.
+        case "profile": ["AWS_DEFAULT_PROFILE", variable]
+        default: [variable]
+        }
     }
 
     /// Returns the names that start with `CONCLAVE_AGENT_` but match no setting; they are probably typos.

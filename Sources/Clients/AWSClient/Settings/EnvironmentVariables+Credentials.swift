@@ -18,6 +18,8 @@ extension ClientIdentity {
     package var fileVariables: Set<String> {
         switch self {
         case .profile: ["AWS_SHARED_CREDENTIALS_FILE"]
+        case .configProfile: ["AWS_CONFIG_FILE"]
+        case .role(_, let source): source.fileVariables
         case .login: ["AWS_CONFIG_FILE", "AWS_LOGIN_CACHE_DIRECTORY"]
         case .external(.process(let process)): [process.fileVariable]
         case .environmentVariables, .webIdentity, .external(.container): []

@@ -31,7 +31,7 @@ package struct IdentityOptions: ParsableArguments {
     @Option(help: "File with a user's credentials. (default: ~/.aws/credentials)")
     var sharedCredentialsFile: String?
 
-    @Option(help: "Which credentials of that file, or a profile of 'conclave login' or 'aws login'. (default: default)")
+    @Option(help: "The AWS profile. Its settings override AWS's variables. (default: default)")
     var profile: String?
 
     package init() {}
@@ -51,13 +51,16 @@ package struct IdentityOptions: ParsableArguments {
             .map { "--\($0)" }
     }
 
-    package func settingsSource(extraFlags flags: [String: String?] = [:]) throws(CommandFailure)
+    /// Reads the settings, and prints their warnings to standard error unless `isQuiet` is set.
+    package func settingsSource(extraFlags flags: [String: String?] = [:], isQuiet: Bool = false) throws(CommandFailure)
         -> ClientSettingsSource
     {
         let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "agent-config"))
-        return ClientSettingsSource(
+        let source = ClientSettingsSource(
             flags: flagValues.merging(flags) { own, _ in own }.compactMapValues { $0 },
             variable: EnvironmentVariables.text,
             file: try file.map { path throws(CommandFailure) in try AgentConfigFile(path: path) })
+        if !isQuiet { for warning in source.warnings { FileHandles.printToStandardError("Warning: \(warning).") } }
+        return source
     }
 }

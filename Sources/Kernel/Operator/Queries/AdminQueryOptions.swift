@@ -32,7 +32,7 @@ package struct AdminQueryOptions: ParsableArguments {
             return .adminSocket(AdminClient(directory: try DataDirectory(flag: dataDir)))
         }
         let source = try identity.settingsSource()
-        guard source.rawSetting("endpoint-url") != nil else {
+        guard source.hasClusterSettings else {
             throw CommandFailure(
                 description:
                     "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"

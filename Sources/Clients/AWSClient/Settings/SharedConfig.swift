@@ -1,4 +1,5 @@
 package import CommandLine
+internal import Glibc
 package import HTTPClient
 
 /// The AWS shared configuration file, parsed as Python's `configparser` does. Edits leave all other lines unchanged.
@@ -17,13 +18,25 @@ package struct SharedConfig: Sendable {
     }
 
     /// The file's lines, without line feeds but with any carriage returns.
-    private var lines: [String]
+    private var lines: [String] {
+        didSet { sections = Self.parse(lines) }
+    }
+    private var sections: [Section]
 
     package init(_ text: String) {
-        lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map {
+        var lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map {
             String(decoding: $0, as: UTF8.self)
         }
         if lines.last == "" { lines.removeLast() }
+        self.lines = lines
+        sections = Self.parse(lines)
+    }
+
+    /// Reads a configuration file. As in AWS's tools, anything but a regular file counts as empty.
+    package static func read(_ path: String) throws(CommandFailure) -> SharedConfig {
+        var status = stat()
+        return SharedConfig(
+            stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? try TextFile.read(path) : "")
     }
 
     package var text: String { lines.map { $0 + "\n" }.joined() }
@@ -43,6 +56,18 @@ package struct SharedConfig: Sendable {
     /// Returns a section's values by lower-case name, or nil if the section does not exist.
     package func values(in section: String) -> [String: String]? {
         findSection(section).map { Dictionary($0.entries.map { ($0.name, $0.value) }) { _, last in last } }
+    }
+
+    /// Returns the indented `name = value` lines below a setting, or nil if the section does not exist.
+    func nestedValues(of name: String, in section: String) -> [String: String]? {
+        guard let section = findSection(section) else { return nil }
+        guard let entry = section.entries.last(where: { $0.name == name }) else { return [:] }
+        var values: [String: String] = [:]
+        for line in lines[entry.lines.dropFirst()] where Self.hasContent(line) {
+            guard let separator = line.firstIndex(of: "=") else { continue }
+            values[line[..<separator].trimmed] = line[separator...].dropFirst().trimmed
+        }
+        return values
     }
 
     /// Whether any section has this setting.
@@ -76,7 +101,7 @@ package struct SharedConfig: Sendable {
     /// If two sections have the same name, the last one wins.
     private func findSection(_ name: String) -> Section? { sections.last { $0.name == name } }
 
-    private var sections: [Section] {
+    private static func parse(_ lines: [String]) -> [Section] {
         var sections: [Section] = []
         var entryIndentation: Int?
         for (lineIndex, line) in lines.enumerated() where Self.hasContent(line) {
@@ -112,6 +137,16 @@ package struct SharedConfig: Sendable {
 }
 
 extension SharedConfig {
+    /// The profile key that lists a cluster's nodes. AWS's tools ignore it.
+    package static let nodesKey = "conclave_endpoints"
+
+    /// Returns the value for ``nodesKey``, or nil if there is no node besides `endpoint`.
+    package static func nodeList(_ nodes: [APIEndpoint], beside endpoint: APIEndpoint) -> String? {
+        var list = [endpoint]
+        for node in nodes where !list.contains(node) { list.append(node) }
+        return list.count > 1 ? list.map(\.url).joined(separator: ",") : nil
+    }
+
     /// Returns a `services` section. Go's SDK ignores a profile's `endpoint_url` when it fetches credentials, and
     /// without this section would send tokens to AWS.
     package static func services(named name: String, at endpoint: APIEndpoint) -> String {

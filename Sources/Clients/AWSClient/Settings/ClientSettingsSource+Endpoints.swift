@@ -1,0 +1,107 @@
+package import CommandLine
+internal import Encodings
+package import HTTPClient
+
+/// The services that have endpoint settings of their own. The raw value is the signing name.
+package enum AWSService: String, CaseIterable, Sendable {
+    case secretsManager = "secretsmanager"
+    case ssm, sts, iam, kms, lambda, cloudtrail, signin
+
+    /// The service's key in a `services` section.
+    var configKey: String { self == .secretsManager ? "secrets_manager" : rawValue }
+    var endpointVariable: String { "AWS_ENDPOINT_URL_" + configKey.uppercased() }
+}
+
+/// The nodes at which a service is called, in the order to try them.
+package struct ServiceEndpoints: Sendable {
+    /// Never empty.
+    package let nodes: [APIEndpoint]
+    /// The settings that named the nodes.
+    package let origin: String
+}
+
+extension ClientSettingsSource {
+    /// The cluster's nodes, which are the endpoints of Secrets Manager.
+    ///
+    /// - Throws: ``CommandFailure`` if none is configured. There is no default, so that AWS is never called by mistake.
+    package func clusterEndpoints() throws(CommandFailure) -> ServiceEndpoints {
+        if let endpoints = try configuredEndpoints(for: .secretsManager) { return endpoints }
+        if let setting = settingThatIgnoresEndpoints {
+            throw CommandFailure(
+                description:
+                    "no cluster to ask: \(setting.origin) hides the endpoints in variables and profiles; unset it, or give --endpoint-url"
+            )
+        }
+        throw missingSettingError("endpoint-url", "cluster to ask")
+    }
+
+    /// Whether the user has named a profile or an endpoint, even if it turns out to be unusable.
+    package var hasClusterSettings: Bool {
+        (rawSetting("profile") ?? rawSetting("endpoint-url") ?? variableSetting("AWS_ENDPOINT_URL")) != nil
+    }
+
+    package func endpoints() throws(CommandFailure) -> [APIEndpoint] { try clusterEndpoints().nodes }
+
+    /// Resolves a service's endpoints. The cluster stands in where botocore would call AWS, and for an endpoint that
+    /// cannot be a cluster's, since that is meant for other programs.
+    package func endpoints(for service: AWSService) throws(CommandFailure) -> ServiceEndpoints {
+        let cluster = try clusterEndpoints()
+        guard let own = try? configuredEndpoints(for: service),
+            !AWSHost.isAWS(own.nodes[0].address.host) || AWSHost.isAWS(cluster.nodes[0].address.host)
+        else { return cluster }
+        return own
+    }
+
+    func configuredEndpoints(for service: AWSService) throws(CommandFailure) -> ServiceEndpoints? {
+        guard let setting = try endpointSetting(for: service) else { return nil }
+        let nodes = try setting.endpoints()
+        guard let first = nodes.first else { return nil }
+        // AWS's settings hold one address, so separate settings list all nodes. A list without that address belongs to
+        // another cluster.
+        if nodes.count == 1, flags["endpoint-url"] == nil {
+            for list in nodeLists {
+                let listedNodes = try list.endpoints()
+                guard listedNodes.contains(first) else { continue }
+                return ServiceEndpoints(
+                    nodes: nodes + listedNodes.filter { $0 != first }, origin: "\(setting.origin), and \(list.origin)")
+            }
+        }
+        return ServiceEndpoints(nodes: nodes, origin: setting.origin)
+    }
+
+    /// Follows botocore: the service's variable, the general variable, the `services` section, and the profile.
+    func endpointSetting(for service: AWSService) throws(CommandFailure) -> RawSetting? {
+        if let flag = rawSetting("endpoint-url", in: .flag) { return flag }
+        let fileSetting = rawSetting("endpoint-url", in: .file)
+        guard settingThatIgnoresEndpoints == nil else { return fileSetting }
+        if let setting = variableSetting(service.endpointVariable) ?? variableSetting("AWS_ENDPOINT_URL") {
+            guard isProfileFromFlag, try profileEndpointSetting(for: service) != nil else { return setting }
+        }
+        if let fileSetting { return fileSetting }
+        return try profileEndpointSetting(for: service)
+    }
+
+    func profileEndpointSetting(for service: AWSService) throws(CommandFailure) -> RawSetting? {
+        guard let profile else { return nil }
+        return try profiles.serviceEndpoint(service.configKey, of: profile) ?? profile["endpoint_url"]
+    }
+
+    private var nodeLists: [RawSetting] {
+        let lists = [variableSetting(EnvironmentVariables.name(of: "endpoints")), profile?[SharedConfig.nodesKey]]
+        return (isProfileFromFlag ? lists.reversed() : lists).compactMap(\.self)
+    }
+
+    private var settingThatIgnoresEndpoints: RawSetting? {
+        let fromVariable = variableSetting("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
+        let fromProfile = profile?["ignore_configured_endpoint_urls"]
+        let setting = isProfileFromFlag ? fromProfile ?? fromVariable : fromVariable ?? fromProfile
+        return setting?.text.lowercased() == "true" ? setting : nil
+    }
+}
+
+extension RawSetting {
+    /// Parses a comma-separated list of endpoints.
+    package func endpoints() throws(CommandFailure) -> [APIEndpoint] {
+        try items.map { item throws(CommandFailure) in try item.parse(APIEndpoint.parse) }
+    }
+}

@@ -1,0 +1,76 @@
+internal import CommandLine
+internal import HTTPClient
+
+extension ClientSettingsSource {
+    /// Describes settings that are valid, but probably select another identity or cluster than the user expects.
+    package var warnings: [String] {
+        var warnings: [String] = []
+        if !isProfileFromFlag, let older = variable("AWS_DEFAULT_PROFILE"), let newer = variable("AWS_PROFILE"),
+            older != newer
+        {
+            warnings.append(
+                "AWS_DEFAULT_PROFILE selects the profile \(older.asOneLine), although AWS_PROFILE names \(newer.asOneLine); unset one of them"
+            )
+        }
+        // Settings that cannot be resolved get an error instead.
+        guard let resolved = try? resolveIdentity(), (try? clusterEndpoints()) != nil else { return warnings }
+        if rawSetting("profile") != nil, let profileFailure {
+            warnings.append("\(profileFailure); the credentials come from \(resolved.origin)")
+        }
+        if !isProfileFromFlag, let selection = rawSetting("profile", in: .variable), let profile {
+            let names = variablesThatOverride(profile, resolved)
+            if !names.isEmpty {
+                let (verb, pronoun) = names.count == 1 ? ("overrides", "it") : ("override", "them")
+                warnings.append(
+                    "\(names.joined(separator: ", ")) \(verb) \(profile.displayName) of \(selection.origin); "
+                        + "unset \(pronoun), or give --profile \(profile.quotedName)")
+            }
+        }
+        if case .role = resolved.identity, !isProfileFromFlag, variable("AWS_ROLE_ARN") != nil,
+            variable("AWS_ROLE_ARN") != profile?["role_arn"]?.text
+        {
+            warnings.append("AWS_ROLE_ARN is ignored, since the profile \(profileName.asOneLine) has its own role")
+        }
+        for service in AWSService.allCases {
+            guard let setting = try? endpointSetting(for: service), setting.origin == service.endpointVariable,
+                (try? setting.endpoints()) == nil
+            else { continue }
+            warnings.append("\(setting.origin) is ignored, since it is not like https://HOST:PORT")
+        }
+        return warnings
+    }
+
+    /// The variables that are in effect, and differ from what the profile defines.
+    private func variablesThatOverride(_ profile: SharedProfiles.Profile, _ resolved: ResolvedIdentity) -> [String] {
+        var overrides: [RawSetting] = []
+        let credentialKeys = [
+            "aws_access_key_id", "credential_process", "login_session", "role_arn", "sso_account_id", "sso_session",
+        ]
+        if profile.hasKeyInCredentialsFile || credentialKeys.contains(where: { profile[$0] != nil }) {
+            if let key = variableSetting("AWS_ACCESS_KEY_ID"), resolved.identity == .environmentVariables {
+                if key.text != profile["aws_access_key_id"]?.text || profile["role_arn"] != nil {
+                    overrides.append(key)
+                }
+            } else if let token = variableSetting("AWS_WEB_IDENTITY_TOKEN_FILE"),
+                resolved.origin.hasSuffix(token.origin), token.text != profile["web_identity_token_file"]?.text
+            {
+                overrides.append(token)
+            }
+        }
+        if let role = roleSetting(for: resolved.identity), let own = profile["role_arn"], own.text != role.text {
+            overrides.append(role)
+        }
+        let listedNodes = (try? profile[SharedConfig.nodesKey]?.endpoints()) ?? []
+        for service in AWSService.allCases {
+            guard let setting = try? endpointSetting(for: service), let node = try? setting.endpoints().first,
+                let own = try? profileEndpointSetting(for: service)
+            else { continue }
+            if !(listedNodes + ((try? own.endpoints()) ?? [])).contains(node) { overrides.append(setting) }
+        }
+        for name in ["region", "ca-bundle"] {
+            guard let setting = rawSetting(name), let own = profileSetting(name) else { continue }
+            if (try? expandingHome(setting.text)) != (try? expandingHome(own.text)) { overrides.append(setting) }
+        }
+        return Set(overrides.map(\.origin).filter { $0.hasPrefix("AWS_") }).sorted()
+    }
+}

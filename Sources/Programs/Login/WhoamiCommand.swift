@@ -1,0 +1,68 @@
+internal import AWSClient
+package import ArgumentParser
+internal import CommandLine
+internal import HTTPClient
+internal import NIOCore
+
+/// `conclave whoami`: shows the identity and the cluster that other commands would use, and why.
+package struct WhoamiCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "whoami", abstract: "Show your identity, the cluster, and where each setting comes from.",
+        discussion: """
+            Needs no permission. If the cluster does not confirm the identity, the command still shows the settings, and exits with 1.
+
+            Example:
+              conclave whoami --profile staging
+            """)
+
+    private struct Report: Encodable {
+        var arn: String?
+        var account: String?
+        let region: String
+        /// The nodes of each service, by signing name.
+        let endpoints: [String: [String]]
+        let settings: [ResolvedSetting]
+    }
+
+    @Option(help: "Output: text or json.")
+    var format = OutputFormat.text
+
+    @OptionGroup(title: "The cluster, and who calls it (default: the AWS_... variables)") var identity: IdentityOptions
+
+    package init() {}
+
+    package func run() async throws {
+        let source = try identity.settingsSource()
+        let settings = try ClientSettings(source)
+        let endpoints = AWSService.allCases.map { ($0.rawValue, settings.endpoints(for: $0.rawValue).map(\.url)) }
+        var report = Report(
+            region: settings.region, endpoints: Dictionary(uniqueKeysWithValues: endpoints),
+            settings: try source.explain(settings))
+        // The settings matter most when the call fails.
+        defer { FileHandles.print(format == .json ? JSONText.line(report) : Self.text(report, at: settings.endpoint)) }
+        (report.arn, report.account) = try await Self.callerIdentity(settings)
+    }
+
+    private static func callerIdentity(_ settings: ClientSettings) async throws(ClientFailure) -> (String, String?) {
+        let timeout = TimeAmount.seconds(8)
+        let credentials = try await CredentialsFetcher(settings: settings, responseTimeout: timeout).fetch()
+        let form = [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")]
+        return try await settings.endpoints(for: "sts").firstResponse { endpoint async throws(ClientFailure) in
+            let connection = try await HTTPSConnection.open(endpoint, caFile: settings.caFile, responseTimeout: timeout)
+            let answer = try await connection.query(form, of: "sts", as: credentials, region: settings.region)
+            await connection.close()
+            let document = XMLAnswer(body: answer.body)
+            guard answer.status == 200, let arn = document.text("Arn") else {
+                throw ClientFailure(
+                    status: answer.status, code: document.text("Code"), message: document.text("Message"))
+            }
+            return (arn, document.text("Account"))
+        }
+    }
+
+    private static func text(_ report: Report, at endpoint: APIEndpoint) -> String {
+        let rows = report.settings.map { [$0.name, $0.value.asOneLine, $0.origin.asOneLine] }
+        return "Identity: \(report.arn?.asOneLine ?? "unknown")\nCluster:  \(endpoint.url) in \(report.region)\n\n"
+            + TextTable.text(["SETTING", "VALUE", "FROM"], rows)
+    }
+}
