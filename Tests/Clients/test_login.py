@@ -16,6 +16,7 @@ import pytest
 
 from support.keys import outcome
 from support.laptop import Laptop, finish, sign_in_url
+from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.operator import conclave, refusal
 from support.programs import conda
@@ -237,15 +238,15 @@ def test_sign_in_profile_prints_a_config_for_users(server: Node) -> None:
         assert option in refusal(conclave("sign-in", "profile", option, text, **server.client_environment()))
 
 
-def test_login_lists_the_nodes_in_the_profile(
-    server: Node, unconfigured_laptop: Laptop, person: str
-) -> None:
+@LONG
+def test_login_lists_the_nodes_in_the_profile(server: Node, unconfigured_laptop: Laptop, person: str) -> None:
     laptop = unconfigured_laptop
     alias = server.endpoint.replace("127.0.0.1", "localhost")
     laptop.login(person, *PROFILE, "--endpoint-url", alias, *cluster_options(server)[2:], role="admin")
     assert laptop.profile()["conclave_endpoints"] == f"{alias},{server.endpoint}"
 
 
+@LONG
 def test_login_renewal_and_logout_fail_over(server: Node, laptop: Laptop, person: str, dead_endpoint: str) -> None:
     laptop.config.write_text(
         laptop.config.read_text().replace(

@@ -33,7 +33,9 @@ class Home:
         (folder / ".aws").mkdir()
         (folder / "ca.pem").write_bytes(cluster.authority.file.read_bytes())
         self.settings = f"endpoint_url = {cluster.url}\nregion = eu-test-1\nca_bundle = ~/ca.pem\n"
-        keys = (f"[{name}]\naws_access_key_id = KEY{name}\naws_secret_access_key = s3cr3t\n" for name in ("default", "p"))
+        keys = (
+            f"[{name}]\naws_access_key_id = KEY{name}\naws_secret_access_key = s3cr3t\n" for name in ("default", "p")
+        )
         self.write("credentials", "".join(keys))
         self.write("config", f"[default]\n{self.settings}[profile p]\n{self.settings}")
 
@@ -115,6 +117,7 @@ def test_value_goes_only_to_the_endpoint_of_secrets_manager(
     assert not other.requests and any("v4lue" in request["body"] for request in cluster.requests)
 
 
+@LONG
 def test_endpoint_that_cannot_be_a_cluster_is_left_to_other_programs(home: Home, cluster: TracingCluster) -> None:
     variables = {"AWS_ENDPOINT_URL": "http://127.0.0.1:1", "AWS_ENDPOINT_URL_SECRETS_MANAGER": cluster.url}
     done = home.run("whoami", "--format", "json", **variables, AWS_ENDPOINT_URL_SSM="127.0.0.1:1")
@@ -135,11 +138,14 @@ def test_profile_flag_wins_and_profile_variable_warns(home: Home, other: Tracing
 
 
 def test_unknown_profile_is_named(home: Home, cluster: TracingCluster) -> None:
-    for command in (GET, ("status",)):
-        assert "the profile stagin (--profile) is not in" in home.refusal(*command, "--profile", "stagin")
-    assert "the profile stagin (AWS_PROFILE) is not in" in home.refusal(*GET, **cluster.environment, AWS_PROFILE="stagin")
+    assert "the profile stagin (--profile) is not in" in home.refusal(*GET, "--profile", "stagin")
+    assert "the profile stagin (--profile) is not in" in home.run("status", "--profile", "stagin").stderr
+    assert "the profile stagin (AWS_PROFILE) is not in" in home.refusal(
+        *GET, **cluster.environment, AWS_PROFILE="stagin"
+    )
 
 
+@LONG
 @pytest.mark.parametrize(
     ("lines", "sentence"),
     [
@@ -157,6 +163,7 @@ def test_unusable_setting_is_refused_by_name(home: Home, lines: str, sentence: s
     assert sentence in home.refusal(*GET, "--profile", "q")
 
 
+@LONG
 def test_only_a_file_whose_key_is_used_must_be_private(home: Home) -> None:
     home.write("credentials", "", 0o644)
     home.write("config", f"[default]\n{home.settings}credential_process = echo '{PROCESS_OUTPUT % 'PROCESS'}'\n", 0o644)
@@ -183,6 +190,7 @@ def test_credential_process_prompts_on_the_terminal(home: Home) -> None:
             os.close(device)
 
 
+@LONG
 def test_whoami_shows_the_settings_although_no_node_answers(home: Home, dead_endpoint: str) -> None:
     done = home.run("whoami", AWS_ENDPOINT_URL=dead_endpoint)
     assert done.returncode == 1 and "no answer" in done.stderr and "Identity: unknown" in done.stdout

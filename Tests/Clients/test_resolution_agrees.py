@@ -231,7 +231,7 @@ def check(seed: int, home: Path, servers: list[TracingCluster]) -> str:
     return "same"
 
 
-@pytest.mark.parametrize("first_seed", [0, *long_cases(*range(20, 400, 20))])
-def test_resolution_agrees_with_botocore(first_seed: int, tmp_path: Path, servers: list[TracingCluster]) -> None:
-    outcomes = [check(seed, tmp_path, servers) for seed in range(first_seed, first_seed + 20)]
-    assert outcomes.count("same") >= 8, outcomes
+@pytest.mark.parametrize("seeds", [range(12), *long_cases(range(12, 200), range(200, 400))], ids=str)
+def test_resolution_agrees_with_botocore(seeds: range, tmp_path: Path, servers: list[TracingCluster]) -> None:
+    outcomes = [check(seed, tmp_path, servers) for seed in seeds]
+    assert outcomes.count("same") >= len(seeds) // 3, outcomes

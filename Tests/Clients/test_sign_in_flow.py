@@ -49,6 +49,12 @@ NODE_COUNT = 3
 # -- The normal flow
 
 
+def test_the_profile_to_hand_out_lists_all_nodes(cluster: Cluster, first_node: Node) -> None:
+    text = conclave("sign-in", "profile", "--data-dir", first_node.data).stdout
+    lists = [set(nodes.split(",")) for nodes in re.findall(r"(?m)^conclave_endpoints = (.*)$", text)]
+    assert lists == [{node.endpoint for node in cluster.nodes}] * 2
+
+
 @pytest.mark.parametrize("client", [SAME_DEVICE, CROSS_DEVICE, CONSOLE])
 def test_each_step_may_reach_another_node(
     cluster: Cluster, first_node: Node, provider: ScriptedProvider, client: str

@@ -40,7 +40,7 @@ package struct LoginCommand: AsyncParsableCommand {
         // them.
         let profileEndpoints = try profile.endpoints()
         if let profileEndpoint = profileEndpoints.first, !profileEndpoints.contains(signInClient.endpoint),
-            profileEndpoint != (try? APIEndpoint.parse(publicURL))
+            !endpoints.contains(profileEndpoint), profileEndpoint != (try? APIEndpoint.parse(publicURL))
         {
             throw CommandFailure(
                 description:

@@ -27,7 +27,8 @@ package struct ClientSettings: Sendable {
         caFile = try source.caFile()
         identity = try ClientIdentity(source)
         roleARN = try source.roleSetting(for: identity)?.parse(Self.parseRoleARN)
-        sessionName = try source.read("role-session-name", Self.parseSessionName) ?? Self.defaultSessionName
+        sessionName =
+            try source.sessionNameSetting(for: identity)?.parse(Self.parseSessionName) ?? Self.defaultSessionName
         if roleARN == nil, case .webIdentity(let file) = identity {
             throw source.missingSettingError(
                 "role for the token in '\(file)'",

@@ -53,6 +53,12 @@ extension ClientSettingsSource {
         }
     }
 
+    /// The name for sessions that have none of their own. A profile's name belongs to that profile's role alone.
+    func sessionNameSetting(for identity: ClientIdentity) -> RawSetting? {
+        guard case .role = identity else { return rawSetting("role-session-name") }
+        return Layer.allCases.lazy.compactMap { rawSetting("role-session-name", in: $0) }.first
+    }
+
     private func identityWithoutProfileCredentials() throws(CommandFailure) -> ResolvedIdentity {
         guard variable("AWS_CREDENTIAL_FILE") == nil else {
             throw CommandFailure(description: "AWS_CREDENTIAL_FILE is not supported; put its key into a profile")
