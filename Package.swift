@@ -180,7 +180,7 @@ let package = Package(
         folder("Sources/Programs", [
             module("Agent", on: ["LoopbackServer", "SecretReader"], unoptimized),
             module("Runner", on: ["AWSClient", "LoopbackServer"], unoptimized),
-            module("Import", on: ["AWSClient"], small),
+            module("Import", on: ["SecretReader"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], unoptimized),
             module("Launcher", on: ["SecretReader"], unoptimized),
             module("Everyday", on: ["SecretReader"], unoptimized),

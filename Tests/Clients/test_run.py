@@ -19,52 +19,18 @@ from typing import Any
 import pytest
 
 from support.identities import document
-from support.launched import IDLE, children, run_script, state
-from support.node import MARKER, REPOSITORY, START_SECONDS, STOP_SECONDS, Node, executable, new_name, new_value
+from support.launched import IDLE, SERVER, children, program_variables, run, run_script, startup_error, state, store
+from support.marks import LONG
+from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS, Node, executable, new_name, new_value
+from support.operator import conclave
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher")
 
 # Without --restart, Conclave replaces itself with the program (exec). With --restart, the program is a child process.
 BOTH_MODES = pytest.mark.parametrize("mode", [[], ["--restart"]], ids=["exec", "restart"])
-
-
-def run(node: Node, *words: Any, how: dict | None = None, **environment: str) -> subprocess.CompletedProcess:
-    return subprocess.run(
-        [executable(), "run", *words],
-        env={**node.client_environment(), **environment},
-        capture_output=True,
-        timeout=60,
-        **(how or {"input": b""}),
-    )
-
-
-def program_variables(node: Node, *options: Any, **environment: str) -> tuple[dict, str]:
-    """Returns the environment variables that the program gets, and Conclave's warnings."""
-    done = run(node, *options, "--", "env", "-0", **environment)
-    assert done.returncode == 0 and MARKER.encode() not in done.stderr, done.stderr
-    entries = [entry.split("=", 1) for entry in done.stdout.decode().split("\0")[:-1]]
-    assert len(dict(entries)) == len(entries), "a variable is there twice"
-    return dict(entries), done.stderr.decode()
-
-
-def startup_error(node: Node, *options: Any, how: dict | None = None, **environment: str) -> str:
-    done = run(node, *options, "--", "echo", "started", how=how, **environment)
-    assert (done.returncode, done.stdout, done.stderr.count(b"\n")) == (
-        125,
-        b"",
-        1,
-    ) and MARKER.encode() not in done.stderr, done.stderr
-    return str(done.stderr.decode())
-
-
-def store(sm: Any, value: Any, name: str = "") -> str:
-    content = (
-        {"SecretBinary": value}
-        if isinstance(value, bytes)
-        else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
-    )
-    return str(sm.create_secret(Name=name or new_name(), **content)["Name"])
+# A test run in the background inherits some signals as ignored, so reset them to their defaults.
+DEFAULT_SIGNALS = ["env", "--default-signal"]
 
 
 @pytest.fixture(scope="module")
@@ -136,10 +102,64 @@ def test_variables_come_from_json_members_a_prefix_and_a_windows_env_file(
     )
 
 
+def test_nested_members_can_be_named_in_every_command(node: Node, sm: Any, tmp_path: Path) -> None:
+    name = store(sm, {"a.b": "flat", "a": {"b": "hidden", "c": [{"d.e": "deep"}]}})
+    got, _ = program_variables(node, f"--env=FLAT={name}#a.b", f"--env=DEEP={name}#a.c.0.d.e")
+    assert (got["FLAT"], got["DEEP"]) == ("flat", "deep")
+    assert "has no member 'a.c.1'" in startup_error(node, f"--env=A={name}#a.c.1")
+    (tmp_path / "template").write_text("{{secret:" + name + "#a.c.0.d.e}}")
+    for words in (["secret", "get", f"{name}#a.c.0.d.e"], ["render", tmp_path / "template"]):
+        assert conclave(*words, **node.client_environment()).stdout.strip() == "deep"
+
+
+def test_secret_without_a_value_is_left_out_of_its_folder(node: Node, sm: Any, name: str) -> None:
+    store(sm, "1", f"{name}/OLD")
+    sm.create_secret(Name=f"{name}/NEW")
+    got, warnings = program_variables(node, "--prefix", f"{name}/")
+    assert got["OLD"] == "1" and "NEW" not in got and f"'{name}/NEW' is left out: it has no value" in warnings
+    assert "ResourceNotFoundException" in startup_error(node, "--env", f"NEW={name}/NEW")
+
+
+def test_later_prefix_or_secret_overrides_an_earlier_one(node: Node, sm: Any, name: str) -> None:
+    for below in ("base/LOG", "base/ONLY", "prod/log"):
+        store(sm, below, f"{name}/{below}")
+    base = ["--prefix", f"{name}/base/"]
+    prod = [f"--prefix={name}/prod/"]
+    secret = ["--secret", store(sm, {"log": "member"})]
+    for options, log in ((base + prod, "prod/log"), (secret + base, "base/LOG"), (base + secret, "member")):
+        got, warnings = program_variables(node, *options)
+        assert (got["LOG"], got["ONLY"], warnings) == (log, "base/ONLY", "")
+
+
+def test_surprising_defaults_warn_and_have_options(node: Node, sm: Any) -> None:
+    name = store(sm, {"TF_VAR_db": "pw", "OPT": None, "TEXT": "null", "TAKEN": "secret"})
+
+    def outcome(*options: str) -> tuple[dict, list[str]]:
+        got, warnings = program_variables(node, "--secret", name, f"--env=ONE={name}#OPT", *options, TAKEN="mine")
+        added = {variable: got[variable] for variable in got.keys() - node.client_environment().keys()}
+        return added, re.findall(r"give (--\w+)", warnings)
+
+    default = {"TF_VAR_DB": "pw", "OPT": "null", "ONE": "null", "TEXT": "null", "TAKEN": "mine"}
+    assert outcome() == (default, ["--nulls", "--names", "--nulls", "--override"])
+    assert outcome("--names=upper", "--nulls=text") == (default, ["--override"])
+    changed = {"TF_VAR_db": "pw", "TEXT": "null", "TAKEN": "secret"}
+    assert outcome("--names=keep", "--nulls=omit", "--override") == (changed, [])
+
+
+def test_program_with_its_own_aws_key_does_not_inherit_the_endpoint_unnoticed(node: Node, sm: Any) -> None:
+    own = ["--secret", store(sm, {"AWS_ACCESS_KEY_ID": "for-s3"})]
+    got, warnings = program_variables(node, *own)
+    assert got["AWS_ENDPOINT_URL"] == node.endpoint and "--connection-variables drop" in warnings
+    assert program_variables(node, *own, "--connection-variables=keep") == (got, "")
+    s3 = "https://127.0.0.1:1"
+    got, warnings = program_variables(node, *own, "--connection-variables=drop", AWS_ENDPOINT_URL_S3=s3)
+    assert not {"AWS_ENDPOINT_URL", "AWS_CA_BUNDLE"} & set(got) and (got["AWS_ENDPOINT_URL_S3"], warnings) == (s3, "")
+
+
 def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any, value: str) -> None:
     table = (REPOSITORY / "docs/use/run.md").read_text().partition("\n| protected |")[2].partition("\n\n")[0]
     listed = re.findall(r"`(\w+\*?)`", table)
-    source = (REPOSITORY / "Sources/Programs/Launcher/Environment/VariableName.swift").read_text()
+    source = (REPOSITORY / "Sources/Clients/SecretReader/Values/VariableName.swift").read_text()
     assert listed == source.split('"""')[1].split() and {"LD_*", "NODE_OPTIONS"} <= set(listed)
     names = [entry.replace("*", "PRELOAD").lower() for entry in listed] + ["taken", "empty"]
     secret = store(sm, dict.fromkeys([*names, "free"], value))
@@ -184,16 +204,22 @@ def test_credentials_file_path_is_hidden_from_the_program(node: Node, env_option
 # -- the program does not start
 
 
-def test_env_file_of_plain_values_is_not_echoed_and_only_its_first_value_is_sent(
+def test_env_file_of_plain_values_is_not_echoed_and_at_most_its_shortest_value_is_sent(
     own_node: Node, tmp_path: Path
 ) -> None:
-    first = new_value()
-    second = new_value()
-    (tmp_path / ".env").write_text(f"# values\nA={first}\nB={second}\n")
-    error = startup_error(own_node, "--env-file", tmp_path / ".env")
-    assert "for A in line 2 of" in error and "ResourceNotFoundException" in error
+    value = new_value()
+    file = tmp_path / ".env"
+    for last_line, cause in (
+        ("PORT=3000", "for PORT in line 3 of"),
+        (f"URL=postgres://app:{value}@db/shop", "looks like a value"),
+        (f"PASSWORD={value}$", "looks like a value"),
+    ):
+        file.write_text(f"# values\nA={value}\n{last_line}\n")
+        error = startup_error(own_node, "--env-file", file)
+        assert cause in error and "line 3" in error
+    assert "for A in --env" in startup_error(own_node, "--env", f"A={new_value()}")
     own_node.stop()
-    is_on_disk = any(second.encode() in path.read_bytes() for path in own_node.directory.rglob("*") if path.is_file())
+    is_on_disk = any(value.encode() in path.read_bytes() for path in own_node.directory.rglob("*") if path.is_file())
     assert not is_on_disk
 
 
@@ -320,8 +346,7 @@ def test_the_program_starts_as_it_would_without_conclave(node: Node, env_option:
 def test_signals_reach_the_program(node: Node, env_option: list, mode: list, tmp_path: Path) -> None:
     names = ["HUP", "INT", "QUIT", "USR1", "WINCH", "ALRM", "RTMIN", "TERM"]
     script = "".join(f"trap 'echo {name}' {name}; " for name in names) + f"echo $$; {IDLE}"
-    # A test run in the background inherits some of these signals as ignored, so reset them to their defaults.
-    with run_script(node, tmp_path, *env_option, *mode, script=script, through=["env", "--default-signal"]) as program:
+    with run_script(node, tmp_path, *env_option, *mode, script=script, through=DEFAULT_SIGNALS) as program:
         pid = int(wait_for(lambda: program.lines, START_SECONDS, "the program to start")[0])
         for name in names:
             program.process.send_signal(signal.Signals[f"SIG{name}"])
@@ -338,9 +363,52 @@ def test_signals_reach_the_program(node: Node, env_option: list, mode: list, tmp
         assert program.lines[1:] == names
 
 
+def test_sigterm_reaches_the_server_behind_a_wrapper_and_waits_for_it(
+    node: Node, env_option: list, tmp_path: Path
+) -> None:
+    with run_script(node, tmp_path, *env_option, "--restart", script=f"{SERVER}; echo done") as program:
+        program.wait_for("serving")
+        program.process.terminate()
+        assert (program.status(), program.lines) == (-signal.SIGTERM, ["serving", "stopping", "stopped"])
+
+
+def test_other_signals_reach_only_the_descendants_that_handle_them(
+    node: Node, env_option: list, tmp_path: Path
+) -> None:
+    script = f"trap : HUP; sleep 1000 & echo $! > helper; {SERVER}; echo done"
+    with run_script(node, tmp_path, *env_option, "--restart", script=script, through=DEFAULT_SIGNALS) as program:
+        program.wait_for("serving")
+        helper = int((tmp_path / "helper").read_text())
+        program.process.send_signal(signal.SIGHUP)
+        program.wait_for("reloading")
+        for number, wanted in ((signal.SIGTSTP, "T"), (signal.SIGCONT, "S")):
+            program.process.send_signal(number)
+            wait_for(lambda s=wanted: state(helper) == state(program.process.pid) == s, STOP_SECONDS, number.name)
+
+
+def test_signal_main_only_leaves_the_workers_to_the_program(node: Node, env_option: list, tmp_path: Path) -> None:
+    script = f"trap 'sleep 0.2; echo drained; exit 3' TERM; {SERVER} & wait"
+    with run_script(node, tmp_path, *env_option, "--restart", "--signal-main-only", script=script) as program:
+        program.wait_for("serving")
+        program.process.terminate()
+        assert (program.status(), program.lines) == (3, ["serving", "drained", "stopping", "stopped"])
+
+
+@LONG
+def test_descendant_that_left_the_session_and_ignores_sigterm_is_killed(
+    node: Node, env_option: list, tmp_path: Path
+) -> None:
+    script = """setsid sh -c 'trap "" TERM; echo $$; exec sleep 60' & wait"""
+    with run_script(node, tmp_path, *env_option, "--restart", "--shutdown-grace-seconds", 1, script=script) as program:
+        pid = int(wait_for(lambda: program.lines, START_SECONDS, "the program to start")[0])
+        program.process.terminate()
+        assert (program.status(), state(pid)) == (-signal.SIGTERM, "") and "did not stop in time" in program.log
+
+
 TERMINAL_SCRIPT = """
 import os, signal
 wanted = {signal.SIGINT, signal.SIGUSR1}
+signal.signal(signal.SIGUSR1, print)
 signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
 print("hello", input("name? "), os.tcgetpgrp(0) == os.getpgrp())
 while True:
@@ -348,8 +416,12 @@ while True:
 """
 
 
-@BOTH_MODES
-def test_program_owns_the_terminal(node: Node, env_option: list, mode: list) -> None:
+@pytest.mark.parametrize(
+    "mode, wrapper",
+    [([], []), (["--restart"], []), (["--restart"], ["sh", "-c", 'trap : INT USR1; "$@"; exit', "sh"])],
+    ids=["exec", "restart", "wrapper"],
+)
+def test_program_owns_the_terminal(node: Node, env_option: list, mode: list, wrapper: list) -> None:
     controller, device = os.openpty()
     process = subprocess.Popen(
         [
@@ -360,6 +432,7 @@ def test_program_owns_the_terminal(node: Node, env_option: list, mode: list) -> 
             *env_option,
             *mode,
             "--",
+            *wrapper,
             sys.executable,
             "-ISc",
             TERMINAL_SCRIPT,
@@ -415,6 +488,15 @@ def test_as_pid_1_it_reaps_orphans_and_forwards_sigterm(
         program.wait_for("parent 1")
         os.kill(children(program.process.pid)[0], signal.SIGTERM)
         assert program.status() == 128 + signal.SIGTERM
+
+
+def test_as_pid_1_it_gives_the_server_behind_a_shell_time_to_stop(
+    node: Node, env_option: list, container: list, tmp_path: Path
+) -> None:
+    with run_script(node, tmp_path, *env_option, script=f"{SERVER}; echo done", through=container) as program:
+        program.wait_for("serving")
+        os.kill(children(program.process.pid)[0], signal.SIGTERM)
+        assert (program.status(), program.lines) == (128 + signal.SIGTERM, ["serving", "stopping", "stopped"])
 
 
 def test_as_pid_1_it_stops_on_sigterm_while_fetching_secrets(

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import json
 import signal
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -16,9 +17,10 @@ from support.cluster import Cluster
 from support.databases import Login, PostgreSQL, program, running_database
 from support.functions import command, wait_for_event
 from support.identities import document
-from support.launched import IDLE, run_script, state
+from support.launched import IDLE, SERVER, run_script, state
 from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_value
+from support.parameters import new_path, put
 from support.runner import running_runner
 from support.waiting import wait_for
 
@@ -27,7 +29,7 @@ pytestmark = pytest.mark.about("launcher")
 # This script takes a moment to stop, so the output would reveal a replacement that started too early.
 GRACEFUL_SCRIPT = f"""trap 'sleep 0.1; echo "stop $A"; exit 0' TERM; echo "start $A"; {IDLE}"""
 # With such a long polling interval, only a pushed change can arrive before the test times out.
-PUSH_ONLY = ["--restart", "--refresh-seconds", 3600]
+PUSH_ONLY = ["--restart", "--refresh-seconds", 3600, "--restart-delay-seconds", 0]
 
 
 def test_restarts_only_when_a_variable_gets_a_new_valid_value(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
@@ -89,6 +91,89 @@ def test_a_restart_ends_the_programs_processes_and_no_others(node: Node, sm: Any
         app.wait_for("start 2")
         assert [state(int((tmp_path / file).read_text())) for file in ("server1", "sibling")] == ["", "S"]
         assert "killed a process that did not stop in time" in app.log
+
+
+def test_restart_signals_the_server_while_its_wrapper_waits(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+    sm.create_secret(Name=name, SecretString="1")
+    script = f"trap 'echo bye' TERM; {SERVER}"
+    with run_script(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, script=f"{script}; true") as app:
+        app.wait_for("serving")
+        sm.put_secret_value(SecretId=name, SecretString="2")
+        app.wait_for("serving", count=2)
+        assert app.lines == ["serving", "stopping", "stopped", "bye", "serving"] and "killed" not in app.log
+
+
+def test_related_writes_cause_one_restart(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+    for variable in "ABC":
+        sm.create_secret(Name=f"{name}/{variable}", SecretString="1")
+    with run_script(node, tmp_path, "--prefix", f"{name}/", "--restart", script=f"echo $A$B$C; {IDLE}") as app:
+        app.wait_for("111")
+        for variable in "ABC":
+            time.sleep(0.6)  # The pace of a script that calls the AWS CLI.
+            sm.put_secret_value(SecretId=f"{name}/{variable}", SecretString="2")
+        app.wait_for("222")
+        assert app.lines == ["111", "222"]
+
+
+@LONG
+def test_continuous_writes_do_not_prevent_the_restart(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+    ssm = node.client(service="ssm")
+    put(ssm, name, Value="first")
+    options = ["--env", f"A=ssm:{name}", "--restart", "--restart-delay-seconds", 1]
+    with run_script(node, tmp_path, *options, script=f"echo started; {IDLE}") as app:
+        app.wait_for("started")
+
+        def write_and_check() -> bool:
+            ssm.put_parameter(Name=name, Value=new_value(), Overwrite=True)
+            return len(app.lines) > 1
+
+        wait_for(write_and_check, START_SECONDS, "a restart")
+        assert "keep changing" in app.log
+
+
+@pytest.mark.parametrize("kind", ["secret", "parameter"])
+def test_vanished_variable_restarts_the_program_only_if_it_was_deleted(
+    node: Node, sm: Any, kind: str, tmp_path: Path
+) -> None:
+    """The caller may read parameters only by path, so only the watch call can confirm their deletion."""
+    iam = node.client(service="iam")
+    ssm = node.client(service="ssm")
+    folder = new_path()
+    user = new_name("run-")
+    iam.create_user(UserName=user)
+    key = iam.create_access_key(UserName=user)["AccessKey"]
+    caller = ["env", f"AWS_ACCESS_KEY_ID={key['AccessKeyId']}", f"AWS_SECRET_ACCESS_KEY={key['SecretAccessKey']}"]
+
+    def set_policy(*denials: dict) -> None:
+        allow = {"Effect": "Allow", "Action": ["secretsmanager:*", "ssm:GetParametersByPath"], "Resource": "*"}
+        policy = json.dumps({"Version": "2012-10-17", "Statement": [allow, *denials]})
+        iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=policy)
+
+    def create(variable: str) -> None:
+        if kind == "secret":
+            sm.create_secret(Name=f"{folder}/{variable}", SecretString=variable)
+        else:
+            put(ssm, f"{folder}/{variable}", Value=variable)
+
+    set_policy()
+    create("A")
+    create("B")
+    prefix = f"{folder}/" if kind == "secret" else f"ssm:{folder}/"
+    with run_script(
+        node, tmp_path, "--prefix", prefix, *PUSH_ONLY, script=f"echo $A$B$C; {IDLE}", through=caller
+    ) as app:
+        app.wait_for("AB")
+        set_policy({"Effect": "Deny", "Action": "*", "Resource": f"arn:aws:*:*:*:*{folder}/B*"})
+        create("C")
+        app.wait_for_log(f"'{folder}/B' is no longer listed")
+        set_policy()
+        app.wait_for("ABC")
+        if kind == "secret":
+            sm.delete_secret(SecretId=f"{folder}/B", ForceDeleteWithoutRecovery=True)
+        else:
+            ssm.delete_parameter(Name=f"{folder}/B")
+        app.wait_for("AC")
+        assert app.lines == ["AB", "ABC", "AC"]
 
 
 def test_sigterm_during_a_restart_cancels_the_restart(node: Node, sm: Any, name: str, tmp_path: Path) -> None:

@@ -30,11 +30,11 @@ package struct ImportCommands: AsyncParsableCommand {
 
         @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
 
-        func importAll(_ source: some ImportSource) async throws {
+        func importAll(_ source: some ImportSource, runAdvice: RunAdvice? = nil) async throws {
             var importer = SecretImporter(into: try await makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
             var source = source
             source.setDestination(for: importer.cluster)
-            try await runAndReport(isParameterImport: false) {
+            try await runAndReport(isParameterImport: false, runAdvice: runAdvice) {
                 guard let item = try await source.next() else { return nil }
                 return try await importer.importItem(item)
             }
@@ -58,7 +58,9 @@ package struct ImportCommands: AsyncParsableCommand {
         }
 
         /// - Parameter importNext: Imports one item; returns nil when none is left.
-        private func runAndReport(isParameterImport: Bool, _ importNext: () async throws -> ImportReport.Entry?)
+        private func runAndReport(
+            isParameterImport: Bool, runAdvice: RunAdvice? = nil, _ importNext: () async throws -> ImportReport.Entry?
+        )
             async throws
         {
             var report = ImportReport(dryRun: dryRun, isOfParameters: isParameterImport)
@@ -74,6 +76,7 @@ package struct ImportCommands: AsyncParsableCommand {
                 if !report.entries.isEmpty { show(report) }
                 throw error
             }
+            if report.entries.contains(where: { $0.result != .refused }) { report.runAdvice = runAdvice }
             show(report)
             if !report.isInSync { throw ExitCode.failure }
         }
@@ -224,7 +227,8 @@ package struct ImportCommands: AsyncParsableCommand {
 
     struct FromEnvironment: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "env", abstract: "Import each variable of a .env file as a secret.",
+            commandName: "env",
+            abstract: "Import the variables of a .env file, as a secret each or as one JSON secret.",
             discussion: """
                 Tools read some lines differently. Such lines are refused, unless --dialect says which tool the file is for.
 
@@ -235,15 +239,22 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var file: FileOptions
         @Option(help: "Read the file as this tool does.")
         var dialect: EnvironmentDialect?
+        @Option(help: .init("Store all variables, also empty ones, in one JSON secret.", valueName: "name"))
+        var secret: String?
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
             let entries = EnvironmentReader.read(
                 try file.read(as: .env), dialect: dialect, allowsEncrypted: file.allowEncrypted)
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
-            try await target.importAll(
-                FileImportSource(
-                    entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }))
+            let secretName = secret.map { file.prefix + $0 }
+            let items =
+                secretName.map {
+                    EnvironmentSecret.items(named: $0, from: entries, allowsEncrypted: file.allowEncrypted)
+                }
+                ?? entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }
+            let advice = RunAdvice(entries, secret: secretName, prefix: file.prefix, arguments: CommandLine.arguments)
+            try await target.importAll(FileImportSource(items), runAdvice: advice)
         }
     }
 

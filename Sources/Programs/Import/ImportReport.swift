@@ -16,17 +16,19 @@ struct ImportReport: Encodable {
         var reason: String?
     }
 
-    private enum CodingKeys: CodingKey { case dryRun, secrets, parameters }
+    private enum CodingKeys: CodingKey { case dryRun, secrets, parameters, run }
 
     let dryRun: Bool
     /// Whether the entries are parameters rather than secrets.
     let isOfParameters: Bool
     var entries: [Entry] = []
+    var runAdvice: RunAdvice?
 
     func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(dryRun, forKey: .dryRun)
         try container.encode(entries, forKey: isOfParameters ? .parameters : .secrets)
+        try container.encodeIfPresent(runAdvice, forKey: .run)
     }
 
     var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }
@@ -42,6 +44,7 @@ struct ImportReport: Encodable {
         }
         let summary = counts.isEmpty ? "There is nothing to import." : counts.joined(separator: ", ") + "."
         return lines.joined() + (dryRun ? "Dry run, nothing is written. It would be: " : "") + summary + "\n"
+            + (runAdvice?.text ?? "")
     }
 }
 

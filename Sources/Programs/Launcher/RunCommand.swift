@@ -26,7 +26,7 @@ package struct RunCommand: AsyncParsableCommand {
 
     @Option(
         help: .init(
-            "Set one variable to NAME, NAME#member, or ARN:json-key:version-stage:version-id. Can be repeated.",
+            "Set one variable to NAME, NAME#member, NAME#outer.inner, or ARN:json-key:version-stage:version-id. Can be repeated.",
             valueName: "var=reference"),
         completion: .secretAssignment)
     var env: [String] = []
@@ -37,7 +37,9 @@ package struct RunCommand: AsyncParsableCommand {
     var envFile: [String] = []
 
     @Option(
-        help: .init("Set a variable for each member of a JSON secret. Can be repeated.", valueName: "name"),
+        help: .init(
+            "Set a variable for each member of a JSON secret. Can be repeated; a later --secret or --prefix wins.",
+            valueName: "name"),
         completion: .secretName)
     var secret: [String] = []
 
@@ -46,6 +48,21 @@ package struct RunCommand: AsyncParsableCommand {
             "Set a variable for each secret in a folder, like prod/app/. Can be repeated.", valueName: "folder"),
         completion: .secretName)
     var prefix: [String] = []
+
+    @Option(help: "Whether --secret and --prefix turn names into upper case, or keep them. (default: upper)")
+    var names: VariableRules.Names?
+
+    @Option(help: "Whether a member that is null becomes the text 'null', or is omitted. (default: text)")
+    var nulls: VariableRules.Nulls?
+
+    @Flag(help: "Let --secret and --prefix replace inherited variables, except protected ones.")
+    var override = false
+
+    @Option(
+        help: .init(
+            "Whether the program inherits the AWS_ENDPOINT_URL and AWS_CA_BUNDLE of the cluster. (default: keep)",
+            valueName: "handling"))
+    var connectionVariables: ConnectionVariables.Handling?
 
     @Flag(help: "Let the program inherit the variables with your AWS credentials.")
     var keepCredentials = false
@@ -56,9 +73,16 @@ package struct RunCommand: AsyncParsableCommand {
     @Option(help: .init("The signal that stops the program for a restart. (default: TERM)", valueName: "signal"))
     var restartSignal: String?
 
+    @Option(help: .init("How long writes must pause before a restart. (default: 2)", valueName: "seconds"))
+    var restartDelaySeconds: String?
+
+    @Flag(help: "Signal only the program's main process, for a program that stops its own workers.")
+    var signalMainOnly = false
+
     @Option(
         help: .init(
-            "How long a restart waits for the program before it sends SIGKILL. (default: 30)", valueName: "seconds"))
+            "How long the program's processes have to exit before they get SIGKILL. (default: 30)", valueName: "seconds"
+        ))
     var shutdownGraceSeconds: String?
 
     @Option(
@@ -89,9 +113,9 @@ package struct RunCommand: AsyncParsableCommand {
         guard !program.isEmpty else {
             throw ValidationError("name the program after '--', like: conclave run --secret prod/db -- ./app")
         }
-        guard restart || (restartSignal ?? shutdownGraceSeconds ?? refreshSeconds) == nil else {
+        guard restart || (restartSignal ?? restartDelaySeconds ?? refreshSeconds) == nil else {
             throw ValidationError(
-                "--restart-signal, --shutdown-grace-seconds and --refresh-seconds apply only with --restart")
+                "--restart-signal, --restart-delay-seconds and --refresh-seconds apply only with --restart")
         }
         linux_remember_descriptors()
         let logger = Logger(label: "conclave") { _ -> any LogHandler in
@@ -105,42 +129,47 @@ package struct RunCommand: AsyncParsableCommand {
 
     private func launch(_ logger: Logger) async throws {
         let selection = try SecretSelection(
-            env: env, files: try envFile.map { ($0, try TextFile.read($0)) }, secrets: secret, prefixes: prefix)
+            env: env, files: try envFile.map { ($0, try TextFile.read($0)) },
+            groups: SecretSelection.groupOptions(secrets: secret, prefixes: prefix, orderedAsIn: CommandLine.arguments))
         let flags = [
             "restart-signal": restartSignal, "shutdown-grace-seconds": shutdownGraceSeconds,
-            "refresh-seconds": refreshSeconds,
+            "refresh-seconds": refreshSeconds, "restart-delay-seconds": restartDelaySeconds,
         ]
         let options = SettingsSource(flags: flags.compactMapValues { $0 })
         let settings = Supervisor.Settings(
             stopSignal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
             gracePeriod: .seconds(
-                try options.read("shutdown-grace-seconds", SettingParser.number(in: 1...86_400)) ?? 30))
+                try options.read("shutdown-grace-seconds", SettingParser.number(in: 1...86_400)) ?? 30),
+            signalsMainOnly: signalMainOnly)
+        let restartDelay = Duration.seconds(
+            try options.read("restart-delay-seconds", SettingParser.number(in: 0...3_600)) ?? 2)
         let pollInterval = Duration.seconds(
             try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
         let client = try FailoverClient(try identity.settingsSource())
-        let program = UserProgram(
-            program,
-            hiding: keepCredentials
-                ? [] : EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables))
-        var fetcher = VariableFetcher(selection: selection, program: program, client: client)
+        let connection = ConnectionVariables(of: client, handling: connectionVariables)
+        let credentials = EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables)
+        let program = UserProgram(program, hiding: connection.hiddenNames.union(keepCredentials ? [] : credentials))
+        var fetcher = VariableFetcher(
+            selection: selection, program: program,
+            rules: VariableRules(names: names, nulls: nulls, overridesInherited: override),
+            connectionVariables: connection, client: client)
 
         // As process 1, most programs would ignore SIGTERM and not reap orphans. This process would do the same while
         // it fetches, so the supervisor starts before the fetch.
         let supervisor = restart || getpid() == 1 ? try Supervisor(program, settings: settings, logger: logger) : nil
-        let variables = try await fetcher.fetch(isFirstFetch: true)
+        let variables = try await fetcher.fetch(replacing: nil)
         for warning in variables.warnings { logger.warning("\(warning)") }
         guard let supervisor else { throw program.replaceProcess(with: variables) }
         supervisor.setVariables(variables)
 
         // From here on, the supervisor is what exits the process.
         while !restart { try await Task.sleep(for: .seconds(86_400)) }
-        let targets = WatchTargets(
-            selection.references, prefixes: selection.folders, parameterPaths: selection.parameterPaths)
         let nodes = fetcher.client.failover
         let watcher = SecretWatcher(
-            targets, settings: client.settings, failover: nodes, pollInterval: pollInterval, logger: logger)
+            selection.watchTargets, settings: client.settings, failover: nodes, pollInterval: pollInterval,
+            logger: logger)
         var refresher = VariableRefresher(
-            fetcher: fetcher, supervisor: supervisor, logger: logger, loggedWarnings: variables.warnings)
+            fetcher: fetcher, supervisor: supervisor, logger: logger, restartDelay: restartDelay, current: variables)
         await refresher.run(following: watcher)
     }
 }

@@ -5,26 +5,35 @@ internal import SecretReader
 /// Refetches the variables whenever a secret changes. After a failure the program keeps running, and the fetch is
 /// retried.
 struct VariableRefresher {
+    /// A restart waits for at most this many of its delays, so that continuous writes cannot put it off forever.
+    private static let delayCountMax = 10
+
     var fetcher: VariableFetcher
     let supervisor: Supervisor
     let logger: Logger
-    /// The warnings of the last fetch, which have already been logged.
-    var loggedWarnings: [String]
+    /// How long the variables must stay the same before the program gets them.
+    let restartDelay: Duration
+    /// The variables that the supervisor has. Their warnings have been logged.
+    var current: SecretVariables
 
     /// Runs until the task is cancelled.
     mutating func run(following watcher: SecretWatcher) async {
         let (refreshRequests, refreshContinuation) = AsyncStream.makeStream(
             of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        let deletions = fetcher.deletions
         async let watchTask: Void = {
             var watcher = watcher
-            while await watcher.next() != nil { refreshContinuation.yield() }
+            while let event = await watcher.next() {
+                if case .changed(let changes) = event { deletions.record(changes) }
+                refreshContinuation.yield()
+            }
         }()
         var schedule = RetrySchedule(nextRunAt: .now)
         var retryTask: Task<Void, any Error>?
         for await _ in refreshRequests {
             retryTask?.cancel()
             do throws(ClientFailure) {
-                apply(try await fetcher.fetch(isFirstFetch: false))
+                apply(try await fetchWhenWritesPause())
                 if retryTask != nil { logger.notice("the secrets can be fetched again") }
                 schedule = RetrySchedule(nextRunAt: .now)
                 retryTask = nil
@@ -43,9 +52,24 @@ struct VariableRefresher {
         await watchTask
     }
 
+    /// Fetches until two results in a row agree, so that related writes, like the two halves of an access key, cause one
+    /// restart. Comparing results also works while the cluster does not push changes.
+    private mutating func fetchWhenWritesPause() async throws(ClientFailure) -> SecretVariables {
+        var latest = try await fetcher.fetch(replacing: current)
+        guard restartDelay > .zero, !latest.names(differingIn: current).isEmpty else { return latest }
+        for _ in 0..<Self.delayCountMax {
+            try? await Task.sleep(for: restartDelay)
+            let previous = latest
+            latest = try await fetcher.fetch(replacing: current)
+            if latest.names(differingIn: previous).isEmpty { return latest }
+        }
+        logger.warning("the secrets keep changing; not waiting any longer for a pause")
+        return latest
+    }
+
     private mutating func apply(_ variables: SecretVariables) {
-        for warning in variables.warnings where !loggedWarnings.contains(warning) { logger.warning("\(warning)") }
-        loggedWarnings = variables.warnings
+        for warning in variables.warnings where !current.warnings.contains(warning) { logger.warning("\(warning)") }
+        current = variables
         supervisor.setVariables(variables)
     }
 }

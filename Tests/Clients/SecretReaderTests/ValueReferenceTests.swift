@@ -87,6 +87,17 @@ struct ValueReferenceTests {
         }
     }
 
+    @Test(
+        arguments: [
+            ("a.b", "flat"), ("a.c.d", "dotted"), ("a.e.1.f", "element"), ("a.b.g", "nested"), ("a.e.0", "7"),
+            ("a.e.2", nil), ("a.e.01", nil), ("a.", nil), ("a.c", nil), ("ab", nil),
+        ] as [(String, String?)])
+    func aPathNamesANestedMemberUnlessANameHasTheDots(path: String, value: String?) throws {
+        let version = try fetchedVersion(
+            #"{"a": {"b": {"g": "nested"}, "c.d": "dotted", "e": [7, {"f": "element"}]}, "a.b": "flat"}"#)
+        #expect((try? version.member(path))?.unwipedString == value)
+    }
+
     @Test("a string member is returned unquoted, any other member as JSON")
     func members() throws {
         let members = try fetchedVersion("\u{FEFF}" + #"{"a": "x\"y", "b": 1.50, "c": null, "d": {"e": ["f", true]}}"#)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import subprocess
@@ -11,11 +12,52 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from support.node import MARKER, START_SECONDS, STOP_SECONDS, executable
+from support.node import MARKER, START_SECONDS, STOP_SECONDS, Node, executable, new_name
 from support.waiting import wait_for
 
 # The end of a shell script that keeps running until it gets a signal, and runs its traps immediately.
 IDLE = "while :; do sleep 1000 & wait $!; done"
+# A shell command for a server in a process of its own, which takes a moment to stop.
+SERVER = """sh -c 'trap "echo stopping; sleep 0.1 && echo stopped; exit" TERM; trap "echo reloading" HUP
+    sleep 1000 & echo serving; while :; do wait; done'"""
+
+
+def run(node: Node, *words: Any, how: dict | None = None, **environment: str) -> subprocess.CompletedProcess:
+    return subprocess.run(
+        [executable(), "run", *words],
+        env={**node.client_environment(), **environment},
+        capture_output=True,
+        timeout=60,
+        **(how or {"input": b""}),
+    )
+
+
+def program_variables(node: Node, *options: Any, **environment: str) -> tuple[dict, str]:
+    """Returns the environment variables that the program gets, and Conclave's warnings."""
+    done = run(node, *options, "--", "env", "-0", **environment)
+    assert done.returncode == 0 and MARKER.encode() not in done.stderr, done.stderr
+    entries = [entry.split("=", 1) for entry in done.stdout.decode().split("\0")[:-1]]
+    assert len(dict(entries)) == len(entries), "a variable is there twice"
+    return dict(entries), done.stderr.decode()
+
+
+def startup_error(node: Node, *options: Any, how: dict | None = None, **environment: str) -> str:
+    done = run(node, *options, "--", "echo", "started", how=how, **environment)
+    assert (done.returncode, done.stdout, done.stderr.count(b"\n")) == (
+        125,
+        b"",
+        1,
+    ) and MARKER.encode() not in done.stderr, done.stderr
+    return str(done.stderr.decode())
+
+
+def store(sm: Any, value: Any, name: str = "") -> str:
+    content = (
+        {"SecretBinary": value}
+        if isinstance(value, bytes)
+        else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
+    )
+    return str(sm.create_secret(Name=name or new_name(), **content)["Name"])
 
 
 def _stat_fields(pid: int) -> list[str]:

@@ -33,6 +33,9 @@ struct SecretSelectionTests {
         ("A='hunter2", "unclosed quote"), ("A=hunter2 more", "more than one word"),
         ("A='hunter2'#x", "more than one word"),
         ("A=", "name or ARN"), ("A=hunter2#", "no member"), ("A=hunter2::::", "too many colons"),
+        ("A=hunter2$", "looks like a value"), ("A=redis://hunter2@host/0", "looks like a value"),
+        ("A=a:b:c:hunter2", "looks like a value"),
+        ("A=hunter2" + String(repeating: "x", count: 506), "looks like a value"),
     ])
     func aBadLineIsReportedWithoutItsContent(line: String, cause: String) {
         let text = refusal { try SecretSelection(files: [("app.env", "OK=db\r\n\r\n\(line)\r\n")]) }
@@ -45,9 +48,12 @@ struct SecretSelectionTests {
         #expect(selection.references.map(\.source.id) == ["first", "second", "flag"])
     }
 
-    @Test func aRepeatedSecretOrFolderCountsOnce() throws {
-        let selection = try SecretSelection(secrets: ["db", "db"], prefixes: ["app/", "app/"])
-        #expect(selection.jsonSecrets == [ValueReference(id: "db")] && selection.folders == ["app/"])
+    @Test func groupsKeepTheOrderOfTheCommandLineAndTheLastRepetitionCounts() throws {
+        let arguments = ["run", "--prefix", "a/", "--secret=db", "--prefix=ssm:/b", "--prefix", "a/", "--", "--secret"]
+        let options = SecretSelection.groupOptions(
+            secrets: ["db"], prefixes: ["a/", "ssm:/b", "a/"], orderedAsIn: arguments)
+        let groups = try SecretSelection(groups: options).groups
+        #expect(groups == [.members(ValueReference(id: "db")), .parameterPath("/b/"), .folder("a/")])
     }
 
     @Test func invalidSelectionsAreRefused() {
@@ -55,7 +61,7 @@ struct SecretSelectionTests {
         #expect(
             refusal { try SecretSelection(files: [("app.env", "A=one\nA=two")]) }.contains("'app.env' sets A twice"))
         #expect(refusal { try SecretSelection(files: [("app.env", "# nothing")]) }.contains("no secret is named"))
-        #expect(refusal { try SecretSelection(secrets: ["db#password"]) }.contains("names one member"))
-        #expect(refusal { try SecretSelection(prefixes: ["prod"]) }.contains("end it with '/'"))
+        #expect(refusal { try SecretSelection(groups: [.secret("db#password")]) }.contains("names one member"))
+        #expect(refusal { try SecretSelection(groups: [.prefix("prod")]) }.contains("end it with '/'"))
     }
 }

@@ -1,11 +1,16 @@
 import HTTPClient
 import Crypto
+import SecretReader
 import Testing
 
 @testable import Launcher
 
 struct SecretVariablesTests {
     private let value = SecretBytes(utf8: "hunter2")
+
+    private func entry(_ name: String, from origin: String = "a member") -> SecretVariables.Entry {
+        SecretVariables.Entry(name: name, value: value, origin: origin)
+    }
 
     @Test(arguments: [
         ("password", "PASSWORD"), ("db-url", "DB_URL"), ("db/read.only", "DB_READ_ONLY"), ("2fa", "_2FA"),
@@ -22,7 +27,15 @@ struct SecretVariablesTests {
     ])
     func bulkExportSkipsProtectedAndInheritedVariables(name: String) throws {
         var variables = SecretVariables(inheritedNames: ["TAKEN"])
-        try variables.setDerived(value, as: name, from: "a member")
+        try variables.addGroup([entry(name)])
+        #expect(variables.values.isEmpty && variables.warnings.count == 1)
+    }
+
+    @Test(arguments: ["LD_PRELOAD", "https_proxy", "npm_config_script-shell"])
+    func noOptionLiftsTheProtection(name: String) throws {
+        var variables = SecretVariables(
+            inheritedNames: [], rules: VariableRules(names: .keep, overridesInherited: true))
+        try variables.addGroup([entry(name)])
         #expect(variables.values.isEmpty && variables.warnings.count == 1)
     }
 
@@ -31,29 +44,28 @@ struct SecretVariablesTests {
 
     @Test func anExplicitVariableOverridesConflictingMembers() throws {
         var variables = SecretVariables(inheritedNames: ["PATH"])
-        try variables.set("PATH", to: value, from: "a secret")
-        for name in ["path", "Path"] { try variables.setDerived(SecretBytes(utf8: "other"), as: name, from: name) }
+        try variables.set(entry("PATH"))
+        try variables.addGroup(["path", "Path"].map { .init(name: $0, value: SecretBytes(utf8: "other"), origin: $0) })
         #expect(variables.values["PATH"] === value && variables.warnings.isEmpty)
     }
 
     @Test func twoMembersMappingToOneVariableAreRefused() throws {
         var variables = SecretVariables(inheritedNames: [])
-        try variables.setDerived(value, as: "db-url", from: "the first")
         let failure = #expect(throws: ClientFailure.self) {
-            try variables.setDerived(value, as: "db_url", from: "the second")
+            try variables.addGroup([entry("db-url", from: "the first"), entry("db_url", from: "the second")])
         }
         #expect(failure?.description.hasPrefix("the first and the second both map to DB_URL") == true)
-        #expect(throws: ClientFailure.self) { try variables.setDerived(value, as: "", from: "the third") }
+        #expect(throws: ClientFailure.self) { try variables.addGroup([entry("")]) }
     }
 
     @Test func changedAddedAndRemovedVariablesAreDetected() throws {
         var old = SecretVariables(inheritedNames: [])
         var new = SecretVariables(inheritedNames: [])
         for (name, text) in ["SAME": "1", "CHANGED": "1", "GONE": ""] {
-            try old.set(name, to: SecretBytes(utf8: text), from: "")
+            try old.set(.init(name: name, value: SecretBytes(utf8: text), origin: ""))
         }
         for (name, text) in ["SAME": "1", "CHANGED": "2", "NEW": ""] {
-            try new.set(name, to: SecretBytes(utf8: text), from: "")
+            try new.set(.init(name: name, value: SecretBytes(utf8: text), origin: ""))
         }
         #expect(old.names(differingIn: new) == ["CHANGED", "GONE", "NEW"])
     }

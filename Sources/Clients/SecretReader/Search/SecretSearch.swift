@@ -112,7 +112,7 @@ extension FailoverClient {
 
 extension String {
     /// Whether every character is allowed in a secret's name.
-    var hasOnlySecretNameCharacters: Bool {
+    package var hasOnlySecretNameCharacters: Bool {
         allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-/_+=.@!".contains($0)) }
     }
 }

@@ -18,17 +18,24 @@ package struct FetchedVersion: Sendable {
     private var displayName: String { "the \(parameterType == nil ? "secret" : "parameter") '\(name.asOneLine)'" }
 
     /// Returns one member of the JSON value: a string without its quotes and escapes, or any other type as JSON.
-    package func member(_ memberName: String) throws(ClientFailure) -> SecretBytes {
-        // The other members' names are part of the secret value, so the error does not list them.
-        guard let member = try parseObject().first(where: { $0.name.hasSameBytes(as: memberName) }) else {
-            throw ClientFailure("\(displayName) has no member '\(memberName.asOneLine)'")
-        }
-        return Self.bytes(of: member.value)
+    ///
+    /// - Parameter path: A member's name, or names and array indexes joined by dots, like `replicas.0.host`.
+    package func member(_ path: String) throws(ClientFailure) -> SecretBytes { Self.bytes(of: try json(at: path)) }
+
+    /// Whether the member is JSON's `null`, which ``member(_:)`` returns like the string "null".
+    package func isNull(_ path: String) throws(ClientFailure) -> Bool { try json(at: path).isNull }
+
+    /// Returns all top-level members in order, each formatted as by ``member(_:)``.
+    package func members() throws(ClientFailure) -> [(name: String, value: SecretBytes, isNull: Bool)] {
+        try parseObject().map { ($0.name, Self.bytes(of: $0.value), $0.value.isNull) }
     }
 
-    /// Returns all members in order, each formatted as by ``member(_:)``.
-    package func members() throws(ClientFailure) -> [(name: String, value: SecretBytes)] {
-        try parseObject().map { ($0.name, Self.bytes(of: $0.value)) }
+    private func json(at path: String) throws(ClientFailure) -> JSONValue {
+        // The other members' names are part of the secret value, so the error does not list them.
+        guard let json = JSONValue.object(try parseObject()).descendant(at: Array(path.utf8)[...]) else {
+            throw ClientFailure("\(displayName) has no member '\(path.asOneLine)'")
+        }
+        return json
     }
 
     private func parseObject() throws(ClientFailure) -> [JSONMember] {
@@ -60,6 +67,30 @@ package struct FetchedVersion: Sendable {
         let buffer = writer.finish()
         defer { buffer.wipe() }
         return SecretBytes(copying: buffer.readableBytesSpan)
+    }
+}
+
+extension JSONValue {
+    fileprivate var isNull: Bool { if case .null = self { true } else { false } }
+
+    /// Follows a path of names and indexes. A name may itself contain dots, so longer names are tried first. Each value is
+    /// visited at most once.
+    fileprivate func descendant(at path: ArraySlice<UInt8>) -> JSONValue? {
+        let children: [JSONMember] =
+            switch self {
+            case .object(let members): members
+            case .array(let elements): elements.enumerated().map { JSONMember(name: String($0), value: $1) }
+            default: []
+            }
+        let candidates = children.filter { path.starts(with: $0.name.utf8) }
+        for child in candidates.sorted(by: { $0.name.utf8.count > $1.name.utf8.count }) {
+            let rest = path.dropFirst(child.name.utf8.count)
+            if rest.isEmpty { return child.value }
+            if rest.first == UInt8(ascii: "."), let value = child.value.descendant(at: rest.dropFirst()) {
+                return value
+            }
+        }
+        return nil
     }
 }
 

@@ -1,50 +1,87 @@
 internal import AWSClient
+internal import AgentConfig
 internal import CommandLine
 internal import Crypto
 internal import HTTPClient
+internal import SecretReader
 
 /// The variables that come from secrets, and the rules for adding one.
 struct SecretVariables: Sendable {
-    private(set) var values: [String: SecretBytes] = [:]
-    /// One warning for each variable that was left out.
-    private(set) var warnings: [String] = []
-    /// The names of the variables that the program inherits.
-    private let inheritedNames: Set<String>
-    /// The variables that the user named explicitly.
-    private var explicitNames: Set<String> = []
-    /// The source of each variable that was added through `--secret` or `--prefix`.
-    private var origins: [String: String] = [:]
-
-    init(inheritedNames: Set<String>) { self.inheritedNames = inheritedNames }
-
-    /// Sets a variable that the user named explicitly. Call it before ``setDerived(_:as:from:)``, which skips such
-    /// variables.
-    ///
-    /// - Parameter origin: Describes the source of the value, for error messages.
-    mutating func set(_ variable: String, to value: SecretBytes, from origin: String) throws(ClientFailure) {
-        values[variable] = try Self.validatedValue(value, for: variable, from: origin)
-        explicitNames.insert(variable)
+    /// A fetched value that is to become a variable.
+    struct Entry {
+        /// The variable's name, or the name from which it is derived.
+        var name: String
+        var value: SecretBytes
+        /// Describes the source of the value, for messages.
+        var origin: String
+        /// Whether the value is JSON's `null`.
+        var isNull = false
+        /// The secret or parameter, if it was found by listing a folder or a path.
+        var listedSource: ValueReference.Source?
     }
 
-    /// Sets a variable whose name was chosen by the secret's writer, unless the variable is already set or is
-    /// protected.
-    mutating func setDerived(_ value: SecretBytes, as name: String, from origin: String) throws(ClientFailure) {
-        guard let variable = VariableName.derived(from: name) else {
-            throw ClientFailure("\(origin) gives no name for a variable; rename it")
+    private(set) var values: [String: SecretBytes] = [:]
+    var warnings: [String] = []
+    /// The listed secret or parameter behind each variable that has one.
+    private(set) var listedSources: [String: ValueReference.Source] = [:]
+    /// The names of the variables that the program inherits.
+    private let inheritedNames: Set<String>
+    private let rules: VariableRules
+
+    init(inheritedNames: Set<String>, rules: VariableRules = VariableRules()) {
+        self.inheritedNames = inheritedNames
+        self.rules = rules
+    }
+
+    /// Sets a variable that the user named explicitly.
+    mutating func set(_ entry: Entry) throws(ClientFailure) { try set(entry.name, to: entry) }
+
+    /// Adds the variables of one `--secret` or `--prefix`, whose names were chosen by the secrets' writer. Variables that
+    /// were set before take precedence.
+    mutating func addGroup(_ entries: [Entry]) throws(ClientFailure) {
+        let overriddenNames = Set(values.keys)
+        var origins: [String: String] = [:]
+        for entry in entries where !isOmitted(entry) {
+            let origin = entry.origin
+            guard let variable = rules.variable(for: entry.name) else {
+                throw ClientFailure("\(origin) gives no name for a variable; rename it")
+            }
+            guard !overriddenNames.contains(variable) else { continue }
+            if let otherOrigin = origins.updateValue(origin, forKey: variable) {
+                throw ClientFailure(
+                    "\(otherOrigin) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=..."
+                )
+            }
+            if VariableName.isProtected(variable) {
+                warnings.append("\(origin) is left out: \(variable) can steer a program; to set it, name it with --env")
+            } else if inheritedNames.contains(variable), !rules.overridesInherited {
+                warnings.append(
+                    "\(origin) is left out: \(variable) is already set; to replace it, give --override or name it with --env"
+                )
+            } else {
+                try set(variable, to: entry)
+                // A name in lower case is not worth a warning, since it is how members are usually written.
+                if rules.names == nil, VariableName.isValid(entry.name),
+                    ![variable, variable.lowercased()].contains(entry.name)
+                {
+                    warnings.append(
+                        "\(origin) is set as \(variable); give --names keep to keep its case, or --names upper if that is intended"
+                    )
+                }
+            }
         }
-        guard !explicitNames.contains(variable) else { return }
-        if let otherOrigin = origins.updateValue(origin, forKey: variable) {
-            throw ClientFailure(
-                "\(otherOrigin) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=..."
-            )
-        }
-        if VariableName.isProtected(variable) {
-            warnings.append("\(origin) is left out: \(variable) can steer a program; to set it, name it with --env")
-        } else if inheritedNames.contains(variable) {
+    }
+
+    private func isOmitted(_ entry: Entry) -> Bool { entry.isNull && rules.nulls == .omit }
+
+    private mutating func set(_ variable: String, to entry: Entry) throws(ClientFailure) {
+        guard !isOmitted(entry) else { return }
+        values[variable] = try Self.validatedValue(entry.value, for: variable, from: entry.origin)
+        listedSources[variable] = entry.listedSource
+        if entry.isNull, rules.nulls == nil {
             warnings.append(
-                "\(origin) is left out: \(variable) is already set; to replace it, unset it or name it with --env")
-        } else {
-            values[variable] = try Self.validatedValue(value, for: variable, from: origin)
+                "\(entry.origin) is null, so \(variable) is the text 'null'; give --nulls omit to leave it out, or --nulls text if that is intended"
+            )
         }
     }
 

@@ -1,5 +1,6 @@
 internal import AgentConfig
 internal import CommandLine
+internal import SecretReader
 
 /// A `VAR=REFERENCE` assignment, from `--env` or from a line of `--env-file`.
 ///
@@ -68,8 +69,28 @@ struct VariableAssignment: Equatable {
 
 extension VariableAssignment {
     private init(_ variable: String, _ text: String, origin: String) throws(CommandFailure) {
-        do throws(InvalidValue) { self.init(variable: variable, reference: try ValueReference.parse(text)) } catch {
+        do throws(InvalidValue) { self.init(variable: variable, reference: try Self.parseReference(text)) } catch {
             throw CommandFailure(description: "the reference for \(variable) in \(origin) \(error.reason)")
         }
+    }
+
+    /// Also rejects text that cannot name a secret. It is probably a value, and the cluster would record it when it refuses
+    /// the call.
+    private static func parseReference(_ text: String) throws(InvalidValue) -> ValueReference {
+        let reference = try ValueReference.parse(text)
+        let source = reference.source
+        guard source.kind == .secret else { return reference }
+        let name = String(source.id.split(separator: ":").last ?? "")
+        let isARN = name != source.id
+        // These are the limits of Secrets Manager. An ARN has seven more characters after the name.
+        guard name.hasOnlySecretNameCharacters, name.count <= (isARN ? 519 : 512), !text.hasPrefix(source.id + "://"),
+            source.stage?.unicodeScalars.count ?? 0 <= 256,
+            (32...64).contains(source.versionID?.unicodeScalars.count ?? 32)
+        else {
+            throw InvalidValue(
+                "looks like a value, and cannot name a secret; write it like prod/db#password, or store values with 'conclave import env'"
+            )
+        }
+        return reference
     }
 }

@@ -8,17 +8,21 @@ internal import SecretReader
 struct VariableFetcher: Sendable {
     let selection: SecretSelection
     let program: UserProgram
+    let rules: VariableRules
+    let connectionVariables: ConnectionVariables
     var client: FailoverClient
+    let deletions = DeletionCheck()
 
     /// Fetches the variables and closes the connection, since the next fetch may be days away.
     ///
+    /// - Parameter current: The variables of the running program; nil before its first start.
     /// - Throws: ``ClientFailure`` if a secret is missing or access is denied, or if the program could not start with
     ///   these variables.
-    mutating func fetch(isFirstFetch: Bool) async throws(ClientFailure) -> SecretVariables {
+    mutating func fetch(replacing current: SecretVariables?) async throws(ClientFailure) -> SecretVariables {
         // Use fresh credentials, since a key in a file may have been replaced.
         client = FailoverClient(failover: client.failover, settings: client.settings, credentials: nil, logger: nil)
         do throws(ClientFailure) {
-            let variables = try await fetchVariables(isFirstFetch: isFirstFetch)
+            let variables = try await fetchVariables(replacing: current)
             await client.close()
             return variables
         } catch {
@@ -27,45 +31,78 @@ struct VariableFetcher: Sendable {
         }
     }
 
-    private mutating func fetchVariables(isFirstFetch: Bool) async throws(ClientFailure) -> SecretVariables {
-        var prefixMatches: [(name: String, reference: ValueReference)] = []
-        for folder in selection.folders {
-            prefixMatches += try await listSecretNames(in: folder).map {
-                (String($0.dropFirst(folder.count)), ValueReference(id: $0))
+    private mutating func fetchVariables(replacing current: SecretVariables?) async throws(ClientFailure)
+        -> SecretVariables
+    {
+        let deletionReports = deletions.reports
+        var versions = FetchedVersions()
+        var listings: [SecretSelection.Group: [ValueReference]] = [:]
+        for group in selection.groups {
+            switch group {
+            case .members: break
+            case .folder(let folder):
+                listings[group] = try await listSecretNames(in: folder).map { ValueReference(id: $0) }
+            case .parameterPath(let path): listings[group] = try await fetchParameters(below: path, into: &versions)
             }
         }
-        var fetchedVersions = FetchedVersions()
-        for path in selection.parameterPaths {
-            // The name of a top-level parameter is returned without a leading slash.
-            prefixMatches += try await fetchParameters(below: path, into: &fetchedVersions).map {
-                (String($0.source.id.trimmingPrefix(path)), $0)
-            }
-        }
-        // Read one at a time and stop at the first failure: if an `--env-file` contains secret values instead of
-        // references, its remaining values must not be sent to the cluster.
-        for reference in selection.references + prefixMatches.map(\.reference) {
-            fetchedVersions = try await client.read([reference], adding: fetchedVersions)
-            do throws(ClientFailure) { _ = try fetchedVersions.version(of: reference) } catch {
-                throw isFirstFetch ? await explain(error, reference) : error
-            }
-        }
+        let listed = selection.groups.flatMap { listings[$0] ?? [] }
+        try await deletions.checkSources(
+            of: current, areAmong: Set(listed.map(\.source)), reportedBefore: deletionReports, using: &client)
 
-        var variables = SecretVariables(inheritedNames: program.inheritedNames)
+        // An `--env-file` may contain values instead of references, and the cluster records the name that it refuses. So
+        // stop at the first failure, and begin with the shortest name, which is the least likely to be a secret value.
+        for reference in selection.references.sorted(by: { $0.source.id.count < $1.source.id.count }) {
+            versions = try await client.read([reference], adding: versions)
+            do throws(ClientFailure) { _ = try versions.version(of: reference) } catch {
+                throw current == nil ? await explain(error, reference) : error
+            }
+        }
+        versions = try await client.read(listed, adding: versions)
+        return try makeVariables(from: versions, listings: listings)
+    }
+
+    private func makeVariables(from versions: FetchedVersions, listings: [SecretSelection.Group: [ValueReference]])
+        throws(ClientFailure) -> SecretVariables
+    {
+        var variables = SecretVariables(inheritedNames: program.inheritedNames, rules: rules)
         for assignment in selection.explicitAssignments {
             let reference = assignment.reference
             do throws(ClientFailure) {
-                try variables.set(
-                    assignment.variable, to: try fetchedVersions.value(of: reference),
-                    from: Self.origin(reference, reference.member))
+                var entry = SecretVariables.Entry(
+                    name: assignment.variable, value: try versions.value(of: reference),
+                    origin: Self.origin(reference, reference.member))
+                if let member = reference.member { entry.isNull = try versions.version(of: reference).isNull(member) }
+                try variables.set(entry)
             } catch { throw assignment.location.map(error.withContext) ?? error }
         }
-        for reference in selection.jsonSecrets {
-            for (name, value) in try fetchedVersions.version(of: reference).members() {
-                try variables.setDerived(value, as: name, from: Self.origin(reference, name))
+        for group in selection.groups.reversed() {
+            var entries: [SecretVariables.Entry] = []
+            switch group {
+            case .members(let reference):
+                entries = try versions.version(of: reference).members().map {
+                    .init(name: $0.name, value: $0.value, origin: Self.origin(reference, $0.name), isNull: $0.isNull)
+                }
+            case .folder(let prefix), .parameterPath(let prefix):
+                for reference in listings[group] ?? [] {
+                    // The name of a top-level parameter is returned without a leading slash.
+                    let name = String(reference.source.id.trimmingPrefix(prefix))
+                    let origin = Self.origin(reference)
+                    do throws(ClientFailure) {
+                        let value = try versions.value(of: reference)
+                        entries.append(.init(name: name, value: value, origin: origin, listedSource: reference.source))
+                    } catch {
+                        // Terraform, for one, creates a secret before it writes the first value.
+                        guard error.code == "ResourceNotFoundException" else { throw error }
+                        variables.warnings.append("\(origin) is left out: it has no value")
+                    }
+                }
             }
+            try variables.addGroup(entries)
         }
-        for (name, reference) in prefixMatches {
-            try variables.setDerived(try fetchedVersions.value(of: reference), as: name, from: Self.origin(reference))
+        if let warning = connectionVariables.warning(
+            for: Set(variables.values.keys), inheritedNames: program.inheritedNames)
+        {
+            variables.warnings.append(warning)
         }
         try program.checkSize(of: variables)
         return variables
@@ -102,17 +139,15 @@ struct VariableFetcher: Sendable {
             isMissingOrDenied && reference.source.kind == .secret
             ? await client.suggestion(for: reference.source.id) : nil
         var text = failure.description
-        if let assignment = selection.explicitAssignments.first(where: { $0.reference == reference }),
-            let line = assignment.location
-        {
+        if let assignment = selection.explicitAssignments.first(where: { $0.reference == reference }) {
             // Text that begins with `ssm:` is clearly a reference and not a value, so it is safe to quote.
-            if reference.source.kind == .parameter { return failure.withContext(line) }
-            // Omit the cluster's message, which may quote the reference, and that may really be a secret value.
-            text =
-                "cannot read the secret for \(assignment.variable) in \(line): the cluster refuses: \(failure.code ?? "no reason given")"
-            if isMissingOrDenied || failure.code == "ValidationException" {
-                text += "; each value in the file must name a secret that you may read"
+            if reference.source.kind == .parameter { return assignment.location.map(failure.withContext) ?? failure }
+            // Omit the cluster's message if it may quote the reference, which may really be a secret value.
+            if isMissingOrDenied || assignment.location != nil {
+                text =
+                    "cannot read the secret for \(assignment.variable) in \(assignment.location ?? "--env"): the cluster refuses: \(failure.code ?? "no reason given")"
             }
+            if isMissingOrDenied { text += "; the text after '=' must name a secret that you may read" }
         }
         return ClientFailure(text + (suggestion.map { (text.hasSuffix(".") ? " " : ". ") + $0 } ?? ""))
     }

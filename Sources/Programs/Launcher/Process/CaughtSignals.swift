@@ -28,14 +28,3 @@ struct CaughtSignals: Sendable {
         return read(pipe.rawValue, &signal, MemoryLayout<linux_signal>.stride) > 0 ? signal : nil
     }
 }
-
-extension linux_signal {
-    /// Whether the signal must be forwarded, because the program should get it and has not received it directly.
-    func shouldForward(to program: pid_t) -> Bool {
-        guard number != SIGCHLD, sender != getpid(), sender != program else { return false }
-        guard is_from_kernel, getpgid(program) == getpgrp() else { return true }
-        // A terminal signals its whole foreground process group. Only a hangup goes to the session leader alone.
-        if number == SIGHUP || number == SIGCONT { return getsid(0) == getpid() }
-        return ![SIGINT, SIGQUIT, SIGTSTP, SIGWINCH].contains(number)
-    }
-}

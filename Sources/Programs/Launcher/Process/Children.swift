@@ -1,21 +1,12 @@
-internal import FoundationEssentials
 internal import Glibc
 internal import Processes
 
-/// The children of this process. Their IDs are not reused until this process reaps them, so a signal cannot reach an
-/// unrelated process.
+/// Reaps the children of this process.
 enum Children {
     enum Change {
         case ended(ProcessExit)
         case stopped
         case continued
-    }
-
-    /// The IDs of all children; empty if /proc is not mounted.
-    static var processIDs: Set<pid_t> {
-        let processes = ((try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []).compactMap { pid_t($0) }
-        var information = siginfo_t()
-        return Set(processes.filter { waitid(P_PID, id_t($0), &information, WEXITED | WNOHANG | WNOWAIT) == 0 })
     }
 
     /// Returns the next state change of a child, without blocking. A child that has exited is reaped.

@@ -12,8 +12,10 @@ final class Supervisor: Sendable {
     struct Settings: Sendable {
         /// The signal that asks the program to stop for a restart.
         var stopSignal: CInt
-        /// How long the program has before it gets SIGKILL.
+        /// How long the program's processes have before they get SIGKILL.
         var gracePeriod: Duration
+        /// Whether descendants are signalled only after their parents have exited.
+        var signalsMainOnly: Bool
     }
 
     private let desiredVariables = Mutex<SecretVariables?>(nil)

@@ -5,28 +5,26 @@ internal import Processes
 
 /// The state machine of a ``Supervisor``: tracks the program and decides what to do next.
 struct SupervisorState {
-    /// The minimum time before a restart. It lets a program install its signal handlers, and merges a burst of changes
-    /// into one restart.
+    /// The minimum time before a restart, which lets a program install its signal handlers.
     private static let runTimeMin = Duration.seconds(1)
 
-    /// A restart that is waiting for the old processes to exit.
-    private struct Restart {
+    /// The wait for the program's processes to exit, before a restart or before this process exits.
+    private struct Shutdown {
+        let signal: CInt
         let deadline: ContinuousClock.Instant
-        var lastSignals: [pid_t: CInt] = [:]
-        /// How the old program exited.
+        /// How the main process exited.
         var termination: ProcessExit?
     }
 
     private let program: UserProgram
     private let settings: Supervisor.Settings
     private let logger: Logger
-    /// Children that a restart leaves alone: those inherited from a script that exec'd this process, and those that
-    /// this process may not signal.
-    private var ignoredChildren = Children.processIDs
 
-    private var programPID: pid_t?
+    private var processes: ProgramProcesses
     private var currentVariables: SecretVariables?
-    private var restart: Restart?
+    private var shutdown: Shutdown?
+    /// The end of the period in which the program may still exit because of SIGINT, SIGQUIT or a hangup.
+    private var interruptDeadline: ContinuousClock.Instant?
     private var earliestRestart = ContinuousClock.now
     /// Whether termination was requested, so that no restart may bring the program back.
     private var isTerminating = false
@@ -41,51 +39,64 @@ struct SupervisorState {
         self.program = program
         self.settings = settings
         self.logger = logger
+        processes = ProgramProcesses(signalsMainOnly: settings.signalsMainOnly, logger: logger)
     }
 
     mutating func receive(_ signal: linux_signal) {
         let number = signal.number
-        if let programPID, signal.shouldForward(to: programPID) { kill(programPID, number) }
+        // A program that signals its group during a shutdown, as `trap 'kill 0'` does, is not asking this process to exit.
+        if shutdown != nil, number != SIGCHLD, processes.wasAskedToStop(signal.sender) { return }
+        processes.forward(signal)
         if number == SIGTSTP || number == SIGCONT { isSuspending = number == SIGTSTP }
         guard [SIGTERM, SIGINT, SIGQUIT, SIGHUP].contains(number), !linux_was_ignored(number) else { return }
         if currentVariables == nil { Self.terminate(as: .signalled(number)) }
-        // Many programs reload on SIGHUP. A program that signals its group during a restart, as `trap 'kill 0'` does,
-        // is not asking this process to exit.
-        guard number != SIGHUP || signal.is_from_kernel, restart?.lastSignals[signal.sender] == nil else { return }
+        // Many programs reload on SIGHUP.
+        guard number != SIGHUP || signal.is_from_kernel else { return }
         // Interactive programs survive Ctrl-C, so only delay restarts for the grace period, which shows whether this
         // program exits.
-        if number == SIGTERM || restart != nil {
+        if number == SIGTERM || shutdown != nil {
             isTerminating = true
         } else {
             earliestRestart = .now + settings.gracePeriod
+            interruptDeadline = earliestRestart
         }
     }
 
     mutating func handleChange(_ change: Children.Change, of child: pid_t) {
+        guard child == processes.mainPID else { return }
         switch change {
-        case .stopped: if child == programPID { isStopped = true }
-        case .continued: if child == programPID { isStopped = false }
+        case .stopped: isStopped = true
+        case .continued: isStopped = false
         case .ended(let termination):
-            ignoredChildren.remove(child)
-            restart?.lastSignals[child] = nil
-            guard child == programPID else { return }
-            guard restart != nil else { Self.terminate(as: termination) }
-            programPID = nil
+            processes.mainPID = nil
             isStopped = false
-            restart?.termination = termination
+            if shutdown == nil {
+                // A program that exits by itself may leave a daemon running, except that the exit of process 1 would
+                // kill the daemon without notice.
+                if case .exited = termination, !isTerminating, interruptDeadline == nil, getpid() != 1 {
+                    Self.terminate(as: termination)
+                }
+                isTerminating = true
+                shutdown = Shutdown(signal: SIGTERM, deadline: .now + settings.gracePeriod)
+            }
+            shutdown?.termination = termination
         }
     }
 
     mutating func advance(to desiredVariables: SecretVariables?) {
-        nextDeadline = nil
+        if let interruptDeadline, interruptDeadline <= .now, !isTerminating {
+            self.interruptDeadline = nil
+            processes.forgetStopRequests()
+        }
+        nextDeadline = isTerminating ? nil : interruptDeadline
         // The shell takes the terminal back when this process stops, so stop only after the program has stopped.
-        if isSuspending, isStopped || programPID == nil {
+        if isSuspending, isStopped || processes.mainPID == nil {
             isSuspending = false
             linux_raise_default(SIGTSTP)
         }
         guard let desiredVariables else { return }
         guard let currentVariables else { return start(with: desiredVariables) }
-        if restart == nil, !isTerminating,
+        if shutdown == nil, !isTerminating,
             case let changedNames = currentVariables.names(differingIn: desiredVariables), !changedNames.isEmpty
         {
             guard earliestRestart <= .now else {
@@ -96,47 +107,33 @@ struct SupervisorState {
                 "secrets changed; restarting the program",
                 metadata: ["variables": "\(changedNames.joined(separator: ", "))"]
             )
-            restart = Restart(deadline: .now + settings.gracePeriod)
+            shutdown = Shutdown(signal: settings.stopSignal, deadline: .now + settings.gracePeriod)
+            processes.requestStop(with: settings.stopSignal)
         }
-        guard stopOldProcesses(), let termination = restart?.termination else { return }
+        guard let termination = continueShutdown() else { return }
         if isTerminating { Self.terminate(as: termination) }
         start(with: desiredVariables)
     }
 
-    /// Stops the program, then its leftover children: a server started by a wrapper would otherwise keep its port and
-    /// its old secrets.
+    /// Waits for all of the program's processes: a server started by a wrapper would otherwise keep its port and its
+    /// secrets.
     ///
-    /// - Returns: Whether all have exited.
-    private mutating func stopOldProcesses() -> Bool {
-        guard let deadline = restart?.deadline else { return true }
-        let signal = deadline <= .now ? SIGKILL : settings.stopSignal
-        var haveAllExited = true
-        for child in programPID.map({ [$0] }) ?? Children.processIDs.subtracting(ignoredChildren) {
-            if restart?.lastSignals.updateValue(signal, forKey: child) != signal {
-                guard kill(child, signal) == 0 else {
-                    let reason = String(cString: strerror(errno))
-                    logger.error(
-                        "cannot stop a process for the restart", metadata: ["pid": "\(child)", "reason": "\(reason)"])
-                    ignoredChildren.insert(child)
-                    continue
-                }
-                if signal == SIGKILL {
-                    logger.warning("killed a process that did not stop in time", metadata: ["pid": "\(child)"])
-                }
-            }
-            haveAllExited = false
-        }
-        if signal != SIGKILL { nextDeadline = deadline }
-        return haveAllExited
+    /// - Returns: How the main process exited, once all have exited.
+    private mutating func continueShutdown() -> ProcessExit? {
+        guard let shutdown else { return nil }
+        guard shutdown.deadline > .now else { return processes.killAll() ? shutdown.termination : nil }
+        nextDeadline = shutdown.deadline
+        return processes.mainPID == nil && processes.stopOrphans(with: shutdown.signal) ? shutdown.termination : nil
     }
 
     private mutating func start(with desiredVariables: SecretVariables) {
-        do throws(UserProgram.Failure) { programPID = try program.start(with: desiredVariables) } catch {
+        do throws(UserProgram.Failure) { processes.mainPID = try program.start(with: desiredVariables) } catch {
             logger.error("\(error)")
             Self.terminate(as: .exited(error.status))
         }
+        processes.forgetStopRequests()
         currentVariables = desiredVariables
-        restart = nil
+        shutdown = nil
         nextDeadline = nil
         earliestRestart = .now + Self.runTimeMin
     }

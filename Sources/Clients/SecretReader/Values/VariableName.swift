@@ -1,5 +1,5 @@
-/// Rules for the names of a program's environment variables.
-enum VariableName {
+/// Rules for the names of a program's environment variables, which `run` applies and `import env` predicts.
+package enum VariableName {
     /// Variables that make a loader, a shell or a runtime load other code, or that redirect traffic and trust. `*`
     /// matches any suffix.
     ///
@@ -19,22 +19,31 @@ enum VariableName {
         AWS_WEB_IDENTITY_TOKEN_FILE CONCLAVE_*
         """.split(whereSeparator: \.isWhitespace)
 
-    static func isProtected(_ name: String) -> Bool {
-        protectedPatterns.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 }
+    /// Ignores case and punctuation, since programs also read spellings like `https_proxy` and `npm_config_script-shell`.
+    package static func isProtected(_ name: String) -> Bool {
+        guard let name = derived(from: name) else { return false }
+        return protectedPatterns.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 }
     }
 
     /// Whether this is a valid shell variable name.
-    static func isValid(_ name: String) -> Bool {
+    package static func isValid(_ name: String) -> Bool {
         guard let first = name.unicodeScalars.first else { return false }
         return !isDigit(first) && name.unicodeScalars.allSatisfy(isNameCharacter)
     }
 
     /// Derives the variable name for a member, or for a secret in a folder: `db-url` becomes `DB_URL`, `2fa` becomes
     /// `_2FA`. Nil for an empty name.
-    static func derived(from name: String) -> String? {
+    package static func derived(from name: String) -> String? {
         guard let first = name.unicodeScalars.first else { return nil }
         return (isDigit(first) ? "_" : "")
             + name.unicodeScalars.map { isNameCharacter($0) ? $0.properties.uppercaseMapping : "_" }.joined()
+    }
+
+    /// Like ``derived(from:)``, but keeps letter case, dots, hyphens and a leading digit: `mail/api-key` becomes
+    /// `mail_api-key`.
+    package static func preserved(from name: String) -> String? {
+        guard !name.isEmpty else { return nil }
+        return name.unicodeScalars.map { isNameCharacter($0) || $0 == "." || $0 == "-" ? String($0) : "_" }.joined()
     }
 
     private static func isDigit(_ scalar: Unicode.Scalar) -> Bool { ("0"..."9").contains(scalar) }

@@ -1,0 +1,65 @@
+internal import AgentConfig
+internal import CommandLine
+internal import Crypto
+internal import SecretReader
+
+/// The `conclave run` command that gives a program the variables of an imported `.env` file, and the exceptions.
+struct RunAdvice: Encodable {
+    /// A variable that the command does not set.
+    struct Withheld: Encodable {
+        let variable: String
+        /// The option that sets it. Nil if `--env` does not accept the name.
+        let option: String?
+    }
+
+    private enum CodingKeys: CodingKey { case command, withheld }
+
+    let command: String
+    let withheld: [Withheld]
+    /// Sentences about other variables that do not arrive unchanged.
+    private var notes: [String] = []
+
+    /// Fails if the variables are neither in one secret nor in a folder, since `run` could then not select them.
+    ///
+    /// - Parameter secret: The name of the JSON secret, or nil if each variable is a secret below `prefix`.
+    /// - Parameter arguments: The import's command line, whose connection options the command repeats.
+    init?(_ entries: [EnvironmentReader.Entry], secret: String?, prefix: String, arguments: [String]) {
+        let variables = entries.compactMap(\.name)
+        guard !variables.isEmpty, secret != nil || prefix.hasSuffix("/") else { return nil }
+        let words =
+            ["conclave", "run"] + Self.connectionOptions(in: arguments)
+            + (secret.map { ["--secret", $0] } ?? ["--prefix", prefix])
+            + ["--names", "keep", "--override", "--connection-variables", "drop", "--", "PROGRAM"]
+        command = words.map(\.asShellWord).joined(separator: " ")
+        withheld = variables.filter(VariableName.isProtected).map { variable in
+            let assignment = "\(variable)=\(secret.map { $0 + "#" } ?? prefix)\(variable)"
+            return Withheld(
+                variable: variable, option: VariableName.isValid(variable) ? "--env \(assignment.asShellWord)" : nil)
+        }
+        for variable in variables where !VariableName.isProtected(variable) {
+            guard let name = VariableName.preserved(from: variable), name != variable else { continue }
+            notes.append("It sets \(variable) as \(name).")
+        }
+        if secret == nil, entries.contains(where: { (try? $0.value.get())?.count == 0 }) {
+            notes.append("To keep empty values, import the file as one secret with --secret NAME.")
+        }
+    }
+
+    var text: String {
+        var lines = ["", "Start a program with these variables:", "  " + command]
+        if !withheld.isEmpty {
+            lines.append("It withholds these, which can steer a program, unless you add the option:")
+        }
+        lines += withheld.map { "  \($0.variable): \($0.option ?? "no option accepts this name")" }
+        return (lines + notes).map { $0.asOneLine + "\n" }.joined()
+    }
+
+    private static func connectionOptions(in arguments: [String]) -> [String] {
+        let flags = (SettingNames.aws + ["config"]).map { "--" + $0 }
+        return arguments.indices.flatMap { index in
+            let argument = arguments[index]
+            if flags.contains(argument) { return arguments[index...].prefix(2) }
+            return flags.contains { argument.hasPrefix($0 + "=") } ? [argument] : []
+        }
+    }
+}

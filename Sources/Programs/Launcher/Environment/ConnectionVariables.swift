@@ -1,0 +1,50 @@
+internal import AWSClient
+internal import ArgumentParser
+internal import CommandLine
+internal import HTTPClient
+
+/// The inherited variables that point AWS's SDKs at the cluster. `AWS_ENDPOINT_URL` applies to every service, so it also
+/// redirects a program's calls to S3.
+struct ConnectionVariables: Sendable {
+    enum Handling: String, CaseIterable, ExpressibleByArgument { case keep, drop }
+
+    private static let endpointName = "AWS_ENDPOINT_URL"
+    private static let caBundleName = "AWS_CA_BUNDLE"
+
+    private let handling: Handling?
+    private var names: Set<String> = []
+
+    init(of client: FailoverClient, handling: Handling?) {
+        self.handling = handling
+        _ = EnvironmentVariables.entries { name in
+            guard name.hasPrefix(Self.endpointName), let text = EnvironmentVariables.text(name) else { return false }
+            let endpoints = RawSetting(text: text, origin: name).items.compactMap { try? $0.parse(APIEndpoint.parse) }
+            return endpoints.contains(client.settings.endpoint) && names.insert(name).inserted
+        }
+        if let file = client.settings.caFile, EnvironmentVariables.text(Self.caBundleName) == file {
+            names.insert(Self.caBundleName)
+        }
+    }
+
+    /// The variables that the program must not inherit.
+    var hiddenNames: Set<String> { handling == .drop ? names : [] }
+
+    /// Returns a warning if the program inherits the cluster's address although its variables show that it uses AWS.
+    ///
+    /// - Parameter variables: The names of the variables that come from secrets.
+    func warning(for variables: Set<String>, inheritedNames: Set<String>) -> String? {
+        guard handling == nil, names.contains(Self.endpointName), !variables.contains(Self.endpointName) else {
+            return nil
+        }
+        func has(_ words: Set<Substring>, _ name: String) -> Bool {
+            !name.hasPrefix(Self.endpointName) && !words.isDisjoint(with: name.uppercased().split(separator: "_"))
+        }
+        let evidence =
+            variables.filter { has(["AWS", "S3", "BUCKET"], $0) }.min()
+            ?? inheritedNames.filter { has(["S3", "BUCKET"], $0) }.min()
+        return evidence.map {
+            "the program gets \($0), but inherits \(Self.endpointName), which sends its calls to S3 and other services to Conclave; "
+                + "give --connection-variables drop, or keep if that is intended"
+        }
+    }
+}

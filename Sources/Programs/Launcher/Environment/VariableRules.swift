@@ -1,0 +1,19 @@
+internal import ArgumentParser
+internal import SecretReader
+
+/// The options that decide how values become variables. An option that is not given has its default, and a warning
+/// says when that changes a variable.
+struct VariableRules: Sendable {
+    enum Names: String, CaseIterable, ExpressibleByArgument { case upper, keep }
+    enum Nulls: String, CaseIterable, ExpressibleByArgument { case text, omit }
+
+    var names: Names?
+    var nulls: Nulls?
+    /// Whether `--secret` and `--prefix` replace inherited variables.
+    var overridesInherited = false
+
+    /// Returns the variable for a member, or for a secret in a folder. Nil for an empty name.
+    func variable(for name: String) -> String? {
+        names == .keep ? VariableName.preserved(from: name) : VariableName.derived(from: name)
+    }
+}
