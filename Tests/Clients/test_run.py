@@ -102,6 +102,7 @@ def test_variables_come_from_json_members_a_prefix_and_a_windows_env_file(
     )
 
 
+@LONG
 def test_nested_members_can_be_named_in_every_command(node: Node, sm: Any, tmp_path: Path) -> None:
     name = store(sm, {"a.b": "flat", "a": {"b": "hidden", "c": [{"d.e": "deep"}]}})
     got, _ = program_variables(node, f"--env=FLAT={name}#a.b", f"--env=DEEP={name}#a.c.0.d.e")
@@ -152,7 +153,8 @@ def test_program_with_its_own_aws_key_does_not_inherit_the_endpoint_unnoticed(no
     assert got["AWS_ENDPOINT_URL"] == node.endpoint and "--connection-variables drop" in warnings
     assert program_variables(node, *own, "--connection-variables=keep") == (got, "")
     s3 = "https://127.0.0.1:1"
-    got, warnings = program_variables(node, *own, "--connection-variables=drop", AWS_ENDPOINT_URL_S3=s3)
+    nodes = f"--endpoint-url=https://127.0.0.1:2,{node.endpoint}"
+    got, warnings = program_variables(node, *own, nodes, "--connection-variables=drop", AWS_ENDPOINT_URL_S3=s3)
     assert not {"AWS_ENDPOINT_URL", "AWS_CA_BUNDLE"} & set(got) and (got["AWS_ENDPOINT_URL_S3"], warnings) == (s3, "")
 
 
@@ -386,6 +388,7 @@ def test_other_signals_reach_only_the_descendants_that_handle_them(
             wait_for(lambda s=wanted: state(helper) == state(program.process.pid) == s, STOP_SECONDS, number.name)
 
 
+@LONG
 def test_signal_main_only_leaves_the_workers_to_the_program(node: Node, env_option: list, tmp_path: Path) -> None:
     script = f"trap 'sleep 0.2; echo drained; exit 3' TERM; {SERVER} & wait"
     with run_script(node, tmp_path, *env_option, "--restart", "--signal-main-only", script=script) as program:

@@ -20,7 +20,7 @@ from support.identities import document
 from support.launched import IDLE, SERVER, run_script, state
 from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_value
-from support.parameters import new_path, put
+from support.parameters import arn, new_path, put
 from support.runner import running_runner
 from support.waiting import wait_for
 
@@ -116,8 +116,9 @@ def test_related_writes_cause_one_restart(node: Node, sm: Any, name: str, tmp_pa
 
 
 @LONG
-def test_continuous_writes_do_not_prevent_the_restart(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+def test_continuous_writes_do_not_prevent_the_restart(node: Node, tmp_path: Path) -> None:
     ssm = node.client(service="ssm")
+    name = new_path()
     put(ssm, name, Value="first")
     options = ["--env", f"A=ssm:{name}", "--restart", "--restart-delay-seconds", 1]
     with run_script(node, tmp_path, *options, script=f"echo started; {IDLE}") as app:
@@ -163,7 +164,8 @@ def test_vanished_variable_restarts_the_program_only_if_it_was_deleted(
         node, tmp_path, "--prefix", prefix, *PUSH_ONLY, script=f"echo $A$B$C; {IDLE}", through=caller
     ) as app:
         app.wait_for("AB")
-        set_policy({"Effect": "Deny", "Action": "*", "Resource": f"arn:aws:*:*:*:*{folder}/B*"})
+        denied = node.arn(f"{folder}/B-*") if kind == "secret" else arn(node, f"{folder}/B")
+        set_policy({"Effect": "Deny", "Action": "*", "Resource": denied})
         create("C")
         app.wait_for_log(f"'{folder}/B' is no longer listed")
         set_policy()

@@ -145,8 +145,10 @@ package struct RunCommand: AsyncParsableCommand {
             try options.read("restart-delay-seconds", SettingParser.number(in: 0...3_600)) ?? 2)
         let pollInterval = Duration.seconds(
             try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
-        let client = try FailoverClient(try identity.settingsSource())
-        let connection = ConnectionVariables(of: client, handling: connectionVariables)
+        let source = try identity.settingsSource()
+        let client = try FailoverClient(source)
+        let connection = ConnectionVariables(
+            nodes: try source.endpoints(), caFile: client.settings.caFile, handling: connectionVariables)
         let credentials = EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables)
         let program = UserProgram(program, hiding: connection.hiddenNames.union(keepCredentials ? [] : credentials))
         var fetcher = VariableFetcher(

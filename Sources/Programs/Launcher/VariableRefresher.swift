@@ -52,8 +52,8 @@ struct VariableRefresher {
         await watchTask
     }
 
-    /// Fetches until two results in a row agree, so that related writes, like the two halves of an access key, cause one
-    /// restart. Comparing results also works while the cluster does not push changes.
+    /// Fetches until two results in a row agree, so that related writes, like the two halves of an access key, cause
+    /// one restart. Comparing results also works while the cluster does not push changes.
     private mutating func fetchWhenWritesPause() async throws(ClientFailure) -> SecretVariables {
         var latest = try await fetcher.fetch(replacing: current)
         guard restartDelay > .zero, !latest.names(differingIn: current).isEmpty else { return latest }

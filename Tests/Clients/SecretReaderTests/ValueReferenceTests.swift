@@ -93,7 +93,7 @@ struct ValueReferenceTests {
             ("a.e.2", nil), ("a.e.01", nil), ("a.", nil), ("a.c", nil), ("ab", nil),
         ] as [(String, String?)])
     func aPathNamesANestedMemberUnlessANameHasTheDots(path: String, value: String?) throws {
-        let version = try fetchedVersion(
+        let version = fetchedVersion(
             #"{"a": {"b": {"g": "nested"}, "c.d": "dotted", "e": [7, {"f": "element"}]}, "a.b": "flat"}"#)
         #expect((try? version.member(path))?.unwipedString == value)
     }

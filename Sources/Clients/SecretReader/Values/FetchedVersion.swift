@@ -73,8 +73,8 @@ package struct FetchedVersion: Sendable {
 extension JSONValue {
     fileprivate var isNull: Bool { if case .null = self { true } else { false } }
 
-    /// Follows a path of names and indexes. A name may itself contain dots, so longer names are tried first. Each value is
-    /// visited at most once.
+    /// Follows a path of names and indexes. A name may itself contain dots, so longer names are tried first. Each value
+    /// is visited at most once.
     fileprivate func descendant(at path: ArraySlice<UInt8>) -> JSONValue? {
         let children: [JSONMember] =
             switch self {

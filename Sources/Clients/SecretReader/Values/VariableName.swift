@@ -19,7 +19,8 @@ package enum VariableName {
         AWS_WEB_IDENTITY_TOKEN_FILE CONCLAVE_*
         """.split(whereSeparator: \.isWhitespace)
 
-    /// Ignores case and punctuation, since programs also read spellings like `https_proxy` and `npm_config_script-shell`.
+    /// Ignores case and punctuation, since programs also read spellings like `https_proxy` and
+    /// `npm_config_script-shell`.
     package static func isProtected(_ name: String) -> Bool {
         guard let name = derived(from: name) else { return false }
         return protectedPatterns.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 }

@@ -4,8 +4,8 @@ internal import JSON
 
 /// Turns the variables of a `.env` file into one JSON secret, which unlike separate secrets can hold empty values.
 enum EnvironmentSecret {
-    /// Returns the secret. If any line is refused, the secret is refused too, since a version that lacks a variable would
-    /// take it away from the programs that use it.
+    /// Returns the secret. If any line is refused, the secret is refused too, since a version that lacks a variable
+    /// would take it away from the programs that use it.
     static func items(named name: String, from entries: [EnvironmentReader.Entry], allowsEncrypted: Bool)
         -> [ImportItem]
     {

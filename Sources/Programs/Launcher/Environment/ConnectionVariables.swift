@@ -1,10 +1,9 @@
-internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
 internal import HTTPClient
 
-/// The inherited variables that point AWS's SDKs at the cluster. `AWS_ENDPOINT_URL` applies to every service, so it also
-/// redirects a program's calls to S3.
+/// The inherited variables that point AWS's SDKs at the cluster. `AWS_ENDPOINT_URL` applies to every service, so it
+/// also redirects a program's calls to S3.
 struct ConnectionVariables: Sendable {
     enum Handling: String, CaseIterable, ExpressibleByArgument { case keep, drop }
 
@@ -14,14 +13,17 @@ struct ConnectionVariables: Sendable {
     private let handling: Handling?
     private var names: Set<String> = []
 
-    init(of client: FailoverClient, handling: Handling?) {
+    /// - Parameters:
+    ///   - nodes: The addresses of the cluster.
+    ///   - caFile: The CA bundle that this process uses for them.
+    init(nodes: [APIEndpoint], caFile: String?, handling: Handling?) {
         self.handling = handling
         _ = EnvironmentVariables.entries { name in
             guard name.hasPrefix(Self.endpointName), let text = EnvironmentVariables.text(name) else { return false }
             let endpoints = RawSetting(text: text, origin: name).items.compactMap { try? $0.parse(APIEndpoint.parse) }
-            return endpoints.contains(client.settings.endpoint) && names.insert(name).inserted
+            return endpoints.contains(where: nodes.contains) && names.insert(name).inserted
         }
-        if let file = client.settings.caFile, EnvironmentVariables.text(Self.caBundleName) == file {
+        if let caFile, EnvironmentVariables.text(Self.caBundleName) == caFile {
             names.insert(Self.caBundleName)
         }
     }

@@ -36,8 +36,8 @@ struct SecretVariables: Sendable {
     /// Sets a variable that the user named explicitly.
     mutating func set(_ entry: Entry) throws(ClientFailure) { try set(entry.name, to: entry) }
 
-    /// Adds the variables of one `--secret` or `--prefix`, whose names were chosen by the secrets' writer. Variables that
-    /// were set before take precedence.
+    /// Adds the variables of one `--secret` or `--prefix`, whose names were chosen by the secrets' writer. Variables
+    /// that were set before take precedence.
     mutating func addGroup(_ entries: [Entry]) throws(ClientFailure) {
         let overriddenNames = Set(values.keys)
         var origins: [String: String] = [:]

@@ -74,8 +74,8 @@ extension VariableAssignment {
         }
     }
 
-    /// Also rejects text that cannot name a secret. It is probably a value, and the cluster would record it when it refuses
-    /// the call.
+    /// Also rejects text that cannot name a secret. It is probably a value, and the cluster would record it when it
+    /// refuses the call.
     private static func parseReference(_ text: String) throws(InvalidValue) -> ValueReference {
         let reference = try ValueReference.parse(text)
         let source = reference.source

@@ -49,8 +49,9 @@ struct VariableFetcher: Sendable {
         try await deletions.checkSources(
             of: current, areAmong: Set(listed.map(\.source)), reportedBefore: deletionReports, using: &client)
 
-        // An `--env-file` may contain values instead of references, and the cluster records the name that it refuses. So
-        // stop at the first failure, and begin with the shortest name, which is the least likely to be a secret value.
+        // An `--env-file` may contain values instead of references, and the cluster records the name that it refuses.
+        // So stop at the first failure, and begin with the shortest name, which is the least likely to be a secret
+        // value.
         for reference in selection.references.sorted(by: { $0.source.id.count < $1.source.id.count }) {
             versions = try await client.read([reference], adding: versions)
             do throws(ClientFailure) { _ = try versions.version(of: reference) } catch {

@@ -44,7 +44,8 @@ struct SupervisorState {
 
     mutating func receive(_ signal: linux_signal) {
         let number = signal.number
-        // A program that signals its group during a shutdown, as `trap 'kill 0'` does, is not asking this process to exit.
+        // A program that signals its group during a shutdown, as `trap 'kill 0'` does, is not asking this process to
+        // exit.
         if shutdown != nil, number != SIGCHLD, processes.wasAskedToStop(signal.sender) { return }
         processes.forward(signal)
         if number == SIGTSTP || number == SIGCONT { isSuspending = number == SIGTSTP }
