@@ -9,6 +9,8 @@ import base64
 import json
 import os
 import pty
+import random
+import shutil
 import signal
 import socket
 import stat
@@ -16,11 +18,13 @@ import subprocess
 from pathlib import Path
 from typing import Any, Callable
 from urllib.parse import parse_qs, unquote, unquote_to_bytes, urlsplit
+from xml.etree import ElementTree
 
 import pytest
 import yaml
 
 from support.agent import cluster, pod, start  # noqa: F401
+from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.waiting import wait_for
 
@@ -65,6 +69,8 @@ TRICKY_VALUES = [
     "".join(map(chr, range(1, 0x100))),
     "word " * 400,
 ]
+FRAGMENTS = [*"'\"\\`$(){}[]<>&;#!=:,-*| \t\n\raä😀", "$(echo RAN)", "]]>", "-->", "&amp;", "\\u0041", "\nEOF\n"]
+RANDOM_VALUES = ["".join(random.Random(seed).choices(FRAGMENTS, k=1 + seed % 8)) for seed in range(40)]
 Run = Callable[..., subprocess.CompletedProcess]
 
 
@@ -122,8 +128,8 @@ def apply_filters(conclave: Run, make_secret: Callable) -> Callable[[str, list[s
 
     def filtered(filters: str, values: list[str]) -> list[str]:
         name = make_secret({str(place): value for place, value in enumerate(values)})
-        template = "<next>".join(f"{{{{secret:{name}#{place}{filters}}}}}" for place in range(len(values)))
-        return conclave("render", "-", input=template.encode()).stdout.decode().split("<next>")
+        template = "\n#next\n".join(f"{{{{secret:{name}#{place}{filters}}}}}" for place in range(len(values)))
+        return conclave("render", "-", input=template.encode()).stdout.decode().split("\n#next\n")
 
     return filtered
 
@@ -186,6 +192,132 @@ def test_base64_and_url_filters_accept_binary_values(conclave, make_secret):
     assert base64.b64decode(first) == unquote_to_bytes(second) == value
 
 
+# ---------------------------------------------------------------- positions
+
+
+@pytest.fixture
+def render_each(conclave: Run, make_secret: Callable) -> Callable[[str, str, list[str]], bytes]:
+    """Returns `render_each(text, filter, values)`, which renders the text once for each value, in place of VALUE."""
+
+    def render(text: str, filter: str, values: list[str]) -> bytes:
+        name = make_secret({str(place): value for place, value in enumerate(values)})
+        copies = (text.replace("VALUE", f"{{{{secret:{name}#{place}|{filter}}}}}") for place in range(len(values)))
+        return conclave("render", "-", input="".join(copies).encode()).stdout
+
+    return render
+
+
+# Each script sets `v` to the value between angle brackets.
+SHELL_POSITIONS = [
+    r"v=\<VALUE\>",
+    'v="<"VALUE">"',
+    "v='<'VALUE'>'",
+    "# it's a comment\nv=\\<VALUE'>' # \"",
+    r""": "it's" 'a "b' \" \' a#b $# ${#v} $((1 << 2)) "$(echo ")")" `echo a`; v=\<VALUE\>""",
+    ": 'a\nb' \\\n c; v=\\<VALUE\\>",
+    """v="$(printf '<%s>' VALUE)" """,
+    """v="$(case a in a) printf '<%s>' VALUE;; esac)" """,
+    r"v=\<${unset:-VALUE}\>",
+    ": <<EOF <<-'END'\nit's\nEOF\n\t\"\n\tEND\nv=\\<VALUE\\>",
+    r"f() { v=\<VALUE\>; }; f",
+]
+
+
+@pytest.mark.parametrize("shell", ["bash", "sh"])
+def test_shell_reads_the_value_in_every_accepted_position(render_each, shell, tmp_path):
+    text = "".join(f"{position}\nprintf '%s\\0' \"$v\"\n" for position in SHELL_POSITIONS)
+    # A value without line breaks may also be in a comment, and in a script for another shell.
+    one_line = f"# VALUE\n{shell} <<'EOF'\nprintf '<%s>\\0' VALUE\nEOF\n"
+    for script, values, count in [
+        (text, RANDOM_VALUES, len(SHELL_POSITIONS)),
+        (one_line, [value for value in RANDOM_VALUES if "\n" not in value], 1),
+    ]:
+        done = subprocess.run([shell], input=render_each(script, "shell", values), cwd=tmp_path, capture_output=True)
+        assert done.stderr == b""
+        assert done.stdout.decode().split("\0")[:-1] == [f"<{value}>" for value in values for _ in range(count)]
+
+
+YAML_POSITIONS = """\
+---
+# it's: VALUE
+plain: it's "a
+next:
+  VALUE
+quoted: "a
+  b: 'c"
+list:
+- VALUE # comment
+- - !!str &anchor VALUE
+- VALUE: 1
+flow: {a: VALUE, "b":VALUE, c: [
+  VALUE, VALUE]}
+text: |
+  "it's [
+file: |
+  a: VALUE
+last: VALUE
+"""
+
+
+@pytest.mark.parametrize("filter, line_end", [("yaml", "\n"), ("yaml", "\r\n"), ("json", "\n")])
+def test_yaml_reads_the_value_in_every_accepted_position(render_each, filter, line_end):
+    text = render_each(YAML_POSITIONS.replace("\n", line_end), filter, RANDOM_VALUES)
+    for value, document in zip(RANDOM_VALUES, yaml.safe_load_all(text), strict=True):
+        assert document["next"] == document["last"] == yaml.safe_load(document["file"])["a"] == value
+        assert document["list"] == [value, [value], {value: 1}]
+        assert document["flow"] == {"a": value, "b": value, "c": [value, value]}
+
+
+def test_json_reads_the_value_in_every_accepted_position(render_each):
+    text = '{"it\'s \\"": VALUE,"b":[VALUE,\n VALUE], "c": {VALUE:VALUE}, "d":\nVALUE\n},'
+    assert json.loads(b"[" + render_each(text, "json", RANDOM_VALUES) + b"0]")[:-1] == [
+        {"it's \"": value, "b": [value, value], "c": {value: value}, "d": value} for value in RANDOM_VALUES
+    ]
+
+
+def test_xml_reads_the_value_in_every_accepted_position(render_each):
+    values = RANDOM_VALUES + [value for value in TRICKY_VALUES if "\x01" not in value and "\uffff" not in value]
+    text = """<p a="(VALUE)" b='>VALUE'><!-- it's VALUE--><![CDATA[<"]]>VALUE)</p>"""
+    declaration = b'<?xml version="1.0" encoding="ISO-8859-1"?>'
+    root = ElementTree.fromstring(declaration + b"<all>" + render_each(text, "xml", values) + b"</all>")
+    assert [(p.get("a"), p.get("b"), p.text) for p in root] == [
+        (f"({value})", f">{value}", f'<"{value})') for value in values
+    ]
+
+
+PROPERTIES_READER = """
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+public class Read {
+    public static void main(String[] arguments) throws Exception {
+        new java.util.Properties() {
+            @Override public Object put(Object key, Object value) {
+                for (Object text : new Object[] {key, value})
+                    System.out.println(java.util.Base64.getEncoder().encodeToString(text.toString().getBytes(UTF_8)));
+                return null;
+            }
+        }.load(System.in);
+    }
+}
+"""
+
+
+@LONG
+@pytest.mark.skipif(not shutil.which("javac"), reason="needs a JDK: apt install default-jdk-headless")
+def test_java_reads_the_value_in_every_accepted_position(render_each, tmp_path):
+    values = [*RANDOM_VALUES, *TRICKY_VALUES, "a\0b"]
+    text = render_each("# VALUE\na=VALUE\r\nb : x\\\\VALUE.\nc \\\n  VALUE\nVALUE=d\n", "properties", values)
+    (tmp_path / "Read.java").write_text(PROPERTIES_READER)
+    printed = subprocess.run(["java", tmp_path / "Read.java"], input=text, capture_output=True, check=True).stdout
+    assert [base64.b64decode(line).decode() for line in printed.splitlines()] == [
+        part for value in values for part in ("a", value, "b", f"x\\{value}.", "c", value, value, "d")
+    ]
+
+
+def test_properties_filter_writes_ascii(apply_filters):
+    assert apply_filters("|properties", [" a=b:#!\\\nä😀"]) == [r"\ a\=b\:\#\!\\\n\u00e4\ud83d\ude00"]
+
+
 # ---------------------------------------------------------------- placeholders
 
 
@@ -226,12 +358,20 @@ MISTAKES = [
     ("{{secret:NAME} {{secret:NAME}}", "x", "not closed"),
     ("{{secret:NAME", "x", "not closed"),
     ("{{secret:}}", "x", "does not begin with the name"),
-    ("{{secret:NAME|xml}}", "x", "no filter 'xml'"),
+    ("{{secret:NAME|html}}", "x", "no filter 'html'"),
     ("{{Secrets:NAME}}", "x", "begins with neither"),
     ("{{resolve:other:NAME}}", "x", "begins with neither"),
     ("{{resolve:secretsmanager:NAME:user}}", "x", "needs ':SecretString'"),
     ("'{{secret:NAME|shell}}'", "x", "adds the quotes itself"),
     ("A={{secret:NAME|shell}}\r\n", "x", "CRLF"),
+    ('URL="postgres://app:{{secret:NAME|shell}}@db"', "a$(echo RAN)b", "could run the value"),
+    ("url: postgres://app:{{secret:NAME|yaml}}@db", "x", "longer value"),
+    ("{{- secret:NAME -}}", "x", "resembles a placeholder"),
+    ('{{ with secret "NAME" }}{{ end }}', "x", "reference of Vault"),
+    ("# A={{secret:NAME|shell}}", MARKER + "\necho RAN", "end the comment"),
+    ("""curl -d '{"a": {{secret:NAME|json}}}'""", MARKER + "'", "end the quotes"),
+    ("<a>{{secret:NAME|xml}}</a>", MARKER + "\x1b", "XML cannot hold"),
+    ("<a>{{secret:NAME|xml}}</a>", MARKER + "\uffff", "XML cannot hold"),
     ("{{secret:NAME/missing}}", "x", "ResourceNotFoundException"),
     ("{{secret:NAME#a}}", MARKER, "not JSON"),
     ("{{secret:NAME#a}}", [MARKER], "not an object"),
@@ -313,6 +453,15 @@ def test_output_file_is_private_and_unchanged_after_a_failure(conclave, secret, 
     assert out.read_text() == f"{value}\n" and sorted(path.name for path in tmp_path.iterdir()) == ["out", "t"]
 
 
+@pytest.mark.parametrize("text", [b"", b"\xef\xbb\xbf\r\n", bytes(8)])
+def test_empty_template_does_not_replace_a_file(conclave, tmp_path, text):
+    (tmp_path / "out").write_text("good")
+    (tmp_path / "t").write_bytes(text)
+    for words in (["render", "-", "-o", "out"], ["agent", "--once", "--template", "t=out"]):
+        assert b"is empty" in conclave(*words, input=text, status=1).stderr
+    assert (tmp_path / "out").read_text() == "good"
+
+
 def test_control_characters_are_escaped_on_a_terminal(conclave, make_secret):
     controller, terminal = pty.openpty()
     try:
@@ -381,6 +530,10 @@ def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start,
         agent.signal(signal.SIGHUP)
         wait_for_text(result, "pl41n!")
     wait_for(lambda: "not closed" in agent.log.read_text(), 20, "the cause in the log")
+    template.write_text("")
+    agent.signal(signal.SIGHUP)
+    wait_for(lambda: "is empty" in agent.log.read_text(), 20, "the cause in the log")
+    assert result.read_text() == "pl41n!"
     result.unlink()
     wait_for_text(result, "pl41n!")
 

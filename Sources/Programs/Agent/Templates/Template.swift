@@ -11,6 +11,7 @@ struct Template: Sendable {
         let reference: ValueReference
         let filters: [TemplateFilter]
         let line: Int
+        var placement: Placement?
     }
 
     enum Part: Sendable {
@@ -26,8 +27,12 @@ struct Template: Sendable {
 
     init(path: String) throws(CommandFailure) { try self.init(try TextFile.read(path), path: path) }
 
-    /// - Throws: ``CommandFailure`` with the line of the first invalid placeholder.
+    /// - Throws: ``CommandFailure`` with the line of an invalid placeholder, or if the template is empty.
     init(_ text: String, path: String) throws(CommandFailure) {
+        // A failed pipe or an interrupted save leaves an empty template, whose result would replace a good file.
+        guard text.utf8.contains(where: { !$0.isWhitespace && $0 != 0 }) else {
+            throw CommandFailure(description: "the template '\(path)' is empty; check the program that wrote it")
+        }
         self.path = path
         var parser = TemplateParser(text)
         do throws(InvalidValue) { parts = try parser.parts() } catch {
@@ -78,6 +83,11 @@ struct Template: Sendable {
                 guard value.count <= Self.byteCountMax else {
                     throw InvalidValue("becomes \(Self.tooLargeText); use fewer filters")
                 }
+            }
+            if case .forbids(let character, let reason) = placeholder.placement,
+                value.withUnsafeBytes({ $0.contains { $0 == character } })
+            {
+                throw InvalidValue(reason)
             }
         } catch { throw ClientFailure("\(location): the value of '\(placeholder.reference)' \(error.reason)") }
         return value

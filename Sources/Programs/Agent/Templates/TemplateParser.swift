@@ -13,45 +13,71 @@ struct TemplateParser {
 
     init(_ text: String) { remainingBytes = Array(text.utf8)[...] }
 
-    mutating func parts() throws(InvalidValue) -> [Template.Part] {
+    mutating func parts() throws(InvalidValue) -> [Template.Part] { try checkingPlacements(of: try split()) }
+
+    private mutating func split() throws(InvalidValue) -> [Template.Part] {
         var parts: [Template.Part] = []
         var text = remainingBytes
         while let byte = remainingBytes.first {
-            let afterBraces = remainingBytes.dropFirst(Self.openingBraces.count)
             if byte == Self.openingBraces[0], remainingBytes.starts(with: Self.openingBraces) {
+                let afterBraces = remainingBytes.dropFirst(Self.openingBraces.count)
                 if Self.beginsPlaceholder(afterBraces) {
-                    let precedingText = text[..<remainingBytes.startIndex]
-                    parts += [.text(precedingText), .placeholder(try placeholder(after: precedingText.last))]
+                    parts += [.text(text[..<remainingBytes.startIndex]), .placeholder(try placeholder())]
                     text = remainingBytes
                     continue
                 }
-                if afterBraces.first == UInt8(ascii: "\\"), Self.beginsPlaceholder(afterBraces.dropFirst()) {
+                if let nearMiss = NearMiss(afterBraces) { throw InvalidValue(nearMiss.reason) }
+                let escaped = afterBraces.dropFirst()
+                if afterBraces.starts(with: "\\"), Self.beginsPlaceholder(escaped) || NearMiss(escaped) != nil {
                     parts.append(.text(text[..<afterBraces.startIndex]))
-                    text = afterBraces.dropFirst()
+                    text = escaped
                 }
             }
-            if byte == UInt8(ascii: "\n") { line += 1 }
+            if byte == "\n" { line += 1 }
             remainingBytes = remainingBytes.dropFirst()
         }
         return parts + [.text(text)]
     }
 
-    /// Also true for a near miss like `Secrets :`, which would become a program's literal password if it were left as
-    /// text.
-    private static func beginsPlaceholder(_ afterBraces: ArraySlice<UInt8>) -> Bool {
-        let start = afterBraces.drop(while: isBlank)
-        let word = start.prefix {
-            (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0 | 0x20) || $0 == UInt8(ascii: "-")
+    /// Rejects a placeholder whose surroundings would change the value that the program reads, and gives the others
+    /// their ``Placement``. Only the last filter counts, since its output is what the program reads.
+    private mutating func checkingPlacements(of parts: [Template.Part]) throws(InvalidValue) -> [Template.Part] {
+        var outline: [UInt8] = []
+        var markers: [(part: Int, offset: Int, placeholder: Template.Placeholder)] = []
+        for (index, part) in parts.enumerated() {
+            switch part {
+            case .text(let text): outline += text
+            case .placeholder(let placeholder):
+                markers.append((index, outline.count, placeholder))
+                outline.append(Placement.marker)
+            }
         }
-        return ["secret", "secrets", "ssm", "ssm-secure", "resolve"].contains(
-            String(decoding: word, as: UTF8.self).lowercased())
-            && start[word.endIndex...].drop(while: isBlank).first == UInt8(ascii: ":")
+        var parts = parts
+        var placements: [TemplateFilter: [Int: Placement]] = [:]
+        for (index, offset, var placeholder) in markers {
+            guard let filter = placeholder.filters.last else { continue }
+            if placements[filter] == nil { placements[filter] = Placement.scan(outline[...], for: filter) }
+            placeholder.placement = placements[filter]?[offset]
+            if case .invalid(let reason) = placeholder.placement {
+                line = placeholder.line
+                throw InvalidValue("|\(filter.rawValue) \(reason)")
+            }
+            parts[index] = .placeholder(placeholder)
+        }
+        return parts
     }
 
-    private static func isBlank(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
+    /// Also true for spellings like `Secrets :`, which ``reference(_:)`` then rejects.
+    private static func beginsPlaceholder(_ afterBraces: ArraySlice<UInt8>) -> Bool {
+        let start = afterBraces.drop(while: \.isBlank)
+        let word = start.prefix { $0.isLetter || $0 == "-" }
+        return ["secret", "secrets", "ssm", "ssm-secure", "resolve"].contains(
+            String(decoding: word, as: UTF8.self).lowercased())
+            && start[word.endIndex...].drop(while: \.isBlank).starts(with: ":")
+    }
 
     /// Consumes the placeholder at the start of ``remainingBytes``.
-    private mutating func placeholder(after previous: UInt8?) throws(InvalidValue) -> Template.Placeholder {
+    private mutating func placeholder() throws(InvalidValue) -> Template.Placeholder {
         let afterBraces = remainingBytes.dropFirst(Self.openingBraces.count)
         let end = afterBraces.indices.first {
             afterBraces[$0] == UInt8(ascii: "\n")
@@ -64,7 +90,6 @@ struct TemplateParser {
         let fields = afterBraces[..<end].split(separator: UInt8(ascii: "|"), omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self).trimmed }
         let filters = try fields.dropFirst().map(TemplateFilter.read)
-        if let last = filters.last { try checkSurroundings(last, after: previous) }
         do throws(InvalidValue) {
             return Template.Placeholder(reference: try Self.reference(fields[0]), filters: filters, line: line)
         } catch {
@@ -86,16 +111,5 @@ struct TemplateParser {
         throw InvalidValue(
             "begins with neither 'secret:' nor 'ssm:', nor with 'resolve:' and 'secretsmanager:', 'ssm:' or 'ssm-secure:'; "
                 + "to keep it as text, put a backslash after the {{")
-    }
-
-    /// Rejects surrounding characters that would silently change the value that the program reads.
-    private func checkSurroundings(_ filter: TemplateFilter, after previous: UInt8?) throws(InvalidValue) {
-        if filter.addsQuotes, let previous, previous == remainingBytes.first, #""'"#.utf8.contains(previous) {
-            throw InvalidValue("|\(filter.rawValue) adds the quotes itself; remove those around the placeholder")
-        }
-        if filter == .shell, remainingBytes.first == UInt8(ascii: "\r") {
-            throw InvalidValue(
-                "the line ends with CRLF, and a shell would add the CR to the value; save the template with LF")
-        }
     }
 }

@@ -1,0 +1,89 @@
+internal import Encodings
+
+/// Text in double braces that was meant to become a secret but is no placeholder. Copied unchanged, it would become a
+/// program's password.
+///
+/// Expressions of other template languages, such as `{{ secret | quote }}` or `{{ secrets.TOKEN }}`, do not match.
+enum NearMiss {
+    case misspelledPlaceholder
+    /// A reference in the syntax of the named tool.
+    case foreignReference(tool: String)
+
+    private static let keywords: Set = [
+        "secret", "secrets", "secretsmanager", "secretmanager", "secrets-manager", "secret-manager", "secrets_manager",
+        "aws-secretsmanager", "ssm", "ssm-secure",
+    ]
+    private static let referencePrefixes = [
+        ("op://", "1Password"), ("vault:", "Vault"), ("ref+", "vals"), ("keeper://", "Keeper"),
+    ]
+    /// The functions of Go templates that read secrets in the agents of Vault and Infisical.
+    private static let foreignFunctions = [
+        "secret": "Vault or Infisical", "secrets": "Vault", "pkicert": "Vault", "listsecrets": "Infisical",
+        "getsecretbyname": "Infisical",
+    ]
+
+    /// - Parameter afterBraces: The rest of the template after `{{`.
+    init?(_ afterBraces: ArraySlice<UInt8>) {
+        // Go, Jinja and Handlebars mark the trimming of white space with these characters.
+        let content = afterBraces.drop { $0.isWhitespace || $0.isOne(of: "-~+") }.prefix { !$0.isOne(of: "{}") }
+        if Self.isMisspelledPlaceholder(content) {
+            self = .misspelledPlaceholder
+        } else if let tool = Self.tool(withPrefixOf: content) ?? Self.tool(withFunctionIn: content) {
+            self = .foreignReference(tool: tool)
+        } else {
+            return nil
+        }
+    }
+
+    var reason: String {
+        let cause =
+            switch self {
+            case .misspelledPlaceholder: "this resembles a placeholder, but is none"
+            case .foreignReference(let tool): "this is a reference of \(tool), which Conclave does not fill in"
+            }
+        return
+            "\(cause); write {{secret:NAME#member}} or {{ssm:NAME}}, or put a backslash after the {{ to keep it as text"
+    }
+
+    private static func isMisspelledPlaceholder(_ content: ArraySlice<UInt8>) -> Bool {
+        let (word, rest) = splitWord(content)
+        let isKeyword = keywords.contains(word)
+        if rest.starts(with: ":") {
+            if isKeyword || word == "resolve" { return true }
+            if word == "arn" { return [":secretsmanager:", ":ssm:"].contains { rest.contains($0.utf8) } }
+            return (5...7).contains(word.count) && Spelling.distance(word, "secret") == 1
+        }
+        guard isKeyword else { return false }
+        if rest.first?.isOne(of: "=#/") == true { return rest.dropFirst().first?.isLetter == true }
+        // A missing colon leaves one more word. In Jinja, a variable is followed by an operator and its operand.
+        let words = rest.prefix { $0 != "|" }.split(whereSeparator: \.isWhitespace)
+        guard rest.first?.isWhitespace == true, let name = words.first,
+            words.dropFirst().joined().allSatisfy({ $0.isOne(of: "-~") })
+        else { return false }
+        return name.drop { $0.isOne(of: ":/") }.first?.isWordCharacter == true
+    }
+
+    private static func tool(withPrefixOf content: ArraySlice<UInt8>) -> String? {
+        referencePrefixes.first { prefix, _ in
+            content.starts(with: prefix.utf8) && content.dropFirst(prefix.count).first?.isWhitespace == false
+                && content.contains(UInt8(ascii: "/"))
+        }?.1
+    }
+
+    /// Finds calls like `with secret "db"`, `$db := secret $path` and `(secret "db").Data`.
+    private static func tool(withFunctionIn content: ArraySlice<UInt8>) -> String? {
+        let words = content.split { $0.isWhitespace || $0 == "(" }.drop { word in
+            word.starts(with: "$") || ["with", "range", "if", ":=", "="].contains { word.elementsEqual($0.utf8) }
+        }
+        guard let function = words.first else { return nil }
+        let rest = content[function.endIndex...]
+        guard rest.first?.isWhitespace == true, rest.drop(while: \.isWhitespace).first?.isOne(of: "\"`$(.") == true
+        else { return nil }
+        return foreignFunctions[String(decoding: function, as: UTF8.self).lowercased()]
+    }
+
+    private static func splitWord(_ text: ArraySlice<UInt8>) -> (lowercasedWord: String, rest: ArraySlice<UInt8>) {
+        let word = text.prefix { $0.isWordCharacter || $0 == "-" }
+        return (String(decoding: word, as: UTF8.self).lowercased(), text[word.endIndex...])
+    }
+}

@@ -1,0 +1,28 @@
+/// Finds the placeholders where an XML parser does not decode character references exactly once.
+enum XMLScanner {
+    static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
+        let invalid = Placement.invalid(
+            reason: "works only in an element's text and in a quoted attribute; move the placeholder there, "
+                + "and remove any CDATA around it")
+        var placements: [Int: Placement] = [:]
+        var rest = outline
+        while let start = rest.firstIndex(of: UInt8(ascii: "<")) {
+            rest = rest[start...]
+            let section = [("<!--", "-->"), ("<![CDATA[", "]]>"), ("<?", "?>")].first { rest.starts(with: $0.0.utf8) }
+            let isComment = section?.0 == "<!--"
+            let isElement = section == nil && !rest.starts(with: "<!".utf8)
+            let end = (section?.1 ?? ">").utf8
+            var quote: UInt8?
+            while quote != nil || !rest.starts(with: end), let byte = rest.popFirst() {
+                if byte == Placement.marker, !isComment, !isElement || quote == nil {
+                    placements[rest.startIndex - 1] = invalid
+                } else if byte == quote {
+                    quote = nil
+                } else if section == nil, quote == nil, byte.isOne(of: "\"'") {
+                    quote = byte
+                }
+            }
+        }
+        return placements
+    }
+}

@@ -1,0 +1,86 @@
+import Testing
+
+@testable import Agent
+
+@testable import CommandLine
+
+/// Returns why the template is rejected, with a placeholder for each VALUE, or nil if it is accepted.
+private func failure(_ text: String, filter: String = "url") -> String? {
+    do throws(CommandFailure) {
+        _ = try Template(text.replacing("VALUE", with: "{{secret:db#p|\(filter)}}"), path: "t")
+        return nil
+    } catch { return error.description }
+}
+
+/// `test_templates.py` gives the accepted positions to real parsers.
+@Suite("templates")
+struct TemplateTests {
+    private static let wrongPositions: [String: [String]] = [
+        "shell": [
+            "URL=\"postgres://app:VALUE@db\"", "A='aVALUE'", "A=\"a\nb VALUE\nc\"", "A=\"a\\\"VALUE\"", "A=\"VALUE",
+            "A=$'a\\'VALUE'", "A=`echo VALUE`", "A=\"${B:-VALUE}\"", "A=${B:VALUE}", "A=$((VALUE))", "((A = VALUE))",
+            "A[VALUE]=1", "A=\\VALUE", "A=$VALUE", "A=\"$(echo \"VALUE\")\"", "A=\"$(echo case) VALUE\"",
+            "A=\"$(case a in a) echo \"VALUE\";; esac)\"", "cat <<EOF\nA=VALUE\nEOF", "cat <<EOF\n EOF\nVALUE\nEOF",
+            "sh <<'EOF'\nA=\"VALUE\"\nEOF", "# it's\nA='VALUE' # it's", "A=a#\"VALUE\"",
+        ],
+        "yaml": [
+            "url: postgres://app:VALUE@db", "a: Bearer VALUE", "a: VALUE.example.org", "a: VALUE b", "a: b,VALUE",
+            "a: VALUE#b", "a: \"b VALUE\"", "a: 'it''s VALUE'", "a: \"b\n  c: VALUE\n  d\"", "a: b\n  VALUE",
+            "a: |\n  VALUE", "a: >-\n  b\n  VALUE", "- --password=VALUE", "a: [b VALUE]", "a: b\nc:VALUE", "a: !VALUE",
+        ],
+        "json": [
+            "{\"url\": \"postgres://app:VALUE@db\"}", "{\"a\": \"b\\\" VALUE\"}", "{\"a\": \"b\"VALUE}", "a = 'b VALUE'",
+            "url: postgres://app:VALUE", "URL=postgres://app:VALUE", "a: Bearer VALUE", "- --password=VALUE",
+            "a = VALUE.example.org", "a=bVALUE", "a: |\n  VALUE", "a = `b VALUE`",
+        ],
+        "xml": ["<a><![CDATA[VALUE]]></a>", "<a b=VALUE/>", "<?a b=\"VALUE\"?>", "<!ENTITY a \"VALUE\">"],
+        "properties": ["a=\\VALUE"],
+    ]
+
+    private static let rightPositions: [String: [String]] = [
+        "shell": [
+            "note: it's YAML\ncommand: mysql -pVALUE", "<<: *base\ncommand: echo VALUE", "cat <<<VALUE",
+            "run: |\n  cat <<EOF\n  a\n  EOF\n  echo VALUE",
+        ],
+        "yaml": ["password = VALUE", "a: &b\n  VALUE", "a: b\nVALUE: c", "? VALUE\n: VALUE"],
+        "json": [
+            "password = VALUE # it's", "A=VALUE", "requirepass VALUE", "connect(user='a', password=VALUE);",
+            "password: a || VALUE,", "'a' => VALUE,", "key = VALUE.encode()", "a = \"b\" + VALUE", "// it's VALUE",
+        ],
+        "json|base64": ["a: \"b VALUE\""],
+    ]
+
+    @Test("a filter that would give a wrong value is rejected with its line", arguments: wrongPositions)
+    func wrongPosition(filter: String, texts: [String]) {
+        for text in texts {
+            let line = text.split(separator: "VALUE", omittingEmptySubsequences: false)[0].count { $0 == "\n" } + 1
+            #expect(failure(text, filter: filter)?.hasPrefix("line \(line) of 't': |\(filter) ") == true, "\(text)")
+        }
+    }
+
+    @Test("filters work in other formats that share their quoting", arguments: rightPositions)
+    func rightPosition(filter: String, texts: [String]) {
+        for text in texts { #expect(failure(text, filter: filter) == nil, "\(text)") }
+    }
+
+    private static let nearMisses: [String] = [
+        "- secret:db#p -", "secret db#p", " secret db | yaml ", "secretsmanager:db", "secert:db", "secret/db",
+        "ssm /a/b", "\nsecret:db", "arn:aws:secretsmanager:r:1:secret:db", " with secret \"db\" ",
+        "- $a := secret (print $b) -", " (secret \"db\").Data ", " op://prod/db/password ", "vault:secret/db#p",
+    ]
+
+    @Test("a near miss is rejected unless it is escaped", arguments: nearMisses)
+    func nearMiss(content: String) {
+        #expect(failure("a\n{{\(content)}}")?.hasPrefix("line 2 of 't': this ") == true)
+        #expect(failure("{{\\\(content)}}") == nil)
+    }
+
+    private static let otherExpressions: [String] = [
+        " $labels.instance ", " .Values.secret | quote ", "- include \"secret\" . -", "- with .Values.secret ",
+        " secret ", "- secret -", " secret | default('a') ", " secret if a else b ", " secret ~ 'a' ", " secret.name ",
+        " secret['a'] ", " secrets.TOKEN ", " secret_key ", "#secret", "secure: true", " lookup('env', 'secret') ",
+    ]
+
+    @Test("other template languages pass", arguments: otherExpressions)
+    func otherLanguage(content: String) { #expect(failure("{{\(content)}}") == nil) }
+}
