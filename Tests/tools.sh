@@ -22,6 +22,7 @@ missing_tools() {
     ! is_chosen console || has_program chromium-headless-shell || echo chromium-headless-shell fonts-dejavu-core
     # Firefox's driver comes from conda-forge.
     ! is_chosen real || ! is_about console || ! has_program micromamba || has_program firefox-esr || echo firefox-esr
+    ! is_chosen real || ! is_about agent || has_program javac || echo default-jdk-headless
     ! is_chosen deploy || has_program skopeo || echo skopeo
     if is_chosen deploy && [[ "$(uname -m)" == x86_64 ]]; then
         has_program qemu-aarch64 || echo qemu-user

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import fcntl
 import json
 import os
 import pty
@@ -64,8 +65,8 @@ class SecretCLI:
         return done.stderr.decode()
 
     @contextmanager
-    def on_terminal(self, *words):
-        session = TerminalSession(self.environment, words)
+    def on_terminal(self, *words, stdin=None):
+        session = TerminalSession(self.environment, words, stdin)
         try:
             yield session
         finally:
@@ -75,11 +76,17 @@ class SecretCLI:
 class TerminalSession:
     """A `conclave secret` command that runs on a pseudo-terminal."""
 
-    def __init__(self, environment, words):
+    def __init__(self, environment, words, stdin=None):
         self.keyboard, self.device = pty.openpty()
-        streams = {"stdin": self.device, "stdout": self.device, "stderr": self.device}
+        streams = {"stdin": stdin or self.device, "stdout": self.device, "stderr": self.device}
+        # With another standard input, the command finds the keyboard through its controlling terminal.
+        take_terminal = (lambda: fcntl.ioctl(2, termios.TIOCSCTTY, 0)) if stdin else None
         self.process = subprocess.Popen(
-            [executable(), "secret", *words], env=environment, start_new_session=True, **streams
+            [executable(), "secret", *words],
+            env=environment,
+            start_new_session=True,
+            preexec_fn=take_terminal,
+            **streams,
         )
         self.seen = b""
 
@@ -215,10 +222,74 @@ def test_prompt_rejects_cancellation_multiple_lines_and_arrow_keys(cli, sm, secr
     assert current_value(sm, secret["Name"]) == value
 
 
-def test_name_equals_value_argument_is_rejected(cli, name, value):
-    with cli.on_terminal("set", f"{name}={value}") as session:
-        session.answer(b"never an argument", b"")
-        assert session.end() == 64 and MARKER.encode() not in session.screen()
+@pytest.mark.parametrize("is_piped", [False, True])
+def test_name_equals_value_is_confirmed_on_a_terminal(cli, sm, name, tmp_path, is_piped):
+    argument = f"{name}=sk_live_1"
+    (tmp_path / "value").write_text("x")
+    for answer, status in [(b"\n", 64), (b"y\n", 0)]:
+        assert cli.json("list", name)["secrets"] == []
+        with (
+            open(tmp_path / "value") as file,
+            cli.on_terminal("set", argument, stdin=file if is_piped else None) as session,
+        ):
+            session.answer(b"Use this name? [y/N]", answer)
+            if status == 0 and not is_piped:
+                session.answer(b"(hidden)", b"x\r")
+            assert session.end() == status
+            session.answer(b"never an argument" if status else b"Created", b"")
+            assert b"sk_live" not in session.screen()
+    assert current_value(sm, argument) == "x"
+
+
+def test_name_equals_value_gives_a_warning_in_a_script_and_is_never_echoed(node, cli, sm, name):
+    argument = f"{name}=sk_live_1"
+    done = cli.attempt("set", argument, typed=b"x")
+    assert done.returncode == 0 and b"looks like NAME=VALUE" in done.stderr and current_value(sm, argument) == "x"
+    denial = cli.as_identity(user(node)).refusal("set", argument, "--generate")
+    invalid = cli.refusal("set", f"{argument}#!", "--generate", status=64)
+    assert "AccessDeniedException" in denial and "never an argument" in invalid
+    assert "sk_live" not in (done.stdout + done.stderr).decode() + denial + invalid
+
+
+@pytest.mark.parametrize(
+    "typed, warning",
+    [
+        (b"\xef\xbb\xbfpw", "byte order mark"),
+        (b"pw\r", "carriage return"),
+        (b"pw\n\n", "ends with a line break"),
+        (b"\npw", "begins with a line break"),
+        (b"pw ", "a space"),
+        ("p\u200bw".encode(), "invisible"),
+        ('{"a":"p\u00a0w"}'.encode(), "invisible"),
+        ('{"a":"1"}'.encode("utf-16"), "UTF-16"),
+        ("pw".encode("utf-16-le"), "UTF-16"),
+        ("pä".encode("latin-1"), "not UTF-8"),
+        (b'{"a":"1",}', "comma before the closing bracket"),
+        (b"{a:1}", "looks like JSON"),
+        (b'{"a":"1"}\r\n', None),
+        (b"{SSHA}abc", None),
+        (b"[section]\r\na = \xc3\xa4\r\n", None),
+    ],
+)
+def test_set_stores_the_exact_bytes_and_warns_of_hidden_damage(cli, name, typed, warning):
+    warnings = cli.attempt("set", name, typed=typed).stderr.decode().splitlines()
+    assert [warning in line for line in warnings] == ([True] if warning else [])
+    assert cli("get", name) == typed
+
+
+def test_version_option_is_a_usage_error_that_names_the_right_one(cli):
+    for words, advice in [
+        ("get db --version=2", "--version-id"),
+        ("get --version 2 db", "--version-id"),
+        ("get --version", "--version-id"),
+        ("--version get db", "--version-id"),
+        ("rollback db --version 1", "--to"),
+        ("set db --version", "'conclave --version'"),
+        ("list --tree --version", "'conclave --version'"),
+    ]:
+        assert advice in cli.refusal(*words.split(), status=64)
+    for words in ([], ["serve"], ["secret"]):
+        assert re.fullmatch(rb"\d+\.\d+\.\d+\S*\n", subprocess.check_output([executable(), *words, "--version"]))
 
 
 def test_get_escapes_control_characters_on_a_terminal(cli, sm, name):
@@ -293,6 +364,34 @@ def test_edit_does_not_overwrite_a_concurrent_change(cli, sm, secret, tmp_path):
     script = f'printf theirs | "{executable()}" secret set {secret["Name"]} >/dev/null; echo mine > "$1"'
     assert "changed while you edited" in with_editor(cli, tmp_path, script).refusal("edit", secret["Name"])
     assert current_value(sm, secret["Name"]) == "theirs" and len(labels(sm, secret["Name"])) == 2
+
+
+def test_edit_after_a_conflict_shows_both_values_until_they_are_merged(cli, sm, name, tmp_path):
+    sm.create_secret(Name=name, SecretString="old")
+    script = f"""echo >> {tmp_path}/runs
+        case $(wc -l < {tmp_path}/runs) in
+        1) printf theirs | "{executable()}" secret set {name}; echo mine > "$1";;
+        2) cp "$1" {tmp_path}/shown;;
+        3) echo merged > "$1";;
+        esac"""
+    with with_editor(cli, tmp_path, script).on_terminal("edit", name) as session:
+        session.answer(b"with both values?", b"\n")
+        session.answer(b"mark the conflict are still there. Edit it again?", b"\n")
+        assert session.end() == 0
+    assert (tmp_path / "shown").read_text() == "<<<<<<< your edit\nmine\n=======\ntheirs\n>>>>>>> the current value\n"
+    assert current_value(sm, name) == "merged" and cli("get", name, "--label", "AWSPREVIOUS") == b"theirs"
+
+
+def test_edit_keeps_the_text_after_a_failed_write(cli, sm, name, tmp_path):
+    sm.create_secret(Name=name, SecretString="old")
+    script = f'grep -q mine "$1" || {{ "{executable()}" secret delete {name}; echo "mine " > "$1"; }}'
+    with with_editor(cli, tmp_path, script).on_terminal("edit", name) as session:
+        session.answer(b"Your text is kept. Edit it again?", b"")
+        sm.restore_secret(SecretId=name)
+        session.answer(b"Edit it again?", b"\n")
+        session.answer(b"ends with a space", b"")
+        assert session.end() == 0
+    assert current_value(sm, name) == "mine "
 
 
 def test_only_one_of_several_concurrent_edits_wins(cli, sm, secret, tmp_path):

@@ -24,7 +24,6 @@ import pytest
 import yaml
 
 from support.agent import cluster, pod, start  # noqa: F401
-from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.waiting import wait_for
 
@@ -302,7 +301,7 @@ public class Read {
 """
 
 
-@LONG
+@pytest.mark.real
 @pytest.mark.skipif(not shutil.which("javac"), reason="needs a JDK: apt install default-jdk-headless")
 def test_java_reads_the_value_in_every_accepted_position(render_each, tmp_path):
     values = [*RANDOM_VALUES, *TRICKY_VALUES, "a\0b"]

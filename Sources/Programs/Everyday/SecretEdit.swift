@@ -12,7 +12,8 @@ struct SecretEdit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "edit", abstract: "Change the value of a secret in your editor.",
         discussion: """
-            $EDITOR gets a file in memory. If the secret gets another value meanwhile, the command stores nothing.
+            $EDITOR gets a file in memory. If the secret gets another value meanwhile, the command stores nothing, and on a \
+            terminal offers to open both values in the editor.
 
             Example:
               conclave secret edit prod/db
@@ -27,29 +28,59 @@ struct SecretEdit: AsyncParsableCommand {
 
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
-        let oldVersion = try await secret.read(ValueReference(id: secret.id))
-        guard oldVersion.value.isText else {
+        var base = try await secret.read(ValueReference(id: secret.id))
+        guard base.value.isText else {
             throw CommandFailure(
-                description: "'\(oldVersion.name)' is binary; replace it with 'conclave secret set --file'")
+                description: "'\(base.name)' is binary; replace it with 'conclave secret set --file'")
         }
-        // Close the connection before editing: the node would close it when idle, and the editor must not inherit it.
-        await secret.client.close()
-        let newValue = try Self.editUntilValid(oldVersion.value.bytes)
-        var outcome = SecretOutcome(name: oldVersion.name, arn: oldVersion.arn, versionId: oldVersion.versionID)
-        outcome.changed = newValue != oldVersion.value
-        guard newValue != oldVersion.value else {
-            return options.printResult(outcome, "\(oldVersion.name) is unchanged.\n")
+        // Use the ARN, since the name may belong to another secret by the time of the write.
+        secret.id = base.arn
+        var draft = base.value.bytes
+        while true {
+            // Close the connection before editing: the node would close it when idle, and the editor must not inherit it.
+            await secret.client.close()
+            let newValue = try Self.editUntilValid(draft, replacing: base.value.bytes)
+            guard newValue != base.value else { return report(nil, after: base) }
+            do {
+                report(try await Self.replace(base, with: newValue, in: &secret), after: base)
+                return Self.warn(about: newValue.bytes, replacing: base.value.bytes)
+            } catch let conflict as EditConflict {
+                try Self.offerToEditAgain(
+                    after: conflict, question: "\(conflict.cause). Edit it again, with both values?")
+                base = conflict.current
+                draft = conflict.text(with: newValue.bytes)
+            } catch {
+                try Self.offerToEditAgain(after: error, question: "Error: \(error)\nYour text is kept. Edit it again?")
+                draft = newValue.bytes
+            }
         }
-        // Use the ARN, since the name may belong to another secret by now.
-        secret.id = oldVersion.arn
-        let version = try await Self.replace(oldVersion, with: newValue, in: &secret)
-        outcome.versionId = version
-        options.printResult(outcome, "Updated \(oldVersion.name), version \(version).\n")
     }
 
-    private static func editUntilValid(_ old: SecretBytes) throws -> FetchedSecretValue {
+    /// - Parameter newVersion: Nil if nothing was changed.
+    private func report(_ newVersion: String?, after base: FetchedVersion) {
+        var outcome = SecretOutcome(name: base.name, arn: base.arn, versionId: newVersion ?? base.versionID)
+        outcome.changed = newVersion != nil
+        options.printResult(
+            outcome, newVersion.map { "Updated \(base.name), version \($0).\n" } ?? "\(base.name) is unchanged.\n")
+    }
+
+    /// Warns only about what the edit has introduced.
+    private static func warn(about new: SecretBytes, replacing old: SecretBytes) {
+        let oldWarnings = ValueWarning.all(for: old)
+        for warning in ValueWarning.all(for: new) where !oldWarnings.contains(warning) {
+            FileHandles.printToStandardError(warning.message(file: nil))
+        }
+    }
+
+    /// Returns if the user wants to edit again. Without a terminal, throws `failure`.
+    private static func offerToEditAgain(after failure: any Error, question: String) throws {
+        guard isatty(STDIN_FILENO) == 1 else { throw failure }
+        guard YesNoQuestion.ask(question, default: true) == true else { throw ExitCode.failure }
+    }
+
+    private static func editUntilValid(_ draft: SecretBytes, replacing old: SecretBytes) throws -> FetchedSecretValue {
         let isJSON = SecretObject(old) != nil
-        var text = old
+        var text = draft
         while true {
             text = try Editor.edit(text, suffix: isJSON ? ".json" : ".txt")
             // Remove the trailing newline that editors add.
@@ -61,18 +92,15 @@ struct SecretEdit: AsyncParsableCommand {
             guard let problem = validationError(in: text, wasJSON: isJSON) else {
                 return FetchedSecretValue(isText: true, bytes: text)
             }
-            guard isatty(STDIN_FILENO) == 1 else {
-                throw CommandFailure(description: "\(problem), so nothing was stored")
-            }
-            _ = FileHandles.write("Not stored: \(problem). Edit it again? [Y/n] ", to: STDERR_FILENO)
-            guard let answer = readLine()?.trimmed.lowercased(), ["", "y", "yes"].contains(answer) else {
-                throw ExitCode.failure
-            }
+            try offerToEditAgain(
+                after: CommandFailure(description: "\(problem), so nothing was stored"),
+                question: "Not stored: \(problem). Edit it again?")
         }
     }
 
     private static func validationError(in text: SecretBytes, wasJSON: Bool) -> String? {
         guard text.isUTF8 else { return "the text is not UTF-8" }
+        guard !EditConflict.hasMarkers(text) else { return "the lines that mark the conflict are still there" }
         guard wasJSON, SecretObject(text) == nil else { return nil }
         do throws(JSONError) { _ = try JSONReader.readSecret(text.bytes) } catch {
             return "the value is no longer JSON (\(error))"
@@ -110,11 +138,9 @@ struct SecretEdit: AsyncParsableCommand {
         async throws
     {
         let answer = try await secret.moveCurrentLabel(from: old.versionID, to: version)
-        if answer.code == "InvalidParameterException",
-            try await secret.read(ValueReference(id: old.arn)).versionID != old.versionID
-        {
-            throw CommandFailure(
-                description: "'\(old.name)' was changed while you edited it, and keeps that change; edit it again")
+        if answer.code == "InvalidParameterException" {
+            let current = try await secret.read(ValueReference(id: old.arn))
+            guard current.versionID == old.versionID else { throw EditConflict(current: current) }
         }
         _ = try await secret.checkResponse(answer)
     }

@@ -8,7 +8,7 @@ internal import JSON
 internal import NIOCore
 internal import SecretReader
 
-struct SecretGet: AsyncParsableCommand {
+struct SecretGet: AsyncParsableCommand, VersionSelectingCommand {
     static let configuration = CommandConfiguration(
         commandName: "get", abstract: "Print the value of a secret, or one member of its JSON.",
         discussion: """
@@ -17,6 +17,7 @@ struct SecretGet: AsyncParsableCommand {
             Example:
               conclave secret get 'prod/db#password'
             """)
+    static let versionAdvice = "use --version-id or --label, which 'conclave secret history' lists"
 
     @Argument(
         help: "Name or ARN of the secret; NAME#member for one member; ssm:NAME for a parameter.",

@@ -4,7 +4,7 @@ internal import CommandLine
 internal import JSON
 internal import SecretReader
 
-struct SecretRollback: AsyncParsableCommand {
+struct SecretRollback: AsyncParsableCommand, VersionSelectingCommand {
     static let configuration = CommandConfiguration(
         commandName: "rollback", abstract: "Make an earlier version of a secret current again.",
         discussion: """
@@ -13,6 +13,7 @@ struct SecretRollback: AsyncParsableCommand {
             Example:
               conclave secret rollback prod/db
             """)
+    static let versionAdvice = "use --to with an ID or a label, which 'conclave secret history' lists"
     /// AWS's limits on the length of a version ID.
     private static let versionIDLengths = 32...64
 

@@ -46,40 +46,44 @@ struct SecretSet: AsyncParsableCommand {
                 "unknown option or extra argument; the value is never an argument, so give it on standard input, at the prompt, or with --file"
             )
         }
-        // Other tools accept NAME=VALUE. Here that is a valid name, which would expose the value in every listing and
-        // in the audit trail.
-        guard !secret.contains("=") || generate || file ?? "-" != "-" || isatty(STDIN_FILENO) == 0 else {
-            throw ValidationError(
-                "the value is never an argument, so give the name alone; for a name with '=', use a pipe or --file")
-        }
+        guard AssignmentLikeName(secret)?.isValidName != false else { throw AssignmentLikeName.usageError }
         guard file == nil || !generate else { throw ValidationError("give either --file or --generate") }
         guard length == nil || generate else { throw ValidationError("--length needs --generate") }
     }
 
     func run() async throws {
-        var secret = try SingleSecretClient(self.secret, options)
-        let bytes = try readOrGenerateValue()
+        do { try await set() } catch let error where !(error is ValidationError) {
+            guard let name = AssignmentLikeName(secret) else { throw error }
+            throw CommandFailure(description: name.masked(in: "\(error)"))
+        }
+    }
+
+    private func set() async throws {
+        let name = AssignmentLikeName(secret)
+        var client = try SingleSecretClient(secret, options)
+        // Read a pipe before asking, since the program that writes it may use the terminal too.
+        let suppliedValue = try readOrGenerateValue()
+        try name?.confirmOrWarn(mayAsk: options.format == .text || suppliedValue == nil)
+        let bytes = try suppliedValue ?? HiddenPrompt.ask("Value of \(name?.maskedName ?? secret) (hidden): ")
         guard bytes.count > 0 else {
             throw CommandFailure(description: "the value is empty, and a secret needs at least one byte")
         }
         let (answer, isNew) = try await Self.store(
-            FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &secret)
-        var outcome = SecretOutcome(try await secret.checkResponse(answer))
+            FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client)
+        var outcome = SecretOutcome(try await client.checkResponse(answer))
         outcome.created = isNew
         options.printResult(
-            outcome, "\(isNew ? "Created" : "Updated") \(outcome.name), version \(outcome.versionId ?? "").\n")
-        guard !binary, Self.looksLikeEchoOutput(bytes) else { return }
-        if let file, file != "-" {
-            FileHandles.printToStandardError(
-                "The file '\(file.asOneLine)' ends with a line break, which is stored too.")
-        } else {
-            FileHandles.printToStandardError(
-                "The value ends with a line break, which is stored too. To leave it out, use printf %s instead of echo."
-            )
+            outcome,
+            "\(isNew ? "Created" : "Updated") \(name?.maskedName ?? outcome.name), version \(outcome.versionId ?? "").\n"
+        )
+        guard !binary else { return }
+        for warning in ValueWarning.all(for: bytes) {
+            FileHandles.printToStandardError(warning.message(file: file == "-" ? nil : file))
         }
     }
 
-    private func readOrGenerateValue() throws -> SecretBytes {
+    /// Returns nil if the value must be asked for at the prompt.
+    private func readOrGenerateValue() throws -> SecretBytes? {
         if generate {
             let count = try length.map {
                 try RawSetting(text: $0, origin: "--length").parse(SettingParser.number(in: 1...4_096))
@@ -87,8 +91,7 @@ struct SecretSet: AsyncParsableCommand {
             return ValueInput.generate(length: count ?? Self.defaultLength)
         }
         if let file, file != "-" { return try ValueInput.read(file: file) }
-        if isatty(STDIN_FILENO) == 1 { return try HiddenPrompt.ask("Value of \(secret) (hidden): ") }
-        return try ValueInput.read(STDIN_FILENO, named: "standard input")
+        return isatty(STDIN_FILENO) == 1 ? nil : try ValueInput.read(STDIN_FILENO, named: "standard input")
     }
 
     /// Updates or creates the secret. The caller needs permission only for the operation that ends up being used.
@@ -109,11 +112,5 @@ struct SecretSet: AsyncParsableCommand {
         guard creation.code == "ResourceExistsException" else { return (creation, true) }
         // Another caller has created the secret in the meantime.
         return (try await secret.send("PutSecretValue") { $0.members(of: value, version: version) }, false)
-    }
-
-    /// Whether the value is a single line with a trailing newline, as `echo` produces. JSON objects are exempt, since a
-    /// newline after them is harmless.
-    private static func looksLikeEchoOutput(_ value: SecretBytes) -> Bool {
-        value.withUnsafeBytes { $0.firstIndex(of: UInt8(ascii: "\n")) == $0.count - 1 } && SecretObject(value) == nil
     }
 }

@@ -61,6 +61,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
     }
 
     private static func parseCommand() async throws -> any ParsableCommand {
+        try VersionOption.check(Array(Swift.CommandLine.arguments.dropFirst()), of: Self.self)
         if let get = await SecretCommands.parseGet(Array(Swift.CommandLine.arguments.dropFirst())) { return get }
         do {
             return try await asyncParseAsRoot()
