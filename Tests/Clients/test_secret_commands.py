@@ -19,6 +19,7 @@ import pytest
 from harness.network import free_ports
 from support.keys import user
 from support.manual import Terminal, blocks
+from support.marks import LONG
 from support.node import MARKER, executable, new_name, new_value
 from support.waiting import wait_for
 
@@ -222,6 +223,7 @@ def test_prompt_rejects_cancellation_multiple_lines_and_arrow_keys(cli, sm, secr
     assert current_value(sm, secret["Name"]) == value
 
 
+@LONG
 @pytest.mark.parametrize("is_piped", [False, True])
 def test_name_equals_value_is_confirmed_on_a_terminal(cli, sm, name, tmp_path, is_piped):
     argument = f"{name}=sk_live_1"
@@ -251,6 +253,7 @@ def test_name_equals_value_gives_a_warning_in_a_script_and_is_never_echoed(node,
     assert "sk_live" not in (done.stdout + done.stderr).decode() + denial + invalid
 
 
+@LONG
 @pytest.mark.parametrize(
     "typed, warning",
     [
@@ -382,6 +385,7 @@ def test_edit_after_a_conflict_shows_both_values_until_they_are_merged(cli, sm, 
     assert current_value(sm, name) == "merged" and cli("get", name, "--label", "AWSPREVIOUS") == b"theirs"
 
 
+@LONG
 def test_edit_keeps_the_text_after_a_failed_write(cli, sm, name, tmp_path):
     sm.create_secret(Name=name, SecretString="old")
     script = f'grep -q mine "$1" || {{ "{executable()}" secret delete {name}; echo "mine " > "$1"; }}'
