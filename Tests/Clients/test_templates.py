@@ -24,6 +24,7 @@ import pytest
 import yaml
 
 from support.agent import cluster, pod, start  # noqa: F401
+from support.marks import LONG, long_cases
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.waiting import wait_for
 
@@ -222,7 +223,7 @@ SHELL_POSITIONS = [
 ]
 
 
-@pytest.mark.parametrize("shell", ["bash", "sh"])
+@pytest.mark.parametrize("shell", ["sh", *long_cases("bash")])
 def test_shell_reads_the_value_in_every_accepted_position(render_each, shell, tmp_path):
     text = "".join(f"{position}\nprintf '%s\\0' \"$v\"\n" for position in SHELL_POSITIONS)
     # A value without line breaks may also be in a comment, and in a script for another shell.
@@ -258,6 +259,7 @@ last: VALUE
 """
 
 
+@LONG
 @pytest.mark.parametrize("filter, line_end", [("yaml", "\n"), ("yaml", "\r\n"), ("json", "\n")])
 def test_yaml_reads_the_value_in_every_accepted_position(render_each, filter, line_end):
     text = render_each(YAML_POSITIONS.replace("\n", line_end), filter, RANDOM_VALUES)
@@ -267,6 +269,7 @@ def test_yaml_reads_the_value_in_every_accepted_position(render_each, filter, li
         assert document["flow"] == {"a": value, "b": value, "c": [value, value]}
 
 
+@LONG
 def test_json_reads_the_value_in_every_accepted_position(render_each):
     text = '{"it\'s \\"": VALUE,"b":[VALUE,\n VALUE], "c": {VALUE:VALUE}, "d":\nVALUE\n},'
     assert json.loads(b"[" + render_each(text, "json", RANDOM_VALUES) + b"0]")[:-1] == [
