@@ -1,6 +1,6 @@
 # Settings of this node. A line that begins with # shows a default, or an example where there is none.
 # After a change, this says whether the node can start with it; then restart the node:
-#   sudo -u conclave conclave check --config /etc/conclave/conclave.yaml --seal-key-file /etc/conclave/seal.key
+#   sudo -u conclave conclave operator check --config /etc/conclave/conclave.yaml --seal-key-file /etc/conclave/seal.key
 # A flag or a variable of the service wins over what stands here.
 
 # ---- Data and keys
@@ -99,7 +99,7 @@ data-dir: /var/lib/conclave
 # true lets rotation schedules count in seconds: for trials.
 #short-schedules: false
 
-# Whether this node records its calls, in audit/ of the data directory. Leave it unset, and the node follows 'conclave audit on' and 'off'.
+# Whether this node records its calls, in audit/ of the data directory. Leave it unset, and the node follows 'conclave audit enable' and 'disable'.
 #audit: true
 
 # While the trail cannot be written: refuse calls, or continue and count them.

@@ -23,6 +23,8 @@ Command = dict[str, Any]
 FOREIGN = {"--force-overwrite-replica-secret", "--log-raw", "--no-rotate-immediately", "--events", "--whole-coverage"}
 # The default subcommand of each command, which the help dump omits.
 DEFAULTS = {"agent": "run", "pods": "show"}
+# The words after which `conclave` is the program: `sudo -u conclave conclave`, `kubectl exec POD -- conclave`.
+LAUNCHERS = {"conclave", "--"}
 # ArgumentParser accepts these without listing them.
 BUILT_IN = {"--generate-completion-script", "--experimental-dump-help"}
 
@@ -62,14 +64,14 @@ def line_mistakes(program: Command, line: str) -> Iterator[str]:
     """Yields the errors in one line of shell.
 
     `conclave` is also the name of a user, a service and a namespace, so in mid-command it counts as the program only if
-    a subcommand follows.
+    a subcommand follows or one of `LAUNCHERS` precedes it.
     """
     groups = subcommands(program)
     for words in commands(line):
         words = [word.strip("[],") for word in words]
         for place, word in enumerate(words[:-1]):
             if re.fullmatch(r"(.*[/=])?conclave", word) and (
-                words[place + 1] in groups or (place == 0 and word == "conclave")
+                words[place + 1] in groups or (word == "conclave" and (place == 0 or words[place - 1] in LAUNCHERS))
             ):
                 yield from mistakes(program, "conclave", words[place + 1 :])
                 break

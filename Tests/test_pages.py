@@ -67,6 +67,7 @@ class PagesTest(unittest.TestCase):
             "    conclave audit on \\\n        --listen none": "'conclave audit on' has no --listen",
             '```\na="$(sudo conclave agent --port=1)"\n```': "'conclave agent' has no --port",
             "    command: [conclave, agent, --port, 1]": "'conclave agent' has no --port",
+            "`sudo -u conclave conclave account list`": "there is no command 'conclave account'",
             "`audit off --now`": "'conclave audit off' has no --now",
             "`--node 3`": "no command has --node",
         }.items():

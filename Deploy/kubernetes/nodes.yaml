@@ -151,7 +151,7 @@ spec:
                   audience: conclave
                   expirationSeconds: 600
                   path: token
-        # For `conclave provider allow`: the API server gives its keys to any service account. This one has no other rights there.
+        # For `conclave operator provider allow`: the API server gives its keys to any service account. This one has no other rights there.
         - name: kubernetes
           projected:
             defaultMode: 0400

@@ -71,7 +71,8 @@ def test_grant_and_revoke_a_folder(node: Node, folder: str, kind: str) -> None:
     inside = [f"{folder}/a", f"{folder}/b/c"]
     outside = [folder, f"{folder}2/a"]
     create(node, *inside, *outside, KmsKeyId=make_key(node))
-    printed = json.loads(holder.run("grant", "--read", pattern, "--print").stdout)
+    printed = json.loads(holder.run("grant", "--read", pattern, "--dry-run").stdout)
+    assert json.loads(holder.run("grant", "--read", pattern, "--print").stdout) == printed
     assert not holder.reads(inside[0])
     name = holder.change("grant", "--read", pattern)["policy_name"]
     assert (

@@ -1,4 +1,4 @@
-"""Tests `conclave account`: creating, disabling and enabling accounts, and replacing lost root keys."""
+"""Tests `conclave operator account`: creating, disabling and enabling accounts, and replacing lost root keys."""
 
 from __future__ import annotations
 
@@ -142,10 +142,10 @@ def test_every_node_refuses_a_disabled_account_immediately(tmp_path):
         (["create", "000000000000"], "give 12 digits that are not all 0"),
         (
             ["create", "123456789012"],
-            "there is an account 123456789012 already; 'conclave account root-key 123456789012'",
+            "there is an account 123456789012 already; 'conclave operator account root-key 123456789012'",
         ),
         (["create", "--name", "Team 1"], "'Team 1' is not a name for an account: give 3 to 63 lower-case letters"),
-        (["disable", "999999999999"], "there is no account 999999999999; 'conclave account list' shows"),
+        (["disable", "999999999999"], "there is no account 999999999999; 'conclave operator account list' shows"),
         (["enable", "one"], "'one' is not the number of an account"),
         (["root-key", "999999999999"], "there is no account 999999999999"),
         (

@@ -1,4 +1,4 @@
-"""The audit trail is on in a new cluster, and `conclave audit on` and `off` apply to all nodes."""
+"""The audit trail is on in a new cluster, and `conclave audit enable` and `disable` apply to all nodes."""
 
 from __future__ import annotations
 

@@ -116,7 +116,10 @@ def test_root_is_allowed_unless_its_account_is_disabled(node, secret):
     closed = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)["account"]
     assert conclave("account", "disable", closed, "--data-dir", node.data).returncode == 0
     answer = explain(node, f"arn:aws:iam::{closed}:root", "secretsmanager:ListSecrets", "*")
-    assert answer["decision"] == "account_disabled" and f"conclave account enable {closed}" in answer["changes"][0]
+    assert (
+        answer["decision"] == "account_disabled"
+        and f"conclave operator account enable {closed}" in answer["changes"][0]
+    )
 
 
 def test_value_under_the_default_key_is_not_shared_across_accounts(node, sm, secret):

@@ -12,14 +12,18 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import LONG
 from support.node import executable
 from support.operator import conclave
 
 pytestmark = pytest.mark.about("kernel")
 
+HELP_ONLY = ("help", "connection")
+CONNECTION_REFERENCE = "see 'conclave help connection'"
+
 
 def leaf_commands(command: dict, path: tuple[str, ...] = ()):
-    children = [child for child in command.get("subcommands", []) if child["commandName"] != "help"]
+    children = [child for child in command.get("subcommands", []) if child["commandName"] not in HELP_ONLY]
     if not children:
         yield path, command
     for child in children:
@@ -56,3 +60,59 @@ def test_a_man_page_has_the_example_after_the_options(tmp_path: Path) -> None:
         "SEE ALSO",
     ]
     assert "conclave access who\\-can prod/payments/db" in page.partition(".SH EXAMPLE")[2]
+
+
+def test_every_command_is_in_a_group_and_everyday_ones_come_first() -> None:
+    """If this fails for a new command, add its name to HelpGroups.swift."""
+    text = conclave("--help").stdout
+    headings = re.findall(r"^(.*)SUBCOMMANDS:$", text, re.M)
+    assert headings == ["EVERYDAY ", "APPLICATION ", "ACCESS AND AUDIT ", "ROTATION ", "SERVER ", "HELP "]
+    listed = re.findall(r"^  ([a-z-]+)  ", text.partition("SUBCOMMANDS:")[2], re.M)
+    assert listed[0] == "secret" and not {"check", "account", "provider", "kubernetes"} & set(listed)
+    assert {"check", "account", "provider"} <= set(re.findall(r"^  (\S+)", conclave("operator", "-h").stdout, re.M))
+
+
+def listed_options(*words: str) -> set[str]:
+    return set(re.findall(r"^  (?:-\w, )?(--[\w-]+)", conclave(*words).stdout, re.M)) - {"--help", "--version"}
+
+
+@pytest.fixture(scope="module")
+def connection_options() -> set[str]:
+    options = listed_options("help", "connection")
+    assert {"--profile", "--endpoint-url", "--config", "--web-identity-token-file"} <= options
+    return options
+
+
+@pytest.mark.parametrize("command", ["secret get", "status", "agent credentials"])
+def test_help_refers_to_the_connection_options(command: str, connection_options: set[str]) -> None:
+    words = command.split()
+    text = conclave(*words, "--help").stdout
+    assert text.count(CONNECTION_REFERENCE) == 1 and "--role-session-name <" not in text, text
+    assert not re.search(r"^[A-Z].*:\n\n", text.partition("USAGE: ")[2], re.M), f"an empty section in {text}"
+    assert listed_options(*words, "--help") ^ listed_options(*words, "--help-hidden") == connection_options
+
+
+@LONG
+def test_no_command_repeats_the_connection_options(connection_options: set[str]) -> None:
+    for path, command in leaf_commands(json.loads(conclave("--experimental-dump-help").stdout)["command"]):
+        names = {f"--{name['name']}" for argument in command["arguments"] for name in argument.get("names", [])}
+        if connection_options <= names:
+            text = conclave(*path, "--help").stdout
+            assert CONNECTION_REFERENCE in text and "--role-session-name <" not in text, path
+
+
+def test_a_command_keeps_its_own_option_with_the_name_of_a_connection_option() -> None:
+    assert "--config" in listed_options("serve", "--help")
+    assert CONNECTION_REFERENCE not in conclave("serve", "--help").stdout
+
+
+def test_a_usage_error_does_not_list_the_connection_options() -> None:
+    error = conclave("status", "--no-such-option").stderr
+    assert "[<connection options>]" in error and "--role-arn" not in error, error
+
+
+def test_completion_offers_the_connection_options_but_no_older_spelling(connection_options: set[str]) -> None:
+    script = conclave("completion", "bash").stdout
+    offered = set(re.findall(r"--[\w-]+", script.partition("\n_conclave_secret_get() {")[2].partition("\n}")[0]))
+    assert connection_options <= offered
+    assert not re.search(r"--(print|accept-loss|tls-name|off)(?![\w-])|_conclave_account", script)

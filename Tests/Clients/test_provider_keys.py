@@ -110,7 +110,7 @@ class Federation:
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout)
 
-    # Returns the arguments of `conclave provider allow` for this issuer.
+    # Returns the arguments of `conclave operator provider allow` for this issuer.
     def allow_arguments(self, *options: object) -> tuple:
         return "provider", "allow", self.issuer.url, "--ca-file", self.issuer.ca_file, *options
 
@@ -232,7 +232,7 @@ def test_forged_tokens_cause_few_fetches_and_do_not_block_a_new_key(platform):
         issuer.keys.append(SigningKey())
         assert platform.assume(issuer.token()) == ACCEPTED
     assert {one.result() for one in forged} == {REFUSED}
-    # One fetch for `provider allow`, one for the first forged token, and one after each interval.
+    # One fetch for `operator provider allow`, one for the first forged token, and one after each interval.
     assert 3 <= issuer.calls[KEYS] <= 2 + (time.monotonic() - began) // FETCH_INTERVAL_SECONDS
 
 
@@ -432,7 +432,7 @@ def test_pod_joins_after_nodes_fetch_its_signing_key_with_a_bearer_token(make_no
             kubernetes.url + KEYS,
         )
         bearer = renew_bearer()
-        assert "conclave provider allow" in refusal(run(*trust))
+        assert "conclave operator provider allow" in refusal(run(*trust))
         assert "--token-file" in refusal(run(*allow))
         assert run(*allow, "--token-file", bearer).returncode == 0
         assert SUBJECT in run(*trust).stdout

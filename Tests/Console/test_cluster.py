@@ -77,7 +77,7 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
     expect(console.row(AWAY)).to_contain_text("Does not answer")
     expect(console.row("spare")).to_contain_text("Fails on node 1")
     console.press("Copy the command for seal-failing, seal spare of node 1")
-    assert console.clipboard() == "conclave operator seal test --data-dir /var/lib/conclave"
+    assert console.clipboard() == "conclave operator seal check --data-dir /var/lib/conclave"
     expect(console.page.locator("main img")).to_have_count(0)
 
     expect(console.page.locator("main .good")).to_have_text("Saved and tested")

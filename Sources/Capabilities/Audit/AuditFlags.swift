@@ -3,7 +3,9 @@ internal import ArgumentParser
 /// The flags for ``AuditSettings``.
 package struct AuditFlags: ParsableArguments {
     @Option(
-        help: "Whether this node records calls, whatever 'conclave audit on' or 'off' said. (default: as the cluster)")
+        help:
+            "Whether this node records calls, whatever 'conclave audit enable' or 'disable' said. (default: as the cluster)"
+    )
     var audit: String?
 
     @Option(

@@ -102,7 +102,7 @@ extension AccessQuery {
             let account = caller.principal.account
             answer = answer.refused(
                 "The account \(account) is disabled, so nobody of it can call.",
-                "Enable the account: conclave account enable \(account)")
+                "Enable the account: conclave operator account enable \(account)")
             answer.decision = .accountDisabled
             return answer
         }

@@ -126,7 +126,7 @@ struct QueriedResource {
         if ownerIdentities?.isDisabled == true {
             resource.blocker = (
                 "The role's account is disabled.",
-                "Enable the account: conclave account enable \(resource.name.account)"
+                "Enable the account: conclave operator account enable \(resource.name.account)"
             )
         } else if let fullARN = resource.iamAttributes?.arn, fullARN != arn {
             resource.blocker = ("There is no role \(arn).", "Name the role by its exact ARN: \(fullARN)")

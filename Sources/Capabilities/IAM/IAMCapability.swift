@@ -10,8 +10,8 @@ package struct IAMCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(salvage: { try $0.salvageIdentities() }) }
     package static var services: [Service] { [.iam, .securityTokens] }
     package static var auditActions: [any AuditAction] { IAMAuditAction.allCases }
-    package static var commands: [any ParsableCommand.Type] { [AccountCommands.self] }
-    package static var operatorCommands: [any ParsableCommand.Type] { [] }
+    package static var commands: [any ParsableCommand.Type] { [] }
+    package static var operatorCommands: [any ParsableCommand.Type] { [AccountCommands.self] }
 
     package static var adminRoutes: [AdminRoute<Self>] {
         [

@@ -82,7 +82,8 @@ package struct KubernetesCapability: Capability, IssuerUser {
                 "provider-not-allowed", .warning, subject: "pods",
                 text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(issuer).",
                 advice:
-                    "Run 'conclave provider allow' for that issuer, or give its keys to 'conclave cluster pods trust'.")
+                    "Run 'conclave operator provider allow' for that issuer, or give its keys to 'conclave cluster pods trust'."
+            )
         ]
     }
 

@@ -12,8 +12,8 @@ package struct ProvidersCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(commands: [ProviderCommand.self]) }
     package static var services: [Service] { [] }
     package static var auditActions: [any AuditAction] { ProvidersAuditAction.allCases }
-    package static var commands: [any ParsableCommand.Type] { [ProviderCommands.self] }
-    package static var operatorCommands: [any ParsableCommand.Type] { [] }
+    package static var commands: [any ParsableCommand.Type] { [] }
+    package static var operatorCommands: [any ParsableCommand.Type] { [ProviderCommands.self] }
     package static var adminRoutes: [AdminRoute<Self>] {
         [AdminRoute(IssuerRequest.self) { try await $1.answer($0.providers, on: $0.node) }]
     }

@@ -29,7 +29,7 @@ package protocol Capability: Sendable {
     /// The requests that the capability handles on the admin socket.
     static var adminRoutes: [AdminRoute<Self>] { get }
 
-    /// Reads and validates the capability's settings. It must change nothing on disk, since `conclave check` calls it.
+    /// Reads and validates the capability's settings. It must change nothing on disk, since `conclave operator check` calls it.
     static func readSettings(from source: SettingsSource, _ shared: inout SharedSettings) throws(CommandFailure)
         -> Settings
 

@@ -6,7 +6,7 @@ internal import Operator
 internal import S3
 internal import Seals
 
-/// `conclave check`: tests whether a node can start with these settings. Changes nothing, so it is safe while the node
+/// `conclave operator check`: tests whether a node can start with these settings. Changes nothing, so it is safe while the node
 /// runs.
 struct CheckCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,7 +17,7 @@ struct CheckCommand: AsyncParsableCommand {
             Nothing is changed, and the node may run meanwhile.
 
             Example:
-              conclave check --config /etc/conclave/conclave.yaml
+              conclave operator check --config /etc/conclave/conclave.yaml
             """)
 
     @OptionGroup var flags: ServeFlags

@@ -22,16 +22,14 @@ struct Conclave: AsyncParsableCommand, Sendable {
         abstract: "A secrets manager that you run yourself and that speaks the AWS Secrets Manager API.",
         discussion: "Example:\n  conclave dev",
         version: Release.version,
-        subcommands: sorted(
+        groupedSubcommands: HelpGroups.grouping(
             [
-                DevCommand.self, ServeCommand.self, CheckCommand.self, StatusCommand.self, ClusterGroup.self,
+                DevCommand.self, ServeCommand.self, StatusCommand.self, ClusterGroup.self, ConnectionHelp.self,
                 AgentCommands.self, FunctionGroup.self,
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand.self,
-            ] + capabilities.flatMap { $0.commands },
-            inOrder:
-                "dev login logout whoami serve check status cluster account access region run render agent rotation function audit secret import operator"
+            ] + capabilities.flatMap { $0.commands }
         ))
 
     static func main() async {
@@ -39,8 +37,9 @@ struct Conclave: AsyncParsableCommand, Sendable {
         // Harden the process before any key is read or any file is opened.
         ProcessHardening.apply(keepsHardCoreLimit: isRunCommand)
         signal(SIGPIPE, SIG_IGN)
+        let arguments = OlderSpellings.replaced(in: Array(Swift.CommandLine.arguments.dropFirst()))
         do {
-            var command = try await parseCommand()
+            var command = try await parseCommand(arguments)
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
@@ -48,9 +47,8 @@ struct Conclave: AsyncParsableCommand, Sendable {
             }
         } catch {
             // An error may quote user-supplied text, so it is printed here instead of by ArgumentParser.
-            let arguments = Array(Swift.CommandLine.arguments.dropFirst())
             let refusal = (error as? ValidationError).map { HelpText.usageError($0, of: arguments, under: Self.self) }
-            let message = refusal ?? fullMessage(for: error, columns: nil)
+            let message = ConnectionHelp.shortening(refusal ?? fullMessage(for: error, columns: nil), for: arguments)
             let status = exitCode(for: error)
             let text = status.isSuccess ? HelpText.endingWithExample(message, of: Self.self) : message
             if !text.isEmpty {
@@ -60,16 +58,15 @@ struct Conclave: AsyncParsableCommand, Sendable {
         }
     }
 
-    private static func parseCommand() async throws -> any ParsableCommand {
-        try VersionOption.check(Array(Swift.CommandLine.arguments.dropFirst()), of: Self.self)
-        if let get = await SecretCommands.parseGet(Array(Swift.CommandLine.arguments.dropFirst())) { return get }
+    private static func parseCommand(_ arguments: [String]) async throws -> any ParsableCommand {
+        try VersionOption.check(arguments, of: Self.self)
+        if let get = await SecretCommands.parseGet(arguments) { return get }
         do {
-            return try await asyncParseAsRoot()
+            return try await asyncParseAsRoot(arguments)
         } catch let error where message(for: error).hasPrefix("Unknown option '--endpoint-url") {
             throw ValidationError("--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir")
         } catch let error where !exitCode(for: error).isSuccess {
-            let suggestion = CommandSuggestion.message(
-                for: Array(Swift.CommandLine.arguments.dropFirst()), of: Self.self)
+            let suggestion = CommandSuggestion.message(for: arguments, of: Self.self)
             throw suggestion.map { ValidationError($0) } ?? error
         }
     }
@@ -78,11 +75,11 @@ struct Conclave: AsyncParsableCommand, Sendable {
 /// Commands for the people who run a cluster.
 struct OperatorGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "operator", abstract: "Set up and maintain a node.",
+        commandName: "operator", abstract: "Set up and maintain nodes, accounts and identity providers.",
         subcommands: sorted(
-            [OperatorInit.self, RotateKeys.self, RotateAuthority.self, Compact.self]
+            [OperatorInit.self, CheckCommand.self, RotateKeys.self, RotateAuthority.self, Compact.self]
                 + Conclave.capabilities.flatMap { $0.operatorCommands },
-            inOrder: "init seal rotate-keys rotate-authority close open snapshot compact"))
+            inOrder: "init check account provider seal rotate-keys rotate-authority close open snapshot compact"))
 }
 
 struct ClusterGroup: AsyncParsableCommand {

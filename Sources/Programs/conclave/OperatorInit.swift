@@ -45,7 +45,7 @@ struct OperatorInit: AsyncParsableCommand {
 
     @Flag(
         help:
-            "Make no root access key: 'conclave account root-key' does it later. For platforms that keep what a program prints."
+            "Make no root access key: 'conclave operator account root-key' does it later. For platforms that keep what a program prints."
     )
     var noRootKey = false
 

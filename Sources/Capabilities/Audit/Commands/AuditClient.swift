@@ -68,7 +68,8 @@ package struct AuditClient: ClusterTrails {
     /// Notices to include in the first page of each response.
     var notices: [String] {
         trailSetting?.isOff == true
-            ? ["The audit trail is off, so new calls are not recorded; 'conclave audit on' on a node starts it."] : []
+            ? ["The audit trail is off, so new calls are not recorded; 'conclave audit enable' on a node starts it."]
+            : []
     }
 
     /// Returns one page of the secrets that the viewer may see. Over the admin socket, returns all secrets at once.

@@ -8,7 +8,9 @@ struct AuditCommands: AsyncParsableCommand {
         commandName: "audit", abstract: "Find out who did what, and check that nobody has changed the record of it.",
         discussion:
             "Each command asks all nodes. If a node does not answer, the command says so and exits with status 2.",
-        subcommands: [Search.self, Tail.self, Export.self, Verify.self, Repair.self, Cost.self, On.self, Off.self])
+        subcommands: [
+            Search.self, Tail.self, Export.self, Verify.self, Repair.self, Cost.self, Enable.self, Disable.self,
+        ])
 
     struct Search: AsyncParsableCommand {
         static let configuration = CommandConfiguration(

@@ -21,14 +21,14 @@ extension AuditCommands {
 
         @Flag(
             help: "Where no node has a good copy: record the loss in the audit trail, and stop reporting it as damage.")
-        var acceptLoss = false
+        var acceptDataLoss = false
 
         func run() async throws {
             let socket = AdminClient(directory: try DataDirectory(flag: node.dataDir))
             let scope = try JSONText.value(RepairScope.self, from: try socket.sendRequest(RepairRequest.begin))
             let client = try await AuditClient(socket: socket, command: "repair")
             let copies = (client.overview.copies ?? []).filter { $0.holder == scope.node }.map(\.chain)
-            var run = RepairRun(socket: socket, client: client, node: scope.node, acceptsLoss: acceptLoss)
+            var run = RepairRun(socket: socket, client: client, node: scope.node, acceptsLoss: acceptDataLoss)
             let progress = ProgressLine("Checking and repairing the audit files")
             defer { progress.end() }
             for chain in (scope.hasTrail ? [ChainID(node: scope.node)] : []) + copies { try await run.repair(chain) }
@@ -45,7 +45,8 @@ extension AuditCommands {
             reportOtherDamage(besides: scope.node, using: socket)
             guard hasUnrepairedDamage else { return }
             FileHandles.printToStandardError(
-                "Start the nodes that are down, and try again. If the records are lost for good, add --accept-loss.")
+                "Start the nodes that are down, and try again. If the records are lost for good, add --accept-data-loss."
+            )
             throw ExitCode.failure
         }
 

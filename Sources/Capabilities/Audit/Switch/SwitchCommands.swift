@@ -3,14 +3,14 @@ internal import CommandLine
 internal import Operator
 
 extension AuditCommands {
-    struct On: ParsableCommand {
+    struct Enable: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "on", abstract: "Make every node record its calls in the audit trail, without a restart.",
+            commandName: "enable", abstract: "Make every node record its calls in the audit trail, without a restart.",
             discussion: """
                 Run it on any node. A node with its own setting 'audit' keeps that setting, and the command names the node.
 
                 Example:
-                  conclave audit on --data-dir /var/lib/conclave
+                  conclave audit enable --data-dir /var/lib/conclave
                 """)
 
         @OptionGroup var node: LocalNodeOptions
@@ -18,14 +18,14 @@ extension AuditCommands {
         func run() throws { try node.switchAudit(isOn: true) }
     }
 
-    struct Off: ParsableCommand {
+    struct Disable: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "off", abstract: "Make every node stop recording, without a restart. The records stay.",
+            commandName: "disable", abstract: "Make every node stop recording, without a restart. The records stay.",
             discussion: """
                 Run it on any node. A node with its own setting 'audit' keeps that setting, and the command names the node.
 
                 Example:
-                  conclave audit off --data-dir /var/lib/conclave
+                  conclave audit disable --data-dir /var/lib/conclave
                 """)
 
         @OptionGroup var node: LocalNodeOptions

@@ -6,7 +6,7 @@ internal import Operator
 internal import Raft
 internal import State
 
-/// The two steps of `conclave audit on` and `off`. The first is audited before the second makes any node stop
+/// The two steps of `conclave audit enable` and `disable`. The first is audited before the second makes any node stop
 /// recording.
 enum SwitchRequest: AdminRequest {
     case set(isOn: Bool)

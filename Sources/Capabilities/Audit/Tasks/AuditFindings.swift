@@ -26,7 +26,7 @@ struct AuditFindings {
     private func offFinding(_ trail: Trail) throws -> Finding? {
         let auditSwitch = try node.store.auditSwitch()
         guard !trail.recording.isOn, auditSwitch?.isOn != true else { return nil }
-        let command = "conclave audit on --data-dir DIRECTORY"
+        let command = "conclave audit enable --data-dir DIRECTORY"
         return Finding(
             "audit-off", .warning, text: "The audit trail is off, so nobody can tell who has read or changed a secret.",
             advice: node.member.node.board.featureLevel >= .v0_9

@@ -24,12 +24,12 @@ extension SnapshotCommands {
             name: .customLong("keep"),
             help: "How many snapshots to keep; older ones are deleted. (default: unchanged, or 14)")
         var keptCount: UInt32?
-        @Flag(name: .customLong("off"), help: "Stop saving snapshots. Existing snapshots stay.")
+        @Flag(name: .customLong("disable"), help: "Stop saving snapshots. Existing snapshots stay.")
         var isOff = false
 
         func run() async throws {
             guard !isOff || (interval == nil && keptCount == nil) else {
-                throw CommandFailure(description: "--off cannot be combined with other options")
+                throw CommandFailure(description: "--disable cannot be combined with other options")
             }
             guard keptCount == nil || interval != nil else { throw CommandFailure(description: "--keep needs --every") }
             guard keptCount != 0 else {

@@ -15,13 +15,13 @@ extension AccessCommands {
                 """)
 
         @OptionGroup var target: SecretGrantOptions
-        @Flag(name: .customLong("print"), help: "Print the policy, and change nothing.")
-        var onlyPrints = false
+        @Flag(help: "Print the policy, and change nothing.")
+        var dryRun = false
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
             let (grantee, grant) = try await target.resolve(options)
-            if onlyPrints { return FileHandles.print(grant.document + "\n") }
+            if dryRun { return FileHandles.print(grant.document + "\n") }
             let arn = try await grantee.arn()
             let changed = try await grantee.add(grant)
             let permissionText = "\(grant.access == .read ? "read" : "read and write") \(grant.pattern.text)"

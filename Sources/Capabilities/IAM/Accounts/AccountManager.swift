@@ -38,7 +38,7 @@ package struct AccountManager: Sendable {
         let outcome = try await services.stateHandle.propose(.createAccount, in: account)
         guard outcome != .failed(.accountAlreadyExists) else {
             throw OperatorError(
-                "there is an account \(account) already; 'conclave account root-key \(account)' makes another key for it"
+                "there is an account \(account) already; 'conclave operator account root-key \(account)' makes another key for it"
             )
         }
         try throwIfFailed(outcome, account)
@@ -51,7 +51,7 @@ package struct AccountManager: Sendable {
             return try await createRootKey(of: number)
         } catch {
             throw OperatorError(
-                "the account \(account) was created, but its setup is incomplete (\(error)); 'conclave account root-key \(account)' makes its key"
+                "the account \(account) was created, but its setup is incomplete (\(error)); 'conclave operator account root-key \(account)' makes its key"
             )
         }
     }
@@ -110,7 +110,8 @@ package struct AccountManager: Sendable {
         guard try services.identities.account(account) != nil else { throw OperatorError.noAccount(account) }
         guard let key = try services.state.store.accessKey(id), key.account == account else {
             throw OperatorError(
-                "'\(id)' is not a root key of the account \(account); 'conclave account list' lists the root keys")
+                "'\(id)' is not a root key of the account \(account); 'conclave operator account list' lists the root keys"
+            )
         }
         try await putRootKey(PutAccessKey(id: id, wrappedSecret: key.wrappedSecret, isActive: false), of: account)
     }

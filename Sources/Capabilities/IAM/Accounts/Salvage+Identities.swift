@@ -34,7 +34,7 @@ extension Salvage {
                 identities.setDisabled(true)
                 reportLoss(
                     "account \(account)",
-                    "may have been closed, and is closed now; to open it: conclave account enable \(account)")
+                    "may have been closed, and is closed now; to open it: conclave operator account enable \(account)")
             }
             let changes = identities.takeChanges()
             try store.environment.write { txn in

@@ -3,7 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import Operator
 
-/// `conclave account ...`: manages the accounts of a running cluster through a node on this machine.
+/// `conclave operator account ...`: manages the accounts of a running cluster through a node on this machine.
 struct AccountCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "account", abstract: "Create, disable and enable accounts, and create their root keys.",
@@ -12,7 +12,7 @@ struct AccountCommands: AsyncParsableCommand {
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "create", abstract: "Create an account and its first root key, which is shown once.",
-            discussion: "Example:\n  conclave account create --name payments --data-dir /var/lib/conclave")
+            discussion: "Example:\n  conclave operator account create --name payments --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account's number, 12 digits. Chosen at random if not given.")
         var id: String?
@@ -28,7 +28,7 @@ struct AccountCommands: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the accounts with their names, states and root keys.",
-            discussion: "Example:\n  conclave account list --data-dir /var/lib/conclave")
+            discussion: "Example:\n  conclave operator account list --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
@@ -45,7 +45,7 @@ struct AccountCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "disable",
             abstract: "Disable an account: nobody can call with any of its keys. Its secrets stay.",
-            discussion: "Example:\n  conclave account disable 123456789012 --data-dir /var/lib/conclave")
+            discussion: "Example:\n  conclave operator account disable 123456789012 --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var id: String
@@ -53,7 +53,7 @@ struct AccountCommands: AsyncParsableCommand {
         func run() async throws {
             _ = try node.sendRequest(AccountRequest.setDisabled(true, account: id))
             node.printSuccess(
-                "The account \(id) is disabled: its keys are refused on every node. 'conclave account enable \(id)' opens it again."
+                "The account \(id) is disabled: its keys are refused on every node. 'conclave operator account enable \(id)' opens it again."
             )
         }
     }
@@ -61,7 +61,7 @@ struct AccountCommands: AsyncParsableCommand {
     struct Enable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "enable", abstract: "Enable an account again. Its keys work as before.",
-            discussion: "Example:\n  conclave account enable 123456789012 --data-dir /var/lib/conclave")
+            discussion: "Example:\n  conclave operator account enable 123456789012 --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")
         var id: String
@@ -80,7 +80,7 @@ struct AccountCommands: AsyncParsableCommand {
                 The other root keys keep working. Deactivate a key that is lost: it cannot be activated again.
 
                 Example:
-                  conclave account root-key 123456789012 --data-dir /var/lib/conclave
+                  conclave operator account root-key 123456789012 --data-dir /var/lib/conclave
                 """)
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: "The account, 12 digits.")

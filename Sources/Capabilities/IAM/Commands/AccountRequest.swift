@@ -1,7 +1,7 @@
 internal import AuditRecords
 internal import Operator
 
-/// A request from `conclave account` to a running node.
+/// A request from `conclave operator account` to a running node.
 enum AccountRequest: AdminRequest {
     /// The answer's body is an ``AccountList``.
     case list

@@ -25,7 +25,7 @@ struct NewAccessKeyOutput {
             throw CommandFailure(
                 description:
                     "the key is made, but cannot be shown (\(String(cString: strerror(errno)))); deactivate it and make another one with "
-                    + "'conclave account root-key'")
+                    + "'conclave operator account root-key'")
         }
     }
 

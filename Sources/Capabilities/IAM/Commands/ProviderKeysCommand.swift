@@ -10,7 +10,7 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
         commandName: "provider-keys",
         abstract: "Register the keys of an OpenID Connect provider, or show which it has.",
         discussion: """
-            Programs assume a role with a token that the provider has signed. Nodes fetch its keys after 'conclave provider allow'. If they \
+            Programs assume a role with a token that the provider has signed. Nodes fetch its keys after 'conclave operator provider allow'. If they \
             cannot reach the provider, give them the key set (JWKS) that it publishes, and again when it has new keys. While a provider has \
             registered keys, only these count.
 
@@ -43,7 +43,8 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
         let providerKeys = try JSONText.value(ProviderKeys.self, from: answer)
         if providerKeys.keysFetched == true {
             return FileHandles.print(
-                "The provider has no registered keys. This region fetches its keys: see 'conclave provider list'.\n")
+                "The provider has no registered keys. This region fetches its keys: see 'conclave operator provider list'.\n"
+            )
         }
         FileHandles.print(
             providerKeys.keys.isEmpty

@@ -36,7 +36,7 @@ package struct ClusterPods: AsyncParsableCommand {
                   service account  \(account)
                   audience         \(audience)
                   issuer           \(issuer)
-                  signed by        \(pods.keys?.joined(separator: ", ") ?? "the keys that 'conclave provider list' shows")
+                  signed by        \(pods.keys?.joined(separator: ", ") ?? "the keys that 'conclave operator provider list' shows")
 
                 """)
         }
@@ -47,7 +47,7 @@ package struct ClusterPods: AsyncParsableCommand {
             commandName: "trust", abstract: "Let the pods of a service account join.",
             discussion: """
                 Run this in a pod that is a node. The command reads that pod's token: other pods may join from then on if they have a token of the same issuer, \
-                audience and service account. Without a key set, nodes fetch the issuer's keys: run 'conclave provider allow' first.
+                audience and service account. Without a key set, nodes fetch the issuer's keys: run 'conclave operator provider allow' first.
 
                 Example:
                   kubectl get --raw /openid/v1/jwks | kubectl exec -i conclave-0 -- conclave cluster pods trust -

@@ -29,13 +29,15 @@ package struct ProviderFailure: Error, Equatable, CustomStringConvertible {
     }
 
     static func notAllowed(issuer: String) -> Self {
-        Self(.notAllowed, "the issuer \(issuer) is not allowed in this region; see 'conclave provider allow --help'")
+        Self(
+            .notAllowed,
+            "the issuer \(issuer) is not allowed in this region; see 'conclave operator provider allow --help'")
     }
 
     static func skipsDiscovery(issuer: String) -> Self {
         Self(
             .notAllowed,
-            "\(issuer) is allowed with --keys-url, which skips discovery; run 'conclave provider allow' without that option"
+            "\(issuer) is allowed with --keys-url, which skips discovery; run 'conclave operator provider allow' without that option"
         )
     }
 

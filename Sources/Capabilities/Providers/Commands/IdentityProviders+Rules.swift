@@ -45,7 +45,7 @@ extension IdentityProviders {
         }
         guard try await handle.proposeAndWait(Command(ProviderCommand.allow(name, rule, published))) == .done else {
             throw OperatorError(
-                "a region can allow at most \(ProviderRule.countMax) issuers; remove one with 'conclave provider remove'"
+                "a region can allow at most \(ProviderRule.countMax) issuers; remove one with 'conclave operator provider remove'"
             )
         }
     }

@@ -6,7 +6,7 @@ internal import Identities
 internal import Operator
 internal import State
 
-/// The requests that `conclave provider` sends to a running node. The response body is an ``AllowedIssuer``, or
+/// The requests that `conclave operator provider` sends to a running node. The response body is an ``AllowedIssuer``, or
 /// ``AllowedIssuers`` for `list`; `remove` has none.
 enum IssuerRequest: AdminRequest {
     case list

@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Operator
 
-/// `conclave provider`: the identity providers that nodes may call.
+/// `conclave operator provider`: the identity providers that nodes may call.
 struct ProviderCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "provider", abstract: "Let nodes fetch the keys of identity providers.",
@@ -10,7 +10,7 @@ struct ProviderCommands: AsyncParsableCommand {
             Nodes call only the providers that you allow. The keys serve web identities, sign-in and joining pods, in this region.
 
             Example:
-              conclave provider allow https://gitlab.example.org
+              conclave operator provider allow https://gitlab.example.org
             """,
         subcommands: [List.self, Allow.self, Refresh.self, Remove.self], defaultSubcommand: List.self)
 
@@ -19,7 +19,7 @@ struct ProviderCommands: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list", abstract: "Show the allowed providers, and their keys.",
-            discussion: "Example:\n  conclave provider list")
+            discussion: "Example:\n  conclave operator provider list")
         @OptionGroup var node: LocalNodeOptions
 
         func run() async throws {
@@ -40,7 +40,7 @@ struct ProviderCommands: AsyncParsableCommand {
                 The options replace the provider's earlier ones. If the keys cannot be fetched with them, nothing changes.
 
                 Example:
-                  conclave provider allow https://gitlab.example.org --ca-file company.pem
+                  conclave operator provider allow https://gitlab.example.org --ca-file company.pem
                 """)
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: issuerHelp)
@@ -76,7 +76,7 @@ struct ProviderCommands: AsyncParsableCommand {
             commandName: "refresh",
             abstract:
                 "Fetch a provider's keys now, from this node. A key that the provider has withdrawn stops working.",
-            discussion: "Example:\n  conclave provider refresh https://gitlab.example.org")
+            discussion: "Example:\n  conclave operator provider refresh https://gitlab.example.org")
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: issuerHelp)
         var issuer: String
@@ -88,7 +88,7 @@ struct ProviderCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove",
             abstract: "Stop calling a provider, and delete its fetched keys. Sessions that have begun go on.",
-            discussion: "Example:\n  conclave provider remove https://gitlab.example.org")
+            discussion: "Example:\n  conclave operator provider remove https://gitlab.example.org")
         @OptionGroup var node: LocalNodeOptions
         @Argument(help: issuerHelp)
         var issuer: String

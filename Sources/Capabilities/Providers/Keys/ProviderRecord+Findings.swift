@@ -31,7 +31,7 @@ extension ProviderRecord {
             "provider-keys-stale", .warning, subject: issuer,
             text: effect + (failure.map { " The last attempt failed: \($0)." } ?? ""),
             advice:
-                "Fix the cause, then run 'conclave provider refresh' with this issuer. If it is no longer in use: 'conclave provider remove'.",
+                "Fix the cause, then run 'conclave operator provider refresh' with this issuer. If it is no longer in use: 'conclave operator provider remove'.",
             since: staleSince, gracePeriod: fetchedAt == nil ? .seconds(15) : .zero)
     }
 }

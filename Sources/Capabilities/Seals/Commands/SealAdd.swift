@@ -125,7 +125,7 @@ extension SealCommands {
                 credentialsFile: try credentialsFile.map { try AddSealOptions.absolutePath($0, "--credentials-file") },
                 authoritiesFile: try caBundle.map { try AddSealOptions.absolutePath($0, "--ca-bundle") })
             seal.node.printSuccess(
-                "Seal '\(try seal.add("kms", .kms(key)))' opens this node. Try it on each of the others: conclave operator seal test"
+                "Seal '\(try seal.add("kms", .kms(key)))' opens this node. Try it on each of the others: conclave operator seal check"
             )
         }
     }

@@ -7,8 +7,9 @@ internal import Operator
 struct SealCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "seal",
-        abstract: "Add, test and remove the seals that unlock a node's keys: files, credentials, shares, a KMS, a TPM.",
-        subcommands: [Add.self, List.self, Test.self, Remove.self])
+        abstract:
+            "Add, check and remove the seals that unlock a node's keys: files, credentials, shares, a KMS, a TPM.",
+        subcommands: [Add.self, List.self, Check.self, Remove.self])
 
     /// Validates a seal name without echoing it. A share passed here by mistake must not reach an error message or the
     /// audit trail.
@@ -41,14 +42,14 @@ struct SealCommands: ParsableCommand {
         }
     }
 
-    struct Test: ParsableCommand {
+    struct Check: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "test", abstract: "Test whether seals would open this node, without a restart.",
+            commandName: "check", abstract: "Check whether seals would open this node, without a restart.",
             discussion: """
                 The exit status is 1 if a seal fails. Each share is checked separately, so a holder can test one share alone.
 
                 Example:
-                  conclave operator seal test --shares --data-dir /var/lib/conclave
+                  conclave operator seal check --shares --data-dir /var/lib/conclave
                 """)
         @Argument(help: "The seal's name. (default: all unattended seals, or that of the shares)")
         var name: String?

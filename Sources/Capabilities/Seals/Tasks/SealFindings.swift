@@ -18,7 +18,7 @@ extension SealTask {
                     + (areAllSealsFailing
                         ? "No other seal would: do not restart the node." : "A restart depends on the other seals.")
                     + " Fix the cause, then test the seal.",
-                advice: "conclave operator seal test --data-dir ITS_DIRECTORY")
+                advice: "conclave operator seal check --data-dir ITS_DIRECTORY")
         }
         if let seal = seals.first(where: { isInDataDirectory($0.label) }) {
             findings.append(

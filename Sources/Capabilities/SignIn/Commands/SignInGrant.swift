@@ -23,8 +23,8 @@ extension SignInCommands {
         @OptionGroup var target: GrantOptions
         @Flag(help: "Admit them only if the provider reports a second factor.")
         var requireMfa = false
-        @Flag(name: .customLong("print"), help: "Print the trust policy, and change nothing.")
-        var onlyPrints = false
+        @Flag(help: "Print the trust policy, and change nothing.")
+        var dryRun = false
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
@@ -40,7 +40,7 @@ extension SignInCommands {
             let grant = try await target.makeGrant(settings, requiresSecondFactor: requireMfa, by: client)
             let updatedPolicy = try grant.adding(to: role?.policy)
             let policy = updatedPolicy ?? role?.text ?? ""
-            if onlyPrints { return FileHandles.print(policy + "\n") }
+            if dryRun { return FileHandles.print(policy + "\n") }
             var arn = role?.arn
             if role == nil {
                 arn = try await client.iam("CreateRole", ["RoleName": target.name, "AssumeRolePolicyDocument": policy])

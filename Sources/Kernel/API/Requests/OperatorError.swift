@@ -7,6 +7,6 @@ package struct OperatorError: Error, Equatable, CustomStringConvertible {
     package init(_ description: String) { self.description = description }
 
     package static func noAccount(_ account: AccountID) -> OperatorError {
-        OperatorError("there is no account \(account); 'conclave account list' shows those that there are")
+        OperatorError("there is no account \(account); 'conclave operator account list' shows those that there are")
     }
 }

@@ -12,16 +12,14 @@ package struct FirstNodeOptions: ParsableArguments {
     @Option(help: "Address and port at which clients will reach this node.")
     var listen = "127.0.0.1:8443"
 
-    @Option(
-        name: [.customLong("tls-name"), .long],
-        help: "Further DNS names and IP addresses for the node's certificate. Repeatable.")
+    @Option(help: "Further DNS names and IP addresses for the node's certificate, separated by commas.")
     var tlsNames: [String] = []
 
     package init() {}
 
     package func parse() throws(CommandFailure) -> FirstNode {
         var names: [String] = []
-        for item in tlsNames.flatMap({ RawSetting(text: $0, origin: "--tls-name").items }) {
+        for item in tlsNames.flatMap({ RawSetting(text: $0, origin: "--tls-names").items }) {
             names.append(try item.parse(SettingParser.certificateName))
         }
         return FirstNode(

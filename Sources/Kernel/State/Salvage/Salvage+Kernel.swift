@@ -9,7 +9,8 @@ extension Salvage {
         let tables = store.tables
         try clear(tables.proposalOrder)
         reportLostRows(
-            of: tables.accessKeys, content: "access keys of account roots ('conclave account root-key' makes a new one)"
+            of: tables.accessKeys,
+            content: "access keys of account roots ('conclave operator account root-key' makes a new one)"
         )
         reportLostRows(of: tables.audit, content: "audit anchors and pending audit records")
         reportLostRows(

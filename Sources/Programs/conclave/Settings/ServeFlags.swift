@@ -41,9 +41,7 @@ struct ServeFlags: ParsableArguments {
     @Option(help: "File with the certificate of the cluster's authority, for a pod that joins.")
     var joinAuthorityFile: String?
 
-    @Option(
-        name: [.long, .customLong("tls-name")],
-        help: "Further DNS names and IP addresses for the API's certificate, separated by commas.")
+    @Option(help: "Further DNS names and IP addresses for the API's certificate, separated by commas.")
     var tlsNames: [String] = []
 
     @Option(help: "File with the seal key. (default: DATA-DIR/seal.key)")

@@ -66,7 +66,7 @@ struct ServeSettings: Sendable {
     /// The settings that the kernel and the capabilities both use.
     let shared: SharedSettings
 
-    /// Every setting, in the order in which `conclave check` shows them.
+    /// Every setting, in the order in which `conclave operator check` shows them.
     static let names = ServeFlags.settingNames.filter { $0 != "config" }
     /// Settings that take several values: comma-separated, or as a list in the YAML file.
     static let listSettings = ["join", "tls-names"]

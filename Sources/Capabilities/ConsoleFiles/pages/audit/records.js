@@ -42,7 +42,7 @@ export function gapsNotice(gaps) {
 
 export function trailProblem(error) {
   if (error.code !== "UnsupportedOperation") return problem(error);
-  return notice("warn", "This node keeps no audit trail.", h("p", "Ask an operator to run ", h("code", "conclave audit on"), "."));
+  return notice("warn", "This node keeps no audit trail.", h("p", "Ask an operator to run ", h("code", "conclave audit enable"), "."));
 }
 
 export const isOwn = (account) => account === ownAccount();

@@ -38,7 +38,7 @@ export function sealGuides() {
   const shares = "Shares open every node when its other seals fail. The command prints them once: give each to another person.";
   return guides({
     "How to add shares": guide(shares, "operator seal add shares --count 5 --threshold 3"),
-    "How to test the seals": guide("The node opens its keys as a restart would, and keeps serving. Repeat it on each node.", "operator seal test"),
+    "How to test the seals": guide("The node opens its keys as a restart would, and keeps serving. Repeat it on each node.", "operator seal check"),
   });
 }
 

@@ -1,0 +1,64 @@
+internal import AWSClient
+internal import ArgumentParser
+
+/// `conclave help connection`: explains the connection options once, so that other commands' help can refer to it.
+///
+/// The options are removed from the rendered help. Declaring them hidden would also remove them from shell completion.
+struct ConnectionHelp: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "connection", abstract: "Explain the options that choose the cluster and your identity.",
+        usage: usage,
+        discussion: """
+            Every command that calls the API takes these options. Usually you need none, or only --profile: the settings also come \
+            from your AWS profile and from AWS's variables, such as AWS_PROFILE, AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE. \
+            An option overrides both. The command 'whoami' shows which settings apply, and where each comes from.
+            """)
+
+    private static let placeholder = "[<connection options>]"
+    private static let usage = "conclave <command> \(placeholder)"
+    private static let reference = """
+        CONNECTION OPTIONS:
+          --profile, --endpoint-url and more: see 'conclave help connection'.
+        """
+
+    @OptionGroup(title: "Connection options") var options: IdentityOptions
+
+    /// Replaces the connection options in a command's help or usage error by a reference to this topic. A command that
+    /// has only some of these names, such as `serve` with its own `--config`, keeps them.
+    static func shortening(_ text: String, for arguments: [String]) -> String {
+        guard !arguments.contains("--help-hidden"), !text.contains(usage), text.contains("\n") else { return text }
+        let labels = entries(of: helpMessage()[...]).compactMap(label)
+        let shortened = text.split(separator: "\n", omittingEmptySubsequences: false)
+            .map { shorteningUsage($0, labels) }.joined(separator: "\n")
+        guard labels.allSatisfy(entries(of: text[...]).compactMap(label).contains) else { return shortened }
+
+        let sections = shortened.split(separator: "\n\n", omittingEmptySubsequences: false).compactMap { section in
+            let all = entries(of: section)
+            let kept = all.filter { !labels.contains(label(of: $0) ?? "") }
+            let isOnlyHeading = kept.count == 1 && all.count > 1
+            return isOnlyHeading ? nil : kept.joined(separator: "\n  -")
+        }
+        return sections.joined(separator: "\n\n").replacing(
+            "\n\nOPTIONS:\n", with: "\n\n\(reference)\n\nOPTIONS:\n", maxReplacements: 1)
+    }
+
+    private static func shorteningUsage(_ line: Substring, _ labels: [String]) -> String {
+        let items = labels.map { " [\($0)]" }
+        guard line.hasPrefix("USAGE: ") || line.hasPrefix("Usage: "), let first = items.first,
+            items.allSatisfy({ line.contains($0) })
+        else { return String(line) }
+        return items.reduce(String(line)) { $0.replacing($1, with: $1 == first ? " " + placeholder : "") }
+    }
+
+    /// Splits help before each option. Every piece but the first has lost its indentation and its first dash.
+    private static func entries(of text: Substring) -> [Substring] {
+        text.split(separator: "\n  -", omittingEmptySubsequences: false)
+    }
+
+    /// Returns the `--name <value>` that starts an entry; nil if the entry is not an option with a value.
+    private static func label(of entry: Substring) -> String? {
+        let words = entry.split(maxSplits: 2, whereSeparator: \.isWhitespace)
+        guard entry.hasPrefix("-"), words.count > 1, words[1].hasPrefix("<") else { return nil }
+        return "-\(words[0]) \(words[1])"
+    }
+}
