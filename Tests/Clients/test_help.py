@@ -73,7 +73,7 @@ def test_every_command_is_in_a_group_and_everyday_ones_come_first() -> None:
 
 
 def listed_options(*words: str) -> set[str]:
-    return set(re.findall(r"^  (?:-\w, )?(--[\w-]+)", conclave(*words).stdout, re.M)) - {"--help", "--version"}
+    return set(re.findall(r"^  (?:-\w, )?(--[\w-]+)\s", conclave(*words).stdout, re.M)) - {"--help", "--version"}
 
 
 @pytest.fixture(scope="module")
