@@ -102,8 +102,8 @@ def test_no_command_repeats_the_connection_options(connection_options: set[str])
 
 
 def test_a_command_keeps_its_own_option_with_the_name_of_a_connection_option() -> None:
-    assert "--config" in listed_options("serve", "--help")
-    assert CONNECTION_REFERENCE not in conclave("serve", "--help").stdout
+    text = conclave("operator", "seal", "add", "kms", "--help").stdout
+    assert "\n  --ca-bundle <" in text and CONNECTION_REFERENCE not in text
 
 
 def test_a_usage_error_does_not_list_the_connection_options() -> None:
@@ -111,6 +111,7 @@ def test_a_usage_error_does_not_list_the_connection_options() -> None:
     assert "[<connection options>]" in error and "--role-arn" not in error, error
 
 
+@LONG
 def test_completion_offers_the_connection_options_but_no_older_spelling(connection_options: set[str]) -> None:
     script = conclave("completion", "bash").stdout
     offered = set(re.findall(r"--[\w-]+", script.partition("\n_conclave_secret_get() {")[2].partition("\n}")[0]))

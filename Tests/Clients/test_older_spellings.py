@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from support.marks import LONG
 from support.operator import conclave
 
 pytestmark = pytest.mark.about("kernel")
@@ -41,6 +42,7 @@ def is_accepted(words: list[str], option: str) -> bool:
     )
 
 
+@LONG
 def test_every_released_command_and_option_still_parses() -> None:
     program = json.loads(conclave("--experimental-dump-help").stdout)["command"]
     lines = RELEASED.read_text().splitlines()
@@ -66,7 +68,7 @@ def test_an_older_option_is_accepted_only_by_the_commands_that_had_it() -> None:
 @pytest.mark.parametrize(
     "older, current",
     [
-        ("check", "operator check"),
+        pytest.param("check", "operator check", marks=LONG),
         ("account root-key", "operator account root-key"),
         ("help provider allow", "operator provider allow"),
         ("audit on", "audit enable"),
@@ -79,4 +81,4 @@ def test_an_older_command_selects_the_current_one(older: str, current: str) -> N
 
 
 def test_a_value_that_looks_like_an_older_option_is_not_replaced() -> None:
-    assert "'--tls-name'" in conclave("check", "--", "--tls-name").stderr
+    assert "'--accept-loss'" in conclave("audit", "repair", "--", "--accept-loss").stderr
