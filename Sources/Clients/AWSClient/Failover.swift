@@ -1,62 +1,121 @@
-package import CommandLine
 package import HTTPClient
 package import Logging
 package import NIOCore
+internal import Synchronization
 
-/// The nodes that a client can send requests to. Sticks with one node for as long as it responds.
-package struct Failover: Sendable {
-    private let endpoints: [APIEndpoint]
-    private var currentIndex = 0
+/// Sends each request to one of several equivalent servers. Stays with a server for as long as it responds, and reuses
+/// connections. Thread-safe.
+package final class Failover: Sendable {
+    /// Enough for a page of secrets with all their tags, or for a few hundred thousand keys of Vault.
+    package static let responseMebibytesMax = 16
 
-    /// Reads `endpoint-url`, a comma-separated list of addresses.
-    package init(_ source: ClientSettingsSource) throws(CommandFailure) {
-        endpoints = try source.endpoints()
+    private struct State {
+        /// The servers whose last request failed, oldest failure first.
+        var failedEndpoints: [APIEndpoint] = []
+        var idleConnections: [HTTPSConnection] = []
     }
 
-    /// The timeout is shorter if there is another node to fail over to.
-    package var responseTimeout: TimeAmount { .seconds(endpoints.count > 1 ? 8 : 20) }
+    private let tls: ClientTLS
+    private let state = Mutex(State())
 
-    /// The settings for the first node to try.
-    package func settings(_ source: ClientSettingsSource) throws(CommandFailure) -> ClientSettings {
-        try ClientSettings(source)
+    package init(tls: ClientTLS) { self.tls = tls }
+
+    /// Returns the endpoints in the order in which they are tried: those that failed come last.
+    func ordered(_ endpoints: [APIEndpoint]) -> [APIEndpoint] {
+        let failed = state.withLock { $0.failedEndpoints }
+        return endpoints.filter { !failed.contains($0) } + failed.filter(endpoints.contains)
     }
 
-    /// Tries each node once until one responds. A non-retryable error is thrown at once, since the next node would
-    /// return the same.
-    package mutating func send<Answer>(
-        logger: Logger?, _ request: (APIEndpoint) async throws(ClientFailure) -> Answer
+    /// Whether the server has answered a request on a connection that is still open.
+    func isConnected(to endpoint: APIEndpoint) -> Bool {
+        state.withLock { $0.idleConnections.contains { $0.endpoint == endpoint && $0.isOpen } }
+    }
+
+    /// Tries each server once until one succeeds, and remembers which ones failed.
+    private func tryEach<Answer>(
+        of endpoints: [APIEndpoint], logger: Logger? = nil,
+        _ attempt: (APIEndpoint) async throws(ClientFailure) -> Answer
     ) async throws(ClientFailure) -> Answer {
-        var reasons: [String] = []
-        for _ in endpoints {
+        var failures: [ClientFailure] = []
+        return try await ordered(endpoints).firstResponse { endpoint async throws(ClientFailure) in
             do throws(ClientFailure) {
-                let answer = try await request(endpoints[currentIndex])
-                if !reasons.isEmpty {
-                    let metadata: Logger.Metadata = [
-                        "endpoint": "\(endpoints[currentIndex].url)", "reason": "\(reasons.joined(separator: "; "))",
-                    ]
-                    logger?.warning("changed to another node", metadata: metadata)
+                let answer = try await attempt(endpoint)
+                state.withLock { $0.failedEndpoints.removeAll { $0 == endpoint } }
+                if !failures.isEmpty {
+                    logger?.warning(
+                        "changed to another node",
+                        metadata: ["endpoint": "\(endpoint.url)", "reason": "\(ClientFailure(all: failures))"])
                 }
                 return answer
             } catch {
-                guard error.isRetryable, endpoints.count > 1, !Task.isCancelled else { throw error }
-                reasons.append(error.description)
-                currentIndex = (currentIndex + 1) % endpoints.count
+                guard error.isRetryable, !Task.isCancelled else { throw error }
+                state.withLock { $0.failedEndpoints = $0.failedEndpoints.filter { $0 != endpoint } + [endpoint] }
+                failures.append(error)
+                throw error
             }
         }
-        throw ClientFailure(reasons.joined(separator: "; "), isRetryable: true)
     }
 
-    package mutating func fetchCredentials(_ settings: ClientSettings, logger: Logger?) async throws(ClientFailure)
-        -> AccessCredentials
-    {
-        // No node is involved here, so a failure is not a reason to fail over.
-        if case .external(let external) = settings.identity, settings.roleARN == nil {
-            return try await external.fetch()
+    /// Sends a request to each server in turn, until one responds with neither a server error nor throttling.
+    ///
+    /// - Parameter isIdempotent: If false, a failure after the request may have taken effect is not retryable.
+    package func send(
+        to endpoints: [APIEndpoint], isIdempotent: Bool, timeout: TimeAmount, logger: Logger? = nil,
+        _ request: (HTTPSConnection) async throws(ClientFailure) -> ClientResponse
+    ) async throws(ClientFailure) -> ClientResponse {
+        func send(on connection: HTTPSConnection) async throws(ClientFailure) -> ClientResponse {
+            var connection = connection
+            connection.responseTimeout = timeout
+            do throws(ClientFailure) {
+                let response = try await request(connection)
+                guard response.status < 500, !response.isThrottled else {
+                    throw ClientFailure(busy: connection.endpoint, response, refusal: response.refusal)
+                }
+                state.withLock { $0.idleConnections.append(connection) }
+                return response
+            } catch {
+                // Close in the background, since a hung server would block the shutdown of a connection.
+                for stale in takeIdleConnections(to: connection.endpoint) + [connection] {
+                    Task { await stale.close() }
+                }
+                if isIdempotent || !error.isRetryable || error.busy?.response.isThrottled == true { throw error }
+                throw ClientFailure(
+                    "\(error); the change may have been made, so check before you run the command again")
+            }
         }
-        let timeout = responseTimeout
-        return try await send(logger: logger) {
-            (endpoint: APIEndpoint) async throws(ClientFailure) -> AccessCredentials in
-            try await CredentialsFetcher(settings: settings.withEndpoint(endpoint), responseTimeout: timeout).fetch()
+        return try await tryEach(of: endpoints, logger: logger) {
+            (endpoint: APIEndpoint) async throws(ClientFailure) -> ClientResponse in
+            if let connection = takeIdleConnection(to: endpoint) {
+                do throws(ClientFailure) { return try await send(on: connection) } catch {
+                    // The server may have closed the idle connection just as the request was sent.
+                    guard error.isConnectionLost, !Task.isCancelled else { throw error }
+                }
+            }
+            return try await send(
+                on: try await HTTPSConnection.open(
+                    endpoint, tls: tls, responseByteCountMax: Self.responseMebibytesMax << 20))
+        }
+    }
+
+    func closeIdleConnections() async {
+        for connection in takeIdleConnections(to: nil) { await connection.close() }
+    }
+
+    private func takeIdleConnection(to endpoint: APIEndpoint) -> HTTPSConnection? {
+        state.withLock { state in
+            state.idleConnections.removeAll { !$0.isOpen }
+            return state.idleConnections.lastIndex { $0.endpoint == endpoint }.map {
+                state.idleConnections.remove(at: $0)
+            }
+        }
+    }
+
+    /// - Parameter endpoint: Nil for all servers.
+    private func takeIdleConnections(to endpoint: APIEndpoint?) -> [HTTPSConnection] {
+        state.withLock { state in
+            let start = state.idleConnections.partition { endpoint == nil || $0.endpoint == endpoint }
+            defer { state.idleConnections.removeSubrange(start...) }
+            return Array(state.idleConnections[start...])
         }
     }
 }

@@ -20,6 +20,10 @@ package struct ClientFailure: Error, CustomStringConvertible {
     package var certificateError: String?
     /// Whether the response exceeded the connection's size limit.
     package private(set) var isResponseTooLong = false
+    /// Whether the connection failed, other than by a timeout or a size limit.
+    package private(set) var isConnectionLost = false
+    /// The server error or throttling response that caused the failure, if one did.
+    package private(set) var busy: (endpoint: APIEndpoint, response: ClientResponse)?
 
     package init(_ description: String, isRetryable: Bool = false) {
         self.description = description
@@ -45,12 +49,26 @@ package struct ClientFailure: Error, CustomStringConvertible {
         self.init("\(endpoint.url) is unavailable: \(refusal)", isRetryable: true)
     }
 
+    /// A server error or a throttling response.
+    package init(busy endpoint: APIEndpoint, _ response: ClientResponse, refusal: String) {
+        self.init(unavailable: endpoint, refusal: refusal)
+        busy = (endpoint, response)
+    }
+
+    /// The retryable failures of several nodes.
+    package init(all failures: [ClientFailure]) {
+        self.init(failures.map(\.description).joined(separator: "; "), isRetryable: true)
+        busy = failures.compactMap(\.busy).last
+        if failures.allSatisfy({ $0.certificateError != nil }) { certificateError = failures.first?.certificateError }
+    }
+
     /// A connection that could not be established or was lost.
     package init(_ error: any Error, at endpoint: APIEndpoint, advice: String = ClientTLS.clusterAdvice) {
         description = "no answer from \(endpoint.url): \(Self.reason(error, advice: advice))"
         isRetryable = true
         certificateError = Self.certificateError(in: error)
         isResponseTooLong = error as? NIOHTTPObjectAggregatorError == .frameTooLong
+        isConnectionLost = !isResponseTooLong && !(error is ResponseTimeoutError)
     }
 
     /// Returns the same failure, with `context` prepended to its description.

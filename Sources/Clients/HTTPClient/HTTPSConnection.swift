@@ -14,6 +14,8 @@ package struct HTTPSConnection: Sendable {
 
     package let endpoint: APIEndpoint
     private let channel: any Channel
+    /// Overrides the timeout that the connection was opened with.
+    package var responseTimeout: TimeAmount?
 
     package var isOpen: Bool { channel.isActive }
 
@@ -133,9 +135,9 @@ package struct HTTPSConnection: Sendable {
         for (name, value) in headers { head.headers.add(name: name, value: value) }
         head.headers.add(name: "content-length", value: "\(body.readableBytes)")
         let responsePromise = channel.eventLoop.makePromise(of: ClientResponse.self)
-        channel.writeAndFlush(OutgoingRequest(head: head, body: body, responsePromise: responsePromise)).whenFailure {
-            responsePromise.fail($0)
-        }
+        let request = OutgoingRequest(
+            head: head, body: body, responsePromise: responsePromise, timeout: responseTimeout)
+        channel.writeAndFlush(request).whenFailure { responsePromise.fail($0) }
         do {
             return try await withTaskCancellationHandler {
                 try await responsePromise.futureResult.get()

@@ -9,6 +9,8 @@ struct OutgoingRequest: Sendable {
     let head: HTTPRequestHead
     let body: ByteBuffer
     let responsePromise: EventLoopPromise<ClientResponse>
+    /// Overrides the connection's response timeout.
+    var timeout: TimeAmount?
 }
 
 /// The client side of an HTTP connection, placed after the TLS and HTTP handlers. Handles one request at a time.
@@ -54,7 +56,7 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
             }
             return
         }
-        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: responseTimeout) {
+        let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: request.timeout ?? responseTimeout) {
             self.closeWithError(context, ResponseTimeoutError())
         }
         state = .awaitingResponse(request.responsePromise, deadline: deadline)

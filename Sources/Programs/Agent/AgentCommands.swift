@@ -110,28 +110,17 @@ package struct AgentCommands: AsyncParsableCommand {
             commandName: "credentials",
             abstract: "Print credentials once, as 'credential_process' of AWS's configuration file wants them.",
             discussion: "Example:\n  conclave agent credentials --config /etc/conclave/agent.yaml")
-        /// Kept low, since a client is waiting for the credentials.
-        private static let attemptsMax = 3
         @OptionGroup var identity: IdentityOptions
 
         func run() async throws {
-            let source = try identity.settingsSource()
-            var nodes = try Failover(source)
-            let settings = try nodes.settings(source)
-            var schedule = RetrySchedule(nextRunAt: .now)
-            for attempt in 1... {
-                do throws(ClientFailure) {
-                    let text = try await nodes.fetchCredentials(settings, logger: nil).processJSON
-                    defer { text.wipe() }
-                    guard text.withUnsafeReadableBytes({ FileHandles.write($0) }), FileHandles.write("\n") else {
-                        throw ClientFailure("cannot print the credentials")
-                    }
-                    return
-                } catch {
-                    guard error.isRetryable, attempt < Self.attemptsMax else { throw error }
-                    schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
-                }
-                try await Task.sleep(until: schedule.nextRunAt)
+            let client = try APIClient(try identity.settingsSource())
+            let credentials = try await RetryPolicy.credentials.run { () async throws(ClientFailure) in
+                try await client.fetchCredentials()
+            }
+            let text = credentials.processJSON
+            defer { text.wipe() }
+            guard text.withUnsafeReadableBytes({ FileHandles.write($0) }), FileHandles.write("\n") else {
+                throw ClientFailure("cannot print the credentials")
             }
         }
     }

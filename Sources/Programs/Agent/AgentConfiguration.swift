@@ -7,17 +7,16 @@ internal import Logging
 
 /// The agent's complete configuration, and the checks on the files that it names.
 struct AgentConfiguration: Sendable {
-    let nodes: Failover
-    let settings: ClientSettings
+    let client: APIClient
     private(set) var agentSettings: AgentSettings
     private let file: AgentConfigFile?
     private let flags: [String: String]
     private let fileFlags: FileFlags
 
+    var settings: ClientSettings { client.settings }
+
     init(_ source: ClientSettingsSource, files: FileFlags) throws(CommandFailure) {
-        let nodes = try Failover(source)
-        self.nodes = nodes
-        settings = try nodes.settings(source)
+        client = try APIClient(source)
         agentSettings = try AgentSettings(source, flags: files)
         if agentSettings.listener != nil, case .external(.container) = settings.identity {
             throw CommandFailure(

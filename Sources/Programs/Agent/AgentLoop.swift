@@ -17,7 +17,7 @@ struct AgentLoop: Sendable {
     private let configuration: AgentConfiguration
     private let servedCredentials: ServedCredentials
     private let logger: Logger
-    private var nodes: Failover
+    private var client: APIClient
     private var fileUpdater: FileUpdater
     private var renewalSchedule = RetrySchedule(nextRunAt: .now)
     /// When the files are next checked. The check also polls the secrets only if `refresh-seconds` is set.
@@ -38,8 +38,9 @@ struct AgentLoop: Sendable {
         self.configuration = configuration
         self.servedCredentials = servedCredentials
         self.logger = logger
-        self.nodes = configuration.nodes
+        client = configuration.client.signing { servedCredentials.current }
         self.fileUpdater = fileUpdater
+        client.logger = logger
     }
 
     private var agentSettings: AgentSettings { configuration.agentSettings }
@@ -55,14 +56,14 @@ struct AgentLoop: Sendable {
         while !Task.isCancelled {
             if renewalSchedule.nextRunAt <= .now { await renewCredentials() }
             // Secrets cannot be read without credentials, so the renewal must succeed first.
-            if !managedFiles.isEmpty, let credentials = servedCredentials.current {
+            if !managedFiles.isEmpty, servedCredentials.current != nil {
                 if watchTask == nil {
                     watchTask = startWatch(into: inbox)
                     // The first event requests a read of all secrets, so no change is missed between the first read and
                     // the start of the watch.
                     await inbox.wait(until: min(renewalSchedule.nextRunAt, .now + Self.sleepMax))
                 }
-                await refresh(dueFiles(after: inbox.take()), as: credentials)
+                await refresh(dueFiles(after: inbox.take()))
             }
             if fileUpdater.needsReload, reloadSchedule.nextRunAt <= .now { await reloadApplication(reloadAction) }
             var nextWakeUp = min(renewalSchedule.nextRunAt, .now + Self.sleepMax)
@@ -88,17 +89,14 @@ struct AgentLoop: Sendable {
         // If the agent polls by itself, the watcher does not need to.
         let pollInterval = agentSettings.refreshSeconds == nil ? refreshInterval : .seconds(86_400)
         let watcher = SecretWatcher(
-            WatchTargets(references), settings: configuration.settings, failover: nodes, pollInterval: pollInterval,
-            logger: logger,
-            credentials: { [servedCredentials] in servedCredentials.current })
+            WatchTargets(references), client: client, pollInterval: pollInterval, logger: logger)
         return Task { await inbox.fill(from: watcher) }
     }
 
     private mutating func renewCredentials() async {
-        let settings = configuration.settings
         let logger = self.logger
         do throws(ClientFailure) {
-            let credentials = try await nodes.fetchCredentials(settings, logger: logger)
+            let credentials = try await client.fetchCredentials()
             let isNew = credentials.expiry != nil || credentials.accessKeyID != servedCredentials.current?.accessKeyID
             servedCredentials.replace(with: credentials)
             renewalSchedule.recordSuccess(
@@ -134,10 +132,8 @@ struct AgentLoop: Sendable {
     }
 
     /// Reads all secrets before writing the first file, so that values that change together cause one reload.
-    private mutating func refresh(_ managedFiles: [ManagedFile], as credentials: AccessCredentials) async {
+    private mutating func refresh(_ managedFiles: [ManagedFile]) async {
         guard !managedFiles.isEmpty else { return }
-        var client = FailoverClient(
-            failover: nodes, settings: configuration.settings, credentials: credentials, logger: logger)
         let dueFiles = Set(managedFiles.map(\.file))
         failedFiles.subtract(dueFiles)
         do throws(ClientFailure) {
@@ -147,7 +143,6 @@ struct AgentLoop: Sendable {
             logFailure("cannot refresh the files of secrets; retrying", error)
         }
         await client.close()
-        nodes = client.failover
         if failedFiles.isEmpty {
             retrySchedule = RetrySchedule(nextRunAt: .now)
         } else if retrySchedule.nextRunAt <= .now {

@@ -13,8 +13,8 @@ struct SingleRun {
     func run() async throws(ClientFailure) {
         let managedFiles = configuration.agentSettings.files
         let reload = configuration.agentSettings.reload
-        var client = FailoverClient(
-            failover: configuration.nodes, settings: configuration.settings, credentials: nil, logger: logger)
+        var client = configuration.client
+        client.logger = logger
         let (contents, fetchedVersions) = try await client.readOnce(managedFiles.flatMap(\.references)) {
             fetchedVersions throws(ClientFailure) in
             try managedFiles.map { managed throws(ClientFailure) in try managed.content(from: fetchedVersions) }

@@ -44,7 +44,7 @@ struct SecretList: AsyncParsableCommand {
     }
 
     func run() async throws {
-        var client = try options.client()
+        let client = try options.client()
         let searchResult = try await client.search(
             SecretSearch(text: text ?? "", prefix: prefix ?? "", includesDeleted: deleted))
         let entries = searchResult.secrets.map(Entry.init).filter { ($0.deleted != nil) == deleted }

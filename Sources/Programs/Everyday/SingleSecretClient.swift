@@ -13,7 +13,7 @@ struct SingleSecretClient {
 
     /// The secret's name or ARN.
     var id: String
-    var client: FailoverClient
+    var client: APIClient
 
     /// - Throws: `ValidationError` for a reference to a member, a version or a parameter, which only `get` accepts.
     init(_ id: String, _ options: ClientOptions) throws {

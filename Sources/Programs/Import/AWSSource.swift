@@ -10,13 +10,13 @@ struct AWSSource: ImportSource {
     /// Small enough that a page fits into one response, however long descriptions and tags are.
     private static let pageSize: Int64 = 25
 
-    private var client: SecretsClient
+    private var client: APIClient
     private let includesHistory: Bool
     private var page: ArraySlice<JSONValue> = []
     private var pageToken: String?
     private var isLastPage = false
 
-    init(_ client: SecretsClient, includesHistory: Bool) {
+    init(_ client: APIClient, includesHistory: Bool) {
         self.client = client
         self.includesHistory = includesHistory
     }
@@ -28,7 +28,7 @@ struct AWSSource: ImportSource {
         }
         let secret = page.removeFirst()
         guard let name = secret["Name"]?.text else {
-            throw ClientFailure("\(client.url) lists a secret without a name")
+            throw ClientFailure("\(client.settings.endpoint.url) lists a secret without a name")
         }
         return ImportItem(name: name, try await read(secret, id: secret["ARN"]?.text ?? name))
     }
@@ -40,7 +40,7 @@ struct AWSSource: ImportSource {
             if let token { json.member("NextToken", token) }
         }
         guard answer.status == 200, case .array(let secrets)? = answer.json?["SecretList"] else {
-            throw ClientFailure("\(client.url) does not list its secrets: \(answer.refusal)")
+            throw ClientFailure("\(client.settings.endpoint.url) does not list its secrets: \(answer.refusal)")
         }
         page = secrets[...]
         pageToken = answer.json?["NextToken"]?.text

@@ -31,7 +31,7 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup(title: "The cluster, and who writes to it") var identity: IdentityOptions
 
         func importAll(_ source: some ImportSource, runAdvice: RunAdvice? = nil) async throws {
-            var importer = SecretImporter(into: try await makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
+            var importer = SecretImporter(into: try makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
             var source = source
             source.setDestination(for: importer.cluster)
             try await runAndReport(isParameterImport: false, runAdvice: runAdvice) {
@@ -42,7 +42,7 @@ package struct ImportCommands: AsyncParsableCommand {
 
         func importAll(parameters source: ParameterSource) async throws {
             var importer = ParameterImporter(
-                cluster: try await makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
+                cluster: try makeClusterClient(), isDryRun: dryRun, overwrites: overwrite)
             var source = source
             try await runAndReport(isParameterImport: true) {
                 guard let item = try await source.next() else { return nil }
@@ -50,11 +50,8 @@ package struct ImportCommands: AsyncParsableCommand {
             }
         }
 
-        private func makeClusterClient() async throws -> SecretsClient {
-            let settings = try ClientSettings(try identity.settingsSource())
-            let connection = RetryingConnection(endpoint: settings.endpoint, caFile: settings.caFile)
-            return SecretsClient(
-                connection, region: settings.region, credentials: try await RenewingCredentials(settings))
+        private func makeClusterClient() throws -> APIClient {
+            try APIClient(try identity.settingsSource(), retryPolicy: .bulk)
         }
 
         /// - Parameter importNext: Imports one item; returns nil when none is left.
@@ -133,10 +130,8 @@ package struct ImportCommands: AsyncParsableCommand {
                 ClientSettingsSource(flags: ["profile": fromProfile], variable: EnvironmentVariables.text))
             let settings = ClientSettings(
                 endpoint: endpoint, region: region, caFile: fromCaBundle, identity: identity)
-            let credentials = try await RenewingCredentials(settings)
-            let tls = ClientTLS(caPath: fromCaBundle, unknownCAAdvice: "give its authority with --from-ca-bundle")
-            let source = SecretsClient(
-                RetryingConnection(endpoint: endpoint, tls: tls), region: region, credentials: credentials)
+            let source = APIClient(
+                settings, retryPolicy: .bulk, unknownCAAdvice: "give its authority with --from-ca-bundle")
             if parameters { return try await target.importAll(parameters: ParameterSource(source)) }
             try await target.importAll(AWSSource(source, includesHistory: history))
         }

@@ -74,11 +74,11 @@ protocol ImportSource {
 
     /// Gives the source a client of the destination cluster before the first secret is read, so that a slow source can
     /// start with the secrets that the cluster does not have yet.
-    mutating func setDestination(for cluster: SecretsClient)
+    mutating func setDestination(for cluster: APIClient)
 }
 
 extension ImportSource {
-    mutating func setDestination(for cluster: SecretsClient) {}
+    mutating func setDestination(for cluster: APIClient) {}
 }
 
 /// An import source for the secrets read from a file.

@@ -5,7 +5,7 @@ internal import JSON
 
 /// Imports parameters into the cluster, using only the public API. The next run completes an interrupted one.
 struct ParameterImporter {
-    var cluster: SecretsClient
+    var cluster: APIClient
     let isDryRun: Bool
     let overwrites: Bool
 
@@ -77,7 +77,7 @@ struct ParameterImporter {
         _ version: ImportedParameterVersion, of parameter: ImportedParameter, _ name: String,
         after previous: ImportedParameterVersion?, setsPolicies: Bool
     ) async throws {
-        let answer = try await cluster.call("PutParameter", of: ParameterEntry.service, isIdempotent: false) { json in
+        let answer = try await cluster.call("PutParameter", of: ParameterEntry.service) { json in
             Self.writeAuthorizationFields(
                 parameter, name, isNew: previous == nil, setsPolicies: setsPolicies, to: &json)
             if setsPolicies, parameter.policies.isEmpty, previous?.hasPolicies == true {
@@ -124,7 +124,8 @@ struct ParameterImporter {
         async throws
     {
         for index in plan.writes.indices.prefix(2) {
-            let answer = try await cluster.call("PutParameter", of: ParameterEntry.service) { json in
+            let answer = try await cluster.call("PutParameter", of: ParameterEntry.service, isIdempotent: true) {
+                json in
                 Self.writeAuthorizationFields(
                     parameter, name, isNew: isNew && index == 0, setsPolicies: index == 0, to: &json)
                 json.member("Type", "String")

@@ -32,12 +32,12 @@ struct ParameterSource {
     /// Small enough that a page fits into one response, however long values and policies are.
     fileprivate static let pageSize: Int64 = 10
 
-    private var client: SecretsClient
+    private var client: APIClient
     private var page: ArraySlice<JSONValue> = []
     private var pageToken: String?
     private var isLastPage = false
 
-    init(_ client: SecretsClient) { self.client = client }
+    init(_ client: APIClient) { self.client = client }
 
     /// - Returns: Nil at the end.
     /// - Throws: ``ClientFailure`` if the remaining parameters cannot be read either.
@@ -50,7 +50,7 @@ struct ParameterSource {
         }
         let metadata = page.removeFirst()
         guard let name = metadata["Name"]?.text else {
-            throw ClientFailure("\(client.url) lists a parameter without a name")
+            throw ClientFailure("\(client.settings.endpoint.url) lists a parameter without a name")
         }
         return (name, try await read(name, metadata))
     }
@@ -62,7 +62,7 @@ struct ParameterSource {
             json.member("NextToken", ifPresent: token)
         }
         guard answer.status == 200, case .array(let parameters)? = answer.json?["Parameters"] else {
-            throw ClientFailure("\(client.url) does not list its parameters: \(answer.refusal)")
+            throw ClientFailure("\(client.settings.endpoint.url) does not list its parameters: \(answer.refusal)")
         }
         page = parameters[...]
         pageToken = answer.json?["NextToken"]?.text
@@ -90,9 +90,9 @@ struct ParameterSource {
     }
 }
 
-extension SecretsClient {
+extension APIClient {
     /// - Returns: All versions, decrypted and oldest first; or no versions and the error response.
-    mutating func history(ofParameter name: String) async throws(ClientFailure) -> (
+    func history(ofParameter name: String) async throws(ClientFailure) -> (
         versions: [ImportedParameterVersion], refusal: SecretsAnswer?
     ) {
         var versions: [ImportedParameterVersion] = []
@@ -107,7 +107,8 @@ extension SecretsClient {
             guard answer.status == 200 else { return ([], answer) }
             for json in answer.json?.list("Parameters") ?? [] {
                 guard let entry = ParameterEntry(json) else {
-                    throw ClientFailure("\(url) gives a version of '\(name.asOneLine)' without a value")
+                    throw ClientFailure(
+                        "\(currentEndpoint(for: "ssm").url) gives a version of '\(name.asOneLine)' without a value")
                 }
                 versions.append(
                     ImportedParameterVersion(

@@ -35,7 +35,7 @@ extension SecretImporter {
             labelledVersionID = version.id
         }
         guard let labelledVersionID else { return }
-        try await cluster.call("UpdateSecretVersionStage") { json in
+        try await cluster.call("UpdateSecretVersionStage", isIdempotent: true) { json in
             json.member("SecretId", name)
             json.member("VersionStage", Self.temporaryLabel)
             json.member("RemoveFromVersionId", labelledVersionID)
@@ -43,9 +43,9 @@ extension SecretImporter {
     }
 }
 
-extension SecretsClient {
+extension APIClient {
     /// All versions of a secret, the oldest first.
-    mutating func versions(of secret: String) async throws(ClientFailure) -> Result<
+    func versions(of secret: String) async throws(ClientFailure) -> Result<
         [(id: String, labels: [String])], InvalidValue
     > {
         var entries: [JSONValue] = []
@@ -57,7 +57,10 @@ extension SecretsClient {
                 if let token { json.member("NextToken", token) }
             }
             guard answer.status == 200 else {
-                return .failure(InvalidValue("has versions that \(url) does not list: \(answer.refusal)"))
+                return .failure(
+                    InvalidValue(
+                        "has versions that \(currentEndpoint(for: "secretsmanager").url) does not list: \(answer.refusal)"
+                    ))
             }
             entries += answer.json?.list("Versions") ?? []
             token = answer.json?["NextToken"]?.text

@@ -11,11 +11,11 @@ struct SecretImporter {
     /// The limit is in bytes, even for string values (Secrets Manager quotas).
     private static let valueBytesMax = 65_536
 
-    var cluster: SecretsClient
+    var cluster: APIClient
     let isDryRun: Bool
     private let overwrites: Bool
 
-    init(into cluster: SecretsClient, isDryRun: Bool, overwrites: Bool) {
+    init(into cluster: APIClient, isDryRun: Bool, overwrites: Bool) {
         self.cluster = cluster
         self.isDryRun = isDryRun
         self.overwrites = overwrites
@@ -210,7 +210,7 @@ struct SecretImporter {
     }
 
     mutating func moveLabel(_ label: String, to id: String, _ name: String) async throws -> SecretsAnswer {
-        try await cluster.call("UpdateSecretVersionStage") { json in
+        try await cluster.call("UpdateSecretVersionStage", isIdempotent: true) { json in
             json.member("SecretId", name)
             json.member("VersionStage", label)
             json.member("MoveToVersionId", id)

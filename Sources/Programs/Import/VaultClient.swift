@@ -1,25 +1,23 @@
+internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import Encodings
 internal import HTTPClient
 internal import JSON
+internal import NIOCore
 
 /// Reads from the HTTP API of Vault or OpenBao with one token.
 struct VaultClient {
-    /// Large enough for a listing of a few hundred thousand keys.
-    private static let answerMebibytesMax = 16
     private static let redirectsMax = 5
     private static let redirectStatuses: Set<Int> = [301, 302, 303, 307, 308]
 
     let address: VaultAddress
-    private let tls: ClientTLS
+    private let failover: Failover
     private let headers: [(name: String, value: String)]
-    /// Connections to the configured address and to redirect targets, keyed by URL.
-    private var connections: [String: RetryingConnection] = [:]
 
     init(at address: VaultAddress, tls: ClientTLS, token: String, namespace: String?) {
         self.address = address
-        self.tls = tls
+        failover = Failover(tls: tls)
         var headers: [(name: String, value: String)] = [("x-vault-request", "true"), ("x-vault-token", token)]
         if let namespace { headers.append(("x-vault-namespace", namespace)) }
         self.headers = headers
@@ -46,7 +44,7 @@ struct VaultClient {
     ///
     /// - Parameter path: The unencoded path below `/v1/`.
     /// - Throws: ``ClientFailure`` for errors that would affect other paths too.
-    mutating func get(_ path: String, query: String = "") async throws(ClientFailure) -> VaultAnswer {
+    func get(_ path: String, query: String = "") async throws(ClientFailure) -> VaultAnswer {
         let segments = path.split(separator: "/", omittingEmptySubsequences: false)
         let resource = "/v1/" + segments.map(\.percentEncoded).joined(separator: "/")
         var target = address
@@ -55,7 +53,7 @@ struct VaultClient {
             do throws(ClientFailure) { answer = try await send(target.endpoint, target.path + resource + query) } catch
             {
                 guard error.isResponseTooLong else { throw error }
-                return VaultAnswer(unusable: "the answer is larger than \(Self.answerMebibytesMax) MiB")
+                return VaultAnswer(unusable: "the answer is larger than \(Failover.responseMebibytesMax) MiB")
             }
             guard Self.redirectStatuses.contains(answer.status), let location = answer.location else {
                 return VaultAnswer(answer)
@@ -70,21 +68,18 @@ struct VaultClient {
         )
     }
 
-    private mutating func send(_ endpoint: APIEndpoint, _ uri: String) async throws(ClientFailure) -> ClientResponse {
+    private func send(_ endpoint: APIEndpoint, _ uri: String) async throws(ClientFailure) -> ClientResponse {
         let headers = [(name: "host", value: endpoint.hostHeader)] + self.headers
-        var retryingConnection =
-            connections[endpoint.url]
-            ?? RetryingConnection(endpoint: endpoint, tls: tls, responseByteCountMax: Self.answerMebibytesMax << 20)
-        defer { connections[endpoint.url] = retryingConnection }
-        return try await retryingConnection.send {
-            connection async throws(ClientFailure) -> RetryingConnection.Outcome<ClientResponse> in
-            let answer = try await connection.get(uri, headers: headers)
-            if answer.status == 429 { return .rateLimited(retryAfter: answer.retryAfter) }
-            // 412: a replica has not caught up yet.
-            guard answer.status < 500, answer.status != 412 else {
-                throw ClientFailure(unavailable: endpoint, refusal: VaultAnswer(answer).refusal)
+        return try await RetryPolicy.bulk.run { () async throws(ClientFailure) in
+            try await failover.send(to: [endpoint], isIdempotent: true, timeout: .seconds(20)) {
+                connection async throws(ClientFailure) in
+                let answer = try await connection.get(uri, headers: headers)
+                // 412: a replica has not caught up yet.
+                guard answer.status < 500, answer.status != 412 else {
+                    throw ClientFailure(unavailable: endpoint, refusal: VaultAnswer(answer).refusal)
+                }
+                return answer
             }
-            return .answered(answer)
         }
     }
 }

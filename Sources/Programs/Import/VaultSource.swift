@@ -12,7 +12,7 @@ struct VaultSource: ImportSource {
     private static let progressInterval = Swift.Duration.seconds(5)
 
     private var vault: VaultClient
-    private var cluster: SecretsClient?
+    private var cluster: APIClient?
     private let mount: String
     private let prefix: String
     private let includesHistory: Bool
@@ -39,7 +39,7 @@ struct VaultSource: ImportSource {
         startPath = folder
     }
 
-    mutating func setDestination(for cluster: SecretsClient) { self.cluster = cluster }
+    mutating func setDestination(for cluster: APIClient) { self.cluster = cluster }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
         if let folder = startPath {

@@ -146,12 +146,12 @@ package struct RunCommand: AsyncParsableCommand {
         let pollInterval = Duration.seconds(
             try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
         let source = try identity.settingsSource()
-        let client = try FailoverClient(source)
+        let client = try APIClient(source)
         let connection = ConnectionVariables(
             nodes: try source.endpoints(), caFile: client.settings.caFile, handling: connectionVariables)
         let credentials = EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables)
         let program = UserProgram(program, hiding: connection.hiddenNames.union(keepCredentials ? [] : credentials))
-        var fetcher = VariableFetcher(
+        let fetcher = VariableFetcher(
             selection: selection, program: program,
             rules: VariableRules(names: names, nulls: nulls, overridesInherited: override),
             connectionVariables: connection, client: client)
@@ -166,10 +166,7 @@ package struct RunCommand: AsyncParsableCommand {
 
         // From here on, the supervisor is what exits the process.
         while !restart { try await Task.sleep(for: .seconds(86_400)) }
-        let nodes = fetcher.client.failover
-        let watcher = SecretWatcher(
-            selection.watchTargets, settings: client.settings, failover: nodes, pollInterval: pollInterval,
-            logger: logger)
+        let watcher = SecretWatcher(selection.watchTargets, client: client, pollInterval: pollInterval, logger: logger)
         var refresher = VariableRefresher(
             fetcher: fetcher, supervisor: supervisor, logger: logger, restartDelay: restartDelay, current: variables)
         await refresher.run(following: watcher)

@@ -40,24 +40,9 @@ package struct WhoamiCommand: AsyncParsableCommand {
             settings: try source.explain(settings))
         // The settings matter most when the call fails.
         defer { FileHandles.print(format == .json ? JSONText.line(report) : Self.text(report, at: settings.endpoint)) }
-        (report.arn, report.account) = try await Self.callerIdentity(settings)
-    }
-
-    private static func callerIdentity(_ settings: ClientSettings) async throws(ClientFailure) -> (String, String?) {
-        let timeout = TimeAmount.seconds(8)
-        let credentials = try await CredentialsFetcher(settings: settings, responseTimeout: timeout).fetch()
-        let form = [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")]
-        return try await settings.endpoints(for: "sts").firstResponse { endpoint async throws(ClientFailure) in
-            let connection = try await HTTPSConnection.open(endpoint, caFile: settings.caFile, responseTimeout: timeout)
-            let answer = try await connection.query(form, of: "sts", as: credentials, region: settings.region)
-            await connection.close()
-            let document = XMLAnswer(body: answer.body)
-            guard answer.status == 200, let arn = document.text("Arn") else {
-                throw ClientFailure(
-                    status: answer.status, code: document.text("Code"), message: document.text("Message"))
-            }
-            return (arn, document.text("Account"))
-        }
+        let arn = try await APIClient(settings, retryPolicy: .interactive).callerARN()
+        report.arn = arn
+        report.account = arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init)
     }
 
     private static func text(_ report: Report, at endpoint: APIEndpoint) -> String {

@@ -6,7 +6,7 @@ struct FunctionDispatcher: Sendable {
     /// Time reserved at the end of a claim for reporting the outcome.
     private static let reportMargin = Swift.Duration.seconds(3)
 
-    let cluster: RunnerClient
+    let cluster: APIClient
     let programFunction: UploadedFunction
     let urlFunction: URLFunction
     let databaseHelper: DatabaseHelper

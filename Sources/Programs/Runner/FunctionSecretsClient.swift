@@ -4,13 +4,14 @@ internal import JSON
 
 /// A Secrets Manager client that uses one invocation's credentials.
 struct FunctionSecretsClient: Sendable {
-    let cluster: RunnerClient
+    let cluster: APIClient
     let credentials: AccessCredentials
 
+    /// - Parameter write: Writes the members of the request, which must be idempotent.
     /// - Throws: ``FunctionFailure`` if the cluster refuses the call; its type is the AWS error code.
     @discardableResult
     func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
-        let answer = try await cluster.call(operation, as: credentials, write)
+        let answer = try await cluster.signing { credentials }.call(operation, isIdempotent: true, write)
         guard answer.status == 200 else {
             throw FunctionFailure(
                 answer.code ?? "Unknown", "\(operation): \(answer.message ?? "status \(answer.status)")")

@@ -3,6 +3,7 @@ package import ArgumentParser
 internal import CommandLine
 internal import Files
 internal import Logging
+internal import NIOCore
 internal import Processes
 
 /// `conclave function runner`: fetches the invocations of an account's functions from the cluster, and runs them.
@@ -10,8 +11,7 @@ package struct RunnerCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "runner", abstract: "Run the functions of an account, until SIGTERM or SIGINT.",
         discussion: """
-            The runner is a client of the cluster, and proves who it is as 'conclave agent' does. --endpoint-url takes several nodes, separated by \
-            commas. Several runners share the work.
+            The runner is a client of the cluster, and proves who it is as 'conclave agent' does. Several runners share the work.
 
             Example:
               conclave function runner --work-dir /var/lib/conclave-runner
@@ -53,7 +53,7 @@ package struct RunnerCommand: AsyncParsableCommand {
         let logger = Logger(label: "conclave.runner") { _ in JSONLogHandler(logLevel: level) }
         let concurrency = try parseInteger(concurrency, "--concurrency", 1...256)
         let graceSeconds = try parseInteger(shutdownGraceSeconds, "--shutdown-grace-seconds", 0...900)
-        let cluster = try RunnerClient(try identity.settingsSource())
+        let cluster = try makeClient(logger)
         let functions = try await makeDispatcher(cluster, logger)
         await RunnerLoop(
             cluster: cluster, dispatcher: functions, functionNames: function, concurrency: concurrency, events: events,
@@ -62,7 +62,18 @@ package struct RunnerCommand: AsyncParsableCommand {
         .run(gracePeriod: .seconds(graceSeconds))
     }
 
-    private func makeDispatcher(_ cluster: RunnerClient, _ logger: Logger) async throws -> FunctionDispatcher {
+    /// - Throws: If a setting or file is unusable. Does not contact the cluster.
+    private func makeClient(_ logger: Logger) throws -> APIClient {
+        var client = try APIClient(try identity.settingsSource(), retryPolicy: .untilCancelled)
+        // Short enough to fail over from a hung node before a claim expires.
+        client.responseTimeout = .seconds(8)
+        client.logger = logger
+        _ = try client.settings.identity.root.userCredentials()
+        if let file = client.settings.caFile { _ = try TextFile.readPEM(file) }
+        return client
+    }
+
+    private func makeDispatcher(_ cluster: APIClient, _ logger: Logger) async throws -> FunctionDispatcher {
         let (trustFile, hosts) = try host.read()
         let cacheBytes = try parseInteger(cacheMib, "--cache-mib", 0...1 << 20) << 20
         let sandbox = Sandbox(
@@ -75,7 +86,7 @@ package struct RunnerCommand: AsyncParsableCommand {
         let directory = try RawSetting(text: workDir, origin: "--work-dir").parse(SettingParser.path)
         try DurableFile.makeDirectory(directory)
         try SandboxFileSystem.checkHidden(
-            [directory] + cluster.identityFiles, besides: (try? python.get().mountPaths) ?? [])
+            [directory] + cluster.settings.identity.files, besides: (try? python.get().mountPaths) ?? [])
         try DirectoryLock.acquire(in: directory, of: "functions", else: "give each runner a directory of its own")
         let cache = try await CodeCache(
             in: directory, byteCountMax: cacheBytes, unpacker: CodeUnpacker(cluster: cluster, sandbox: sandbox))
@@ -92,5 +103,16 @@ package struct RunnerCommand: AsyncParsableCommand {
     private func parseInteger(_ text: String, _ option: String, _ range: ClosedRange<Int>) throws(CommandFailure) -> Int
     {
         try RawSetting(text: text, origin: option).parse(SettingParser.number(in: range))
+    }
+}
+
+extension ClientIdentity {
+    /// The files with credentials, which functions must not see.
+    fileprivate var files: [String] {
+        switch root {
+        case .webIdentity(let file), .profile(_, let file), .configProfile(_, let file): [file]
+        case .login(let profile): [profile.cacheDirectory]
+        case .environmentVariables, .external, .role: []
+        }
     }
 }

@@ -15,7 +15,7 @@ struct RunnerLoop: Sendable {
     /// Timeout for reporting an invocation that was interrupted by shutdown.
     private static let finalReportTimeout = Swift.Duration.seconds(5)
 
-    let cluster: RunnerClient
+    let cluster: APIClient
     let dispatcher: FunctionDispatcher
     /// The functions to run; empty means all.
     let functionNames: [String]
@@ -80,7 +80,9 @@ struct RunnerLoop: Sendable {
             do throws(ClientFailure) {
                 let invocations = try await poll(count, receiptID)
                 if failureCount > 0 {
-                    logger.notice("the cluster answers again", metadata: ["node": "\(cluster.endpoint.url)"])
+                    logger.notice(
+                        "the cluster answers again",
+                        metadata: ["node": "\(cluster.currentEndpoint(for: "conclave").url)"])
                 }
                 return invocations
             } catch {
@@ -89,14 +91,16 @@ struct RunnerLoop: Sendable {
                     lastWarning = .now
                 }
                 failureCount += 1
-                try? await Task.sleep(for: cluster.backoff(after: failureCount))
+                try? await Task.sleep(for: cluster.retryPolicy.delay(afterRound: failureCount))
             }
         }
         return []
     }
 
     private func poll(_ count: Int, _ receiptID: String) async throws(ClientFailure) -> [ClaimedInvocation] {
-        let answer = try await cluster.callOnce("ReceiveInvocations") { json in
+        var cluster = cluster
+        cluster.retryPolicy = .once
+        let answer = try await cluster.call("ReceiveInvocations", of: "Conclave", isIdempotent: true) { json in
             json.member("ReceiptId", receiptID)
             json.member("MaxResults", Int64(count))
             json.member("WaitSeconds", Self.longPollSeconds)
@@ -104,6 +108,8 @@ struct RunnerLoop: Sendable {
             if !functionNames.isEmpty { json.member("Functions", value: .array(functionNames.map(JSONValue.string))) }
         }
         guard answer.status == 200, case .array(let entries)? = answer.json?["Invocations"] else {
+            // The key may be replaced by one that has the permission.
+            await cluster.close()
             throw ClientFailure(status: answer.status, code: answer.code, message: answer.message)
         }
         let invocations = entries.compactMap(ClaimedInvocation.init)
@@ -153,7 +159,7 @@ struct RunnerLoop: Sendable {
     ) async -> String? {
         do {
             let answer = try await withDeadline(deadline, orThrow: ClientFailure("no node answered in time")) {
-                try await cluster.call("CompleteInvocation") { json in
+                try await cluster.call("CompleteInvocation", of: "Conclave", isIdempotent: true) { json in
                     json.member("Id", invocation.id)
                     json.member("IsError", outcome.isError)
                     json.member("Payload", outcome.payload)

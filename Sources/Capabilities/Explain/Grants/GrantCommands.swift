@@ -119,7 +119,7 @@ struct SecretGrantOptions: ParsableArguments {
                     "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}"
             )
         }
-        let client = try await options.connect()
+        let client = try options.client(retryPolicy: .conflicts)
         let callerARNFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
             String.init)
         guard callerARNFields.count > 4 else {

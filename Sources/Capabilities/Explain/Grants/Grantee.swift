@@ -9,13 +9,12 @@ struct Grantee {
     /// The raw values are spelled as in the names of IAM's operations.
     enum Kind: String { case role = "Role", user = "User", group = "Group" }
 
-    private static let attemptsMax = 8
     /// IAM's maximum page size, which covers all policies or groups that one identity can have.
     private static let maxPageSize = ["MaxItems": "1000"]
 
     let kind: Kind
     let name: String
-    let client: CommandClient
+    let client: APIClient
 
     var displayName: String { "the \(kind.rawValue.lowercased()) \(name.asOneLine)" }
 
@@ -139,29 +138,16 @@ struct Grantee {
         try await iam(action, form.merging(["\(kind.rawValue)Name": name]) { own, _ in own }, ignoring: ignoredCode)
     }
 
+    /// Each write here is safe to repeat, since it either sets a state or ignores the error that it is already set.
+    ///
     /// - Returns: Nil if the call fails with the error code `ignoredCode`.
     private func iam(_ action: String, _ form: [String: String], ignoring ignoredCode: String) async throws
         -> XMLAnswer?
     {
-        do { return try await Self.retrying { try await client.iam(action, form) } } catch let failure as ClientFailure
-        {
+        do { return try await client.iam(action, form, isIdempotent: true) } catch let failure as ClientFailure {
             guard failure.code == ignoredCode else { throw failure }
             return nil
         }
-    }
-
-    /// Retries with backoff, since concurrent changes to one account through several nodes can conflict, and a node may
-    /// throttle calls.
-    static func retrying<Answer>(_ call: () async throws -> Answer) async throws -> Answer {
-        for attempt in 1..<attemptsMax {
-            do { return try await call() } catch let failure as ClientFailure {
-                guard let code = failure.code, failure.isRetryable || code.hasPrefix("Throttling") else {
-                    throw failure
-                }
-            }
-            try await Task.sleep(for: .milliseconds(Int.random(in: 10...20) << attempt))
-        }
-        return try await call()
     }
 }
 

@@ -39,17 +39,15 @@ struct RemainingAccess {
         }
     }
 
-    private mutating func searchSecrets(for principal: String, _ grant: SecretGrant, _ client: CommandClient)
+    private mutating func searchSecrets(for principal: String, _ grant: SecretGrant, _ client: APIClient)
         async throws
     {
         var token = String?.none
         var secretCount = 0
         repeat {
-            let page = try await Grantee.retrying {
-                try await client.secretsManager("ListSecrets") {
-                    Self.writeListRequest(grant.pattern, after: token, &$0)
-                }
-            }
+            let page = try await client.call("ListSecrets") {
+                Self.writeListRequest(grant.pattern, after: token, &$0)
+            }.successBody()
             for secret in page.list("SecretList") {
                 guard let name = secret["Name"]?.text, let arn = secret["ARN"]?.text,
                     Glob(grant.pattern.text).overlaps(Glob(name))
@@ -58,9 +56,7 @@ struct RemainingAccess {
                 guard secretCount <= Self.secretsMax else {
                     throw CommandFailure(description: "only the first \(Self.secretsMax) were read")
                 }
-                let answer = try await Grantee.retrying {
-                    try await client.secretsManager("GetResourcePolicy") { $0.member("SecretId", arn) }
-                }
+                let answer = try await client.call("GetResourcePolicy") { $0.member("SecretId", arn) }.successBody()
                 collectStatements(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") {
                     $0.namesPrincipal(principal) && $0.covers(arn)
                 }

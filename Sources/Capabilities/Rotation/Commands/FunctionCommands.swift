@@ -19,7 +19,7 @@ package enum FunctionCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let client = try await options.connect()
+            let client = try options.client()
             var views: [FunctionView] = []
             var marker: String?
             repeat {
@@ -46,7 +46,7 @@ package enum FunctionCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let client = try await options.connect()
+            let client = try options.client()
             let path = "/" + name.percentEncoded
             let view = FunctionView(try await client.lambda(.GET, path + "/configuration").successBody())
             let rotations =

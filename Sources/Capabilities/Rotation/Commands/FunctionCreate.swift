@@ -57,7 +57,7 @@ struct FunctionCreate: AsyncParsableCommand {
 
     func run() async throws {
         let code = try zipFile.map(Self.base64)
-        let client = try await options.connect()
+        let client = try options.client()
         let path = "/" + name.percentEncoded
         let existing = try await client.lambda(.GET, path + "/configuration")
         guard existing.status == 404 else {
@@ -83,12 +83,13 @@ struct FunctionCreate: AsyncParsableCommand {
         }
     }
 
-    private func addInvokePermission(_ path: String, _ client: CommandClient) async throws {
+    private func addInvokePermission(_ path: String, _ client: APIClient) async throws {
         let permission =
             #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#
-        let answer = try await client.lambda(.POST, path + "/policy", body: permission)
-        if answer.status != 201 { _ = try? await client.lambda(.DELETE, path) }
-        try answer.successBody()
+        do { try await client.lambda(.POST, path + "/policy", body: permission).successBody() } catch {
+            _ = try? await client.lambda(.DELETE, path)
+            throw error
+        }
     }
 
     private func requestBody(role: String, code: String?) -> String {

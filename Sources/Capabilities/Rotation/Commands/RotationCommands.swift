@@ -18,14 +18,14 @@ struct RotationCommands: AsyncParsableCommand {
 
         /// Calls `operation`, if given, and then prints the rotation's status.
         func printStatus(after operation: String? = nil) async throws {
-            let client = try await options.connect()
-            if let operation { _ = try await client.call(operation, ["SecretId": secret]) }
+            let client = try options.client()
+            if let operation { _ = try await client.conclave(operation, ["SecretId": secret]) }
             let view = try await fetchStatus(client)
             options.printResult(view, view.text)
         }
 
-        func fetchStatus(_ client: CommandClient) async throws -> RotationView {
-            RotationView(try await client.call("DescribeRotation", ["SecretId": secret]))
+        func fetchStatus(_ client: APIClient) async throws -> RotationView {
+            RotationView(try await client.conclave("DescribeRotation", ["SecretId": secret]))
         }
     }
 
@@ -36,7 +36,7 @@ struct RotationCommands: AsyncParsableCommand {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let client = try await options.connect()
+            let client = try options.client()
             let views = try await client.rotations()
             guard options.format == .text else { return FileHandles.print(JSONText.line(["rotations": views])) }
             FileHandles.print(coloured: RotationView.table(views))
@@ -94,9 +94,9 @@ struct RotationCommands: AsyncParsableCommand {
         @OptionGroup var target: Target
 
         func run() async throws {
-            let client = try await target.options.connect()
+            let client = try target.options.client()
             let members = ["SecretId": target.secret, "FunctionName": function, "WhileFailing": "Check"]
-            let version = try await client.call("TestRotation", members)["VersionId"]?.text
+            let version = try await client.conclave("TestRotation", members)["VersionId"]?.text
             var waitingSince = ContinuousClock.now
             var view = try await target.fetchStatus(client)
             func latestTestEvent() -> RotationView.Event? {

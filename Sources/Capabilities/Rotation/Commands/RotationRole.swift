@@ -12,10 +12,10 @@ struct RotationRole {
         """
 
     let function: String
-    let client: CommandClient
+    let client: APIClient
 
     /// Includes the region, because regions may share their roles and have functions with the same name.
-    private var name: String { "\(function)@\(client.region)" }
+    private var name: String { "\(function)@\(client.settings.region)" }
 
     func matches(arn: String) -> Bool { arn.hasSuffix(":role" + Self.path + name) }
 
@@ -32,7 +32,7 @@ struct RotationRole {
         }
         try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trustPolicy])
         let fields = arn.split(separator: ":")
-        let prefix = "arn:\(fields[1]):secretsmanager:\(client.region):\(fields[3]):secret:"
+        let prefix = "arn:\(fields[1]):secretsmanager:\(client.settings.region):\(fields[3]):secret:"
         func resources(_ names: [String]) -> [String] {
             names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" }
         }
@@ -75,7 +75,9 @@ struct RotationRole {
                     json.array("Resource", grant.resources) { $0.string($1) }
                     guard grant.service == "kms" else { return }
                     json.object("Condition") {
-                        $0.member("StringEquals", ["kms:ViaService": "secretsmanager.\(client.region).amazonaws.com"])
+                        $0.member(
+                            "StringEquals", ["kms:ViaService": "secretsmanager.\(client.settings.region).amazonaws.com"]
+                        )
                     }
                 }
             }

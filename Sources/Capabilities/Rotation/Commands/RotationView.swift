@@ -139,12 +139,12 @@ struct RotationView: Encodable {
     }
 }
 
-extension CommandClient {
+extension APIClient {
     func rotations() async throws -> [RotationView] {
         var views: [RotationView] = []
         var token: String?
         repeat {
-            let page = try await call("ListRotations", ["NextToken": token])
+            let page = try await conclave("ListRotations", ["NextToken": token])
             views += page.list("Rotations").map(RotationView.init)
             token = page["NextToken"]?.text
         } while token != nil

@@ -84,10 +84,9 @@ struct SignInCommands: AsyncParsableCommand {
             }
         }
 
-        private func endRemotely(_ client: ReconnectingClient) async throws -> SignInRequest.EndSessionsResponse {
-            let request = JSONWriter.text { $0.member("Person", person) }
-            let json = try await client.call(EndSignInSessions.name, Array(request.utf8), allowsStaleRead: false)
-            let answer = try JSONReader.read(json.bytes)
+        private func endRemotely(_ client: APIClient) async throws -> SignInRequest.EndSessionsResponse {
+            let response = try await client.call(EndSignInSessions.name, of: "Conclave") { $0.member("Person", person) }
+            let answer = try client.successBody(of: response, to: EndSignInSessions.name)
             func list(_ name: String) -> [String]? {
                 if case .array(let values)? = answer[name] { values.compactMap(\.text) } else { nil }
             }

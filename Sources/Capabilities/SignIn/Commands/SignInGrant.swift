@@ -28,7 +28,7 @@ extension SignInCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let client = try await options.connect()
+            let client = try options.client()
             let settings = try await GrantOptions.fetchSettings(by: client)
             if requireMfa, settings.mfaAmr.isEmpty, settings.mfaAcr.isEmpty {
                 throw CommandFailure(
@@ -71,7 +71,7 @@ extension SignInCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
-            let client = try await options.connect()
+            let client = try options.client()
             let grant = try await target.makeGrant(
                 try await GrantOptions.fetchSettings(by: client), requiresSecondFactor: false, by: client)
             let advice = "'aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
@@ -136,9 +136,9 @@ struct GrantOptions: ParsableArguments {
         }
     }
 
-    static func fetchSettings(by client: CommandClient) async throws -> SignInSettings {
+    static func fetchSettings(by client: APIClient) async throws -> SignInSettings {
         var json = JSONWriter()
-        try await client.call(DescribeSignIn.name, [:]).write(to: &json)
+        try await client.conclave(DescribeSignIn.name, [:]).write(to: &json)
         let answer = try JSONText.value(
             DescribeSignIn.Answer.self, from: SecretBytes(copying: json.finish().readableBytesSpan))
         guard let settings = answer.settings else {
@@ -149,7 +149,7 @@ struct GrantOptions: ParsableArguments {
         return settings
     }
 
-    func makeGrant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: CommandClient) async throws
+    func makeGrant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: APIClient) async throws
         -> TrustGrant
     {
         let arnFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
@@ -162,7 +162,7 @@ struct GrantOptions: ParsableArguments {
     }
 
     /// - Returns: Nil if the role does not exist.
-    func fetchRole(by client: CommandClient) async throws -> (arn: String, text: String, policy: JSONValue)? {
+    func fetchRole(by client: APIClient) async throws -> (arn: String, text: String, policy: JSONValue)? {
         let answer = try await client.iam("GetRole", ["RoleName": name], ignoring: "NoSuchEntity")
         guard let arn = answer.text("Arn") else { return nil }
         let text = String(decoding: answer.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)

@@ -17,19 +17,22 @@ extension HTTPSConnection {
         _ operation: String, of service: String = "secretsmanager", as credentials: AccessCredentials, region: String,
         _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
-        let body = Self.body(write)
-        let isSSM = service == ParameterEntry.service
         let answer = try await post(
-            target: "\(service).\(operation)", service: isSSM ? "ssm" : service.lowercased(), body: body,
+            target: "\(service).\(operation)", service: Self.signingName(of: service), body: Self.body(write),
             as: credentials, region: region)
-        return SecretsAnswer(answer, hasParameters: isSSM && operation.hasPrefix("GetParameter"))
+        return SecretsAnswer(answer, to: operation, of: service)
+    }
+
+    static func signingName(of service: String) -> String {
+        service == ParameterEntry.service ? "ssm" : service.lowercased()
     }
 
     /// Calls an AWS JSON 1.1 operation whose target prefix differs from the service name, and returns the raw response.
     package func post(
-        target: String, service: String, body: ByteBuffer, as credentials: AccessCredentials, region: String
+        target: String, service: String, headers: [(name: String, value: String)] = [], body: ByteBuffer,
+        as credentials: AccessCredentials, region: String
     ) async throws(ClientFailure) -> ClientResponse {
-        let headers = [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", target)]
+        let headers = [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", target)] + headers
         return try await send(.POST, headers: headers, body: body, to: service, as: credentials, region: region)
     }
 
@@ -70,17 +73,9 @@ extension HTTPSConnection {
         return answer
     }
 
-    private static func body(_ write: (inout JSONWriter) -> Void) -> ByteBuffer {
+    static func body(_ write: (inout JSONWriter) -> Void) -> ByteBuffer {
         var json = JSONWriter()
         json.object(write)
         return json.finish()
-    }
-}
-
-extension ClientResponse {
-    fileprivate var rejectsSession: Bool {
-        guard (400..<500).contains(status), let code = SecretsAnswer(self).code ?? XMLAnswer(body: body).text("Code")
-        else { return false }
-        return ["UnrecognizedClientException", "InvalidClientTokenId"].contains(code)
     }
 }

@@ -23,6 +23,10 @@ package struct SecretsAnswer: Sendable {
             answer.body.bytes, secretMembers: hasParameters ? ["Value"] : Self.secretMembers, limits: limits)
     }
 
+    init(_ answer: ClientResponse, to operation: String, of service: String) {
+        self.init(answer, hasParameters: service == ParameterEntry.service && operation.hasPrefix("GetParameter"))
+    }
+
     /// The error code, if the response is an error.
     package var code: String? { json?["__type"]?.text.map { String($0.split(separator: "#").last ?? "") } }
     package var message: String? { (json?["Message"] ?? json?["message"])?.text }
@@ -30,8 +34,12 @@ package struct SecretsAnswer: Sendable {
     /// The service's error code and message, for display.
     package var refusal: String { (code ?? "status \(status)") + (message.map { ": \($0)" } ?? "") }
 
-    /// Whether the service throttled the request.
-    package var isThrottled: Bool { status == 429 || code == "ThrottlingException" }
+    /// - Throws: ``ClientFailure`` with the service's code and message, unless the call succeeded.
+    @discardableResult
+    package func successBody() throws(ClientFailure) -> JSONValue {
+        guard status < 300 else { throw ClientFailure(status: status, code: code, message: message) }
+        return json ?? .null
+    }
 
     package var value: FetchedSecretValue? {
         if case .secret(let text)? = json?["SecretString"] { return FetchedSecretValue(isText: true, bytes: text) }

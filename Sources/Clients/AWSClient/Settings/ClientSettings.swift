@@ -5,8 +5,8 @@ package import HTTPClient
 /// The cluster that a client calls, and the identity that it uses. Shared by the agent, the runner and the commands
 /// that call the API.
 package struct ClientSettings: Sendable {
-    /// The first of the cluster's nodes, or the one that ``withEndpoint(_:)`` chose.
-    package private(set) var endpoint: APIEndpoint
+    /// The first of the cluster's nodes.
+    package let endpoint: APIEndpoint
     private var endpointsByService: [AWSService: [APIEndpoint]] = [:]
     /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's.
     package var caFile: String?
@@ -50,14 +50,6 @@ package struct ClientSettings: Sendable {
     /// - Parameter service: The signing name, such as `ssm`. Conclave's own service is where Secrets Manager is.
     package func endpoints(for service: String) -> [APIEndpoint] {
         endpointsByService[AWSService(rawValue: service) ?? .secretsManager] ?? [endpoint]
-    }
-
-    /// Returns a copy that calls only this node, for each service that the node serves.
-    package func withEndpoint(_ endpoint: APIEndpoint) -> ClientSettings {
-        var settings = self
-        settings.endpoint = endpoint
-        settings.endpointsByService = endpointsByService.mapValues { $0.contains(endpoint) ? [endpoint] : $0 }
-        return settings
     }
 
     package static func parseRegion(_ text: String) throws(InvalidValue) -> String {

@@ -9,7 +9,7 @@ package struct IdentityOptions: ParsableArguments {
 
     @Option(
         help:
-            "Where the cluster is: https://HOST:PORT. The agent, the runner, 'run', 'render' and 'secret' take several, separated by commas."
+            "Where the cluster is: https://HOST:PORT, or several nodes separated by commas."
     )
     var endpointUrl: String?
 

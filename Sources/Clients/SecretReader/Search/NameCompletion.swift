@@ -43,7 +43,7 @@ private struct NameCompletion: Sendable {
         var search = SecretSearch(
             prefix: String(currentWord.dropFirst(assignmentPrefix.count)), includesDeleted: includesDeleted)
         search.groupsByFolder = true
-        var client = try FailoverClient(
+        let client = try APIClient(
             try IdentityOptions.parse(Self.identityFlags(in: words)).settingsSource(isQuiet: true))
         var results = try await client.search(search, pagesMax: Self.pagesMax)
         // The shell appends a space after a single completion, so replace a lone folder with its contents.

@@ -4,13 +4,13 @@ internal import HTTPClient
 
 /// Suggestions for a name that was mistyped. They come from the search, so they name only secrets that the caller may
 /// describe.
-extension FailoverClient {
+extension APIClient {
     private static let suggestionsMax = 3
     private static let pagesPerHalfMax = 5
 
     /// Returns a hint such as "Did you mean 'prod/db'?" for a name that was not found or was denied. Returns nil if no
     /// name is similar, or if the name itself exists.
-    package mutating func suggestion(for name: String) async -> String? {
+    package func suggestion(for name: String) async -> String? {
         guard !name.hasPrefix("arn:"), let names = try? await candidates(for: name), !names.contains(name) else {
             return nil
         }
@@ -23,7 +23,7 @@ extension FailoverClient {
 
     /// Returns all names if they fit on one page. Otherwise adds the names that contain either half of `name`, since a
     /// single typo leaves one half intact.
-    private mutating func candidates(for name: String) async throws(ClientFailure) -> Set<String> {
+    private func candidates(for name: String) async throws(ClientFailure) -> Set<String> {
         let firstPage = try await search(SecretSearch(), pagesMax: 1)
         var names = Set(firstPage.names)
         guard !firstPage.isComplete else { return names }

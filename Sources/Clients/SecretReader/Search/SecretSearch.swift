@@ -56,12 +56,12 @@ package struct SecretSearch: Sendable {
     }
 }
 
-extension FailoverClient {
+extension APIClient {
     /// Calls SearchSecrets and follows its pages. On nodes before release 0.9 it falls back to ListSecrets, which
     /// requires permission for that action.
     ///
     /// - Throws: The service's refusal, with its original message.
-    package mutating func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure)
+    package func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure)
         -> SecretSearch.Results
     {
         do {
@@ -76,18 +76,18 @@ extension FailoverClient {
         }
     }
 
-    private mutating func fetchPages(
+    private func fetchPages(
         of operation: String, _ service: String, _ search: SecretSearch, pagesMax: Int,
         _ writeRequest: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretSearch.Results {
         var results = SecretSearch.Results()
         var token: String?
         for _ in 0..<pagesMax {
-            let page = try await fetchPage(of: operation, service) { json in
+            let page = try await call(operation, of: service) { json in
                 writeRequest(&json)
                 json.member("IncludePlannedDeletion", search.includesDeleted)
                 json.member("NextToken", ifPresent: token)
-            }
+            }.successBody()
             results.secrets += page.list("SecretList")
             results.folders += page.list("Folders").compactMap { $0["Name"]?.text }
             token = page["NextToken"]?.text
@@ -95,18 +95,6 @@ extension FailoverClient {
             if results.isComplete { break }
         }
         return results
-    }
-
-    /// Fetches one page, retrying for up to three seconds while the cluster throttles.
-    mutating func fetchPage(
-        of operation: String, _ service: String, _ writeRequest: (inout JSONWriter) -> Void
-    ) async throws(ClientFailure) -> JSONValue {
-        var answer = try await call(operation, of: service, writeRequest)
-        for milliseconds in [200, 400, 800, 1_600] where answer.isThrottled {
-            try? await Task.sleep(for: .milliseconds(milliseconds))
-            answer = try await call(operation, of: service, writeRequest)
-        }
-        return try answer.successBody()
     }
 }
 

@@ -92,13 +92,13 @@ extension ValueReference.Source {
     }
 }
 
-extension FailoverClient {
+extension APIClient {
     /// Fetches each secret once. A missing or denied secret does not affect the others; ``FetchedVersions`` throws when
     /// it is accessed.
     ///
     /// - Parameter earlierVersions: Earlier results to extend. Their secrets are not fetched again.
     /// - Throws: ``ClientFailure`` if there are no credentials or no node responds.
-    package mutating func read(
+    package func read(
         _ references: [ValueReference], adding earlierVersions: FetchedVersions = FetchedVersions()
     )
         async throws(ClientFailure) -> FetchedVersions
@@ -113,18 +113,18 @@ extension FailoverClient {
     /// Adds all parameters below a path to `versions`, fetching ten per call.
     ///
     /// - Returns: References to the parameters, in the order that the cluster returned them.
-    package mutating func readParameters(below path: String, into versions: inout FetchedVersions)
+    package func readParameters(below path: String, into versions: inout FetchedVersions)
         async throws(ClientFailure) -> [ValueReference]
     {
         var references: [ValueReference] = []
         var token: String?
         repeat {
-            let page = try await fetchPage(of: "GetParametersByPath", ParameterEntry.service) { json in
+            let page = try await call("GetParametersByPath", of: ParameterEntry.service) { json in
                 json.member("Path", path)
                 json.member("Recursive", true)
                 json.member("WithDecryption", true)
                 json.member("NextToken", ifPresent: token)
-            }
+            }.successBody()
             for entry in page.list("Parameters") {
                 guard let fetched = FetchedVersion(parameter: entry) else {
                     throw ClientFailure("the answer has a parameter without a value")
@@ -139,7 +139,7 @@ extension FailoverClient {
         return references
     }
 
-    private mutating func get(_ source: ValueReference.Source) async throws(ClientFailure) -> SecretsAnswer {
+    private func get(_ source: ValueReference.Source) async throws(ClientFailure) -> SecretsAnswer {
         switch source.kind {
         case .secret:
             try await call("GetSecretValue") { json in

@@ -25,17 +25,10 @@ package struct SecretWatcher: Sendable {
 
     /// - Parameter pollInterval: Applies while the cluster is too old to push changes, refuses the call, or does not
     ///   respond.
-    /// - Parameter credentials: Supplies credentials that the caller renews itself. If nil, the watcher fetches its
-    ///   own.
-    package init(
-        _ targets: WatchTargets, settings: ClientSettings, failover: Failover, pollInterval: Swift.Duration,
-        logger: Logger?,
-        credentials: (@Sendable () -> AccessCredentials?)? = nil
-    ) {
+    package init(_ targets: WatchTargets, client: APIClient, pollInterval: Swift.Duration, logger: Logger?) {
         self.pollInterval = pollInterval
         self.logger = logger
-        client = WatchClient(
-            targets, after: nil, settings: settings, failover: failover, logger: logger, credentials: credentials)
+        self.client = WatchClient(targets, after: nil, client: client, logger: logger)
     }
 
     /// Waits for the next event. No event is repeated: a caller whose read fails retries that read itself.

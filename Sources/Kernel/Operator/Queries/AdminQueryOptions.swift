@@ -3,6 +3,7 @@ package import ArgumentParser
 package import CommandLine
 internal import Crypto
 internal import HTTPClient
+internal import NIOCore
 
 /// The options of a read-only command, which queries either the node on this machine or the API.
 package struct AdminQueryOptions: ParsableArguments {
@@ -38,22 +39,24 @@ package struct AdminQueryOptions: ParsableArguments {
                     "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
             )
         }
-        return .api(
-            ReconnectingClient(try ClientSettings(source), responseByteCountMax: QueryTransport.answerByteCountMax))
+        var client = try APIClient(source, retryPolicy: .query)
+        // A query may scan the audit trails of all nodes.
+        client.responseTimeout = .seconds(60)
+        return .api(client)
     }
 }
 
 /// The channel over which a command sends its admin queries: the admin socket or the API.
 package enum QueryTransport: Sendable {
     case adminSocket(AdminClient)
-    case api(ReconnectingClient)
+    case api(APIClient)
 
     static let answerByteCountMax = 8 << 20
 
     /// Returns the API's URL, for commands in advice; nil if the node does not report it.
     package func endpoint() -> String? {
         switch self {
-        case .api(let client): return client.endpoint.url
+        case .api(let client): return client.currentEndpoint(for: "conclave").url
         case .adminSocket(let node):
             guard let status = try? node.status().status else { return nil }
             return status.nodes.first { $0.id == status.node }.map { "https://\($0.apiAddress)" }
@@ -66,7 +69,7 @@ package enum QueryTransport: Sendable {
         case .adminSocket(let node):
             return try await query.send(node)
         case .api(let client):
-            let json = try await client.call(Query.name, JSONText.bytes(query), allowsStaleRead: !Query.requiresQuorum)
+            let json = try await client.query(Query.name, JSONText.bytes(query), allowsStaleRead: !Query.requiresQuorum)
             guard let answer = try? JSONText.value(Query.Answer.self, from: json) else {
                 throw CommandFailure(
                     description: "the answer cannot be read; run the same release of conclave as the cluster")

@@ -45,7 +45,7 @@ package struct RenderCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let template = try Template(path: template == "-" ? "/dev/stdin" : template)
-        var client = try options.client()
+        let client = try options.client()
         let file = try outputFile()
         if let file {
             _ = try file.locate()

@@ -69,7 +69,7 @@ struct SecretWatchCommand: AsyncParsableCommand {
         let loop = WatchLoop(
             references: try names.map(Self.reference),
             prefixes: prefix.filter { ValueReference.parameterPart(of: $0) == nil }, paths: try paths(),
-            client: try FailoverClient(try identity.settingsSource()),
+            client: try APIClient(try identity.settingsSource()),
             cursorFile: try cursorFile.map { try CursorFile(path: $0) },
             handler: exec.map { .command($0) } ?? .printEvent(format),
             logger: logger)

@@ -12,7 +12,7 @@ struct WatchLoop: Sendable {
     let prefixes: [String]
     /// The parameter paths to watch.
     let paths: [String]
-    let client: FailoverClient
+    let client: APIClient
     let cursorFile: CursorFile?
     let handler: EventHandler
     let logger: Logger
@@ -24,8 +24,7 @@ struct WatchLoop: Sendable {
         let savedCursor = try cursorFile?.read()
         var watch = WatchClient(
             WatchTargets(references, prefixes: prefixes, parameterPaths: paths), after: savedCursor,
-            settings: client.settings,
-            failover: client.failover, logger: logger)
+            client: client, logger: logger)
         var page: ChangePage
         do throws(ClientFailure) { page = try await watch.next() } catch {
             throw addingHint(error, hasCursor: savedCursor != nil)
@@ -83,7 +82,6 @@ struct WatchLoop: Sendable {
     /// Warns about names that do not exist. The cluster does not report them, so a mistyped name would otherwise be
     /// watched in vain.
     private func warnOfMissingNames() async {
-        var client = client
         for source in references.map(\.source) {
             let name = source.id
             if source.kind == .parameter {
@@ -102,6 +100,5 @@ struct WatchLoop: Sendable {
             metadata["hint"] = await client.suggestion(for: name).map { "\($0)" }
             logger.warning("there is no such secret yet", metadata: metadata)
         }
-        await client.close()
     }
 }

@@ -29,7 +29,7 @@ final class DeletionCheck: Sendable {
     /// Throws unless each listed source of `variables` is still listed, or the cluster confirms its deletion.
     func checkSources(
         of variables: SecretVariables?, areAmong listed: Set<ValueReference.Source>,
-        reportedBefore earlierReports: Set<ValueReference.Source>, using client: inout FailoverClient
+        reportedBefore earlierReports: Set<ValueReference.Source>, using client: APIClient
     ) async throws(ClientFailure) {
         let missing = (variables?.listedSources ?? [:]).filter { !listed.contains($0.value) }
         // An earlier report is outdated if its source is listed again, and of no use if no variable needs it.
@@ -38,7 +38,7 @@ final class DeletionCheck: Sendable {
             return deletions
         }
         for (variable, source) in missing.sorted(by: { $0.key < $1.key }) where !reports.contains(source) {
-            guard try await Self.isDeleted(source, using: &client) else {
+            guard try await Self.isDeleted(source, using: client) else {
                 throw ClientFailure(
                     "\(source.displayName) is no longer listed, and the cluster does not confirm that it was deleted; "
                         + "restore your access to it, or start 'conclave run' again to go on without \(variable)")
@@ -46,7 +46,7 @@ final class DeletionCheck: Sendable {
         }
     }
 
-    private static func isDeleted(_ source: ValueReference.Source, using client: inout FailoverClient)
+    private static func isDeleted(_ source: ValueReference.Source, using client: APIClient)
         async throws(ClientFailure) -> Bool
     {
         switch source.kind {

@@ -10,17 +10,15 @@ struct VariableFetcher: Sendable {
     let program: UserProgram
     let rules: VariableRules
     let connectionVariables: ConnectionVariables
-    var client: FailoverClient
+    let client: APIClient
     let deletions = DeletionCheck()
 
-    /// Fetches the variables and closes the connection, since the next fetch may be days away.
+    /// Fetches the variables and closes the client, since the next fetch may be days away.
     ///
     /// - Parameter current: The variables of the running program; nil before its first start.
     /// - Throws: ``ClientFailure`` if a secret is missing or access is denied, or if the program could not start with
     ///   these variables.
-    mutating func fetch(replacing current: SecretVariables?) async throws(ClientFailure) -> SecretVariables {
-        // Use fresh credentials, since a key in a file may have been replaced.
-        client = FailoverClient(failover: client.failover, settings: client.settings, credentials: nil, logger: nil)
+    func fetch(replacing current: SecretVariables?) async throws(ClientFailure) -> SecretVariables {
         do throws(ClientFailure) {
             let variables = try await fetchVariables(replacing: current)
             await client.close()
@@ -31,7 +29,7 @@ struct VariableFetcher: Sendable {
         }
     }
 
-    private mutating func fetchVariables(replacing current: SecretVariables?) async throws(ClientFailure)
+    private func fetchVariables(replacing current: SecretVariables?) async throws(ClientFailure)
         -> SecretVariables
     {
         let deletionReports = deletions.reports
@@ -47,7 +45,7 @@ struct VariableFetcher: Sendable {
         }
         let listed = selection.groups.flatMap { listings[$0] ?? [] }
         try await deletions.checkSources(
-            of: current, areAmong: Set(listed.map(\.source)), reportedBefore: deletionReports, using: &client)
+            of: current, areAmong: Set(listed.map(\.source)), reportedBefore: deletionReports, using: client)
 
         // An `--env-file` may contain values instead of references, and the cluster records the name that it refuses.
         // So stop at the first failure, and begin with the shortest name, which is the least likely to be a secret
@@ -109,7 +107,7 @@ struct VariableFetcher: Sendable {
         return variables
     }
 
-    private mutating func listSecretNames(in folder: String) async throws(ClientFailure) -> [String] {
+    private func listSecretNames(in folder: String) async throws(ClientFailure) -> [String] {
         let names = try await client.search(SecretSearch(prefix: folder)).names
         guard !names.isEmpty else {
             let advice = "check the name, and that you are allowed secretsmanager:DescribeSecret there"
@@ -119,7 +117,7 @@ struct VariableFetcher: Sendable {
         return names
     }
 
-    private mutating func fetchParameters(below path: String, into fetchedVersions: inout FetchedVersions)
+    private func fetchParameters(below path: String, into fetchedVersions: inout FetchedVersions)
         async throws(ClientFailure) -> [ValueReference]
     {
         let references: [ValueReference]
@@ -133,7 +131,7 @@ struct VariableFetcher: Sendable {
     }
 
     /// Explains the failure of a reference that has never worked, and so may be mistyped or not a reference at all.
-    private mutating func explain(_ failure: ClientFailure, _ reference: ValueReference) async -> ClientFailure {
+    private func explain(_ failure: ClientFailure, _ reference: ValueReference) async -> ClientFailure {
         // A mistyped name outside the scope of a policy is reported as denied, not as missing.
         let isMissingOrDenied = ["ResourceNotFoundException", "AccessDeniedException"].contains(failure.code)
         let suggestion =

@@ -47,7 +47,7 @@ struct CodeUnpacker: Sendable {
         umask 022 && cp -RP --preserve=timestamps . /out && chmod 755 /out && du -sk /out | cut -f1
         """
 
-    let cluster: RunnerClient
+    let cluster: APIClient
     let sandbox: Sandbox
 
     /// - Parameter folder: The destination, which this method creates.
@@ -89,7 +89,7 @@ struct CodeUnpacker: Sendable {
         var partCount = 1
         var byteCount = 0
         while parts.count < partCount {
-            let answer = try await cluster.call("GetFunctionCode") { json in
+            let answer = try await cluster.call("GetFunctionCode", of: "Conclave") { json in
                 json.member("FunctionName", invocation.functionName)
                 json.member("CodeSha256", invocation.codeDigest)
                 json.member("Part", Int64(parts.count))

@@ -22,7 +22,7 @@ struct UploadedFunction: Sendable {
         return ["/usr/local/lib", multiarch, String(multiarch.dropFirst("/usr".count)), "/lib64", "/usr/lib64"]
     }()
 
-    let cluster: RunnerClient
+    let cluster: APIClient
     let sandbox: Sandbox
     let cache: CodeCache
     let python: Result<HostPython, FunctionFailure>
@@ -80,7 +80,7 @@ struct UploadedFunction: Sendable {
         }
         let caFile = cluster.settings.caFile ?? Sandbox.systemCAFile
         if let caFile { try job.fileSystem.addFile(copyOf: caFile, at: Self.caBundlePath) }
-        let url = cluster.endpoint.url
+        let url = cluster.currentEndpoint(for: "secretsmanager").url
         let defaults = [
             "SECRETS_MANAGER_ENDPOINT": url, "AWS_ENDPOINT_URL": url, "AWS_CA_BUNDLE": Self.caBundlePath,
             "LD_LIBRARY_PATH": libraries.joined(separator: ":"),

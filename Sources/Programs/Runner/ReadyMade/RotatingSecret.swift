@@ -34,7 +34,7 @@ struct RotatingSecret: Sendable {
     /// Replaces the current value during a dry run, if an unfinished rotation has already set its new password.
     private var currentOverride: SecretObject?
 
-    init(_ invocation: ClaimedInvocation, cluster: RunnerClient) throws(FunctionFailure) {
+    init(_ invocation: ClaimedInvocation, cluster: APIClient) throws(FunctionFailure) {
         guard let event = SecretObject(SecretBytes(utf8: invocation.payload)),
             let step = event.string("Step").flatMap(Step.init),
             let id = event.string("SecretId"), let version = event.string("ClientRequestToken")

@@ -16,7 +16,7 @@ struct URLFunction: Sendable {
     private static let keyPrefix = "whsec_"
     private static let keyBytesMin = 24
 
-    let cluster: RunnerClient
+    let cluster: APIClient
     let allowedHosts: AllowedHosts
     let trustFile: String?
 

@@ -6,13 +6,13 @@ extension [APIEndpoint] {
     package func firstResponse<Response>(_ request: (APIEndpoint) async throws(ClientFailure) -> Response)
         async throws(ClientFailure) -> Response
     {
-        var reasons: [String] = []
+        var failures: [ClientFailure] = []
         for endpoint in self {
             do throws(ClientFailure) { return try await request(endpoint) } catch {
-                guard error.isRetryable, count > 1, !Task.isCancelled else { throw error }
-                reasons.append(error.description)
+                guard error.isRetryable, !Task.isCancelled else { throw error }
+                failures.append(error)
             }
         }
-        throw ClientFailure(reasons.joined(separator: "; "), isRetryable: true)
+        throw failures.count == 1 ? failures[0] : ClientFailure(all: failures)
     }
 }

@@ -4,7 +4,7 @@ internal import CommandLine
 internal import HTTPClient
 internal import SecretReader
 
-extension FailoverClient {
+extension APIClient {
     /// Error codes that a mistyped name can cause. A caller whose access is limited to certain names gets
     /// AccessDeniedException.
     private static let codesOfMistypedNames = ["ResourceNotFoundException", "AccessDeniedException"]
@@ -13,7 +13,7 @@ extension FailoverClient {
     ///
     /// - Parameter make: Builds the contents; it must use the references in order.
     /// - Throws: ``ClientFailure``, which suggests a similar name if a secret is missing or access is denied.
-    mutating func readOnce<Contents>(
+    func readOnce<Contents>(
         _ references: [ValueReference], _ make: (FetchedVersions) throws(ClientFailure) -> Contents
     ) async throws(ClientFailure) -> (contents: Contents, readings: FetchedVersions) {
         var fetchedVersions = FetchedVersions()

@@ -1,0 +1,137 @@
+package import CommandLine
+package import HTTPClient
+package import Logging
+package import NIOCore
+internal import Synchronization
+internal import Telemetry
+
+/// The API client of every command, the agent and the runner. Gets and renews credentials, fails over between nodes,
+/// and retries.
+///
+/// Thread-safe. Copies share their connections, cached credentials and current node, but can differ in their options.
+package struct APIClient: Sendable {
+    /// Credentials are renewed this long before they expire, so that they outlast a long poll.
+    private static let renewalLeadSeconds: Int64 = 120
+
+    private final class CredentialsCache: Sendable {
+        let credentials = Mutex<AccessCredentials?>(nil)
+    }
+
+    package let settings: ClientSettings
+    package var retryPolicy: RetryPolicy
+    /// The time that a node has for a response. By default it is shorter if another node can take the request.
+    package var responseTimeout: TimeAmount?
+    /// Receives a warning for each change of node.
+    package var logger: Logger?
+    private var credentialsProvider: (@Sendable () -> AccessCredentials?)?
+    private let failover: Failover
+    private let cache = CredentialsCache()
+
+    /// Reads the settings, but neither fetches credentials nor contacts a node.
+    package init(_ source: ClientSettingsSource, retryPolicy: RetryPolicy = .interactive) throws(CommandFailure) {
+        self.init(try ClientSettings(source), retryPolicy: retryPolicy)
+    }
+
+    /// - Parameter unknownCAAdvice: Shown if a server's certificate is not trusted.
+    package init(
+        _ settings: ClientSettings, retryPolicy: RetryPolicy,
+        unknownCAAdvice: String = ClientTLS.clusterAdvice
+    ) {
+        self.settings = settings
+        self.retryPolicy = retryPolicy
+        failover = Failover(tls: ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice))
+    }
+
+    /// The node that gets the next call of the service.
+    package func currentEndpoint(for service: String) -> APIEndpoint {
+        failover.ordered(settings.endpoints(for: service)).first ?? settings.endpoint
+    }
+
+    /// Returns a copy that signs with credentials that the caller renews itself.
+    package func signing(with provider: @escaping @Sendable () -> AccessCredentials?) -> APIClient {
+        var client = self
+        client.credentialsProvider = provider
+        return client
+    }
+
+    /// Closes idle connections and forgets the credentials, for a caller whose next call may be days away.
+    package func close() async {
+        cache.credentials.withLock { $0 = nil }
+        await failover.closeIdleConnections()
+    }
+
+    /// Fetches new credentials. Tries each node once, if they come from the cluster.
+    package func fetchCredentials() async throws(ClientFailure) -> AccessCredentials {
+        let timeout = timeout(canFailOver: settings.endpoints(for: "sts").count > 1)
+        return try await CredentialsFetcher(settings: settings, responseTimeout: timeout).fetch()
+    }
+
+    /// Sends a signed request to the first node that can serve it.
+    ///
+    /// - Parameter isIdempotent: If false, the request is not sent again once it may have taken effect.
+    /// - Returns: The response, which may be a refusal.
+    /// - Throws: ``ClientFailure`` if there are no credentials or no node responds.
+    func send(
+        to service: String, isIdempotent: Bool,
+        _ request: (HTTPSConnection, AccessCredentials) async throws(ClientFailure) -> ClientResponse
+    ) async throws(ClientFailure) -> ClientResponse {
+        let endpoints = settings.endpoints(for: service)
+        func send(as credentials: AccessCredentials) async throws(ClientFailure) -> ClientResponse {
+            if !isIdempotent { try await findWorkingNode(among: endpoints, as: credentials) }
+            return try await failover.send(
+                to: endpoints, isIdempotent: isIdempotent,
+                timeout: timeout(canFailOver: isIdempotent && endpoints.count > 1), logger: logger
+            ) { connection async throws(ClientFailure) in try await request(connection, credentials) }
+        }
+        do throws(ClientFailure) {
+            return try await retryPolicy.run { () async throws(ClientFailure) in try await withCredentials(send) }
+        } catch {
+            guard let busy = error.busy, !retryPolicy.throwsIfBusy else { throw error }
+            return busy.response
+        }
+    }
+
+    private func timeout(canFailOver: Bool) -> TimeAmount { responseTimeout ?? .seconds(canFailOver ? 8 : 20) }
+
+    /// Makes a read that needs no permission, so that a write with only one attempt is not spent on a node that hangs
+    /// or has no leader.
+    private func findWorkingNode(among endpoints: [APIEndpoint], as credentials: AccessCredentials)
+        async throws(ClientFailure)
+    {
+        guard endpoints.count > 1, !failover.isConnected(to: failover.ordered(endpoints)[0]) else { return }
+        do throws(ClientFailure) {
+            _ = try await failover.send(to: endpoints, isIdempotent: true, timeout: .seconds(8), logger: logger) {
+                connection async throws(ClientFailure) in
+                try await connection.query(Self.callerIdentityForm, of: "sts", as: credentials, region: settings.region)
+            }
+        } catch {
+            guard let busy = error.busy else { throw error }
+            // A node that throttles is working. Any other response must not pass for that of the write.
+            if !busy.response.isThrottled { throw ClientFailure(error.description, isRetryable: true) }
+        }
+    }
+
+    /// Uses cached credentials until they are about to expire or are rejected. After a rejection it repeats the request
+    /// with new ones, since another program may have replaced the key in its file.
+    private func withCredentials(_ send: (AccessCredentials) async throws(ClientFailure) -> ClientResponse)
+        async throws(ClientFailure) -> ClientResponse
+    {
+        if let credentialsProvider {
+            guard let credentials = credentialsProvider() else {
+                throw ClientFailure("there are no credentials yet", isRetryable: true)
+            }
+            return try await send(credentials)
+        }
+        if let cached = cache.credentials.withLock({ $0 }),
+            cached.isValid(at: WallClock.seconds + Self.renewalLeadSeconds)
+        {
+            do throws(ClientFailure) {
+                let response = try await send(cached)
+                if !response.rejectsCredentials { return response }
+            } catch { if !error.isCallerRejected { throw error } }
+        }
+        let credentials = try await fetchCredentials()
+        cache.credentials.withLock { $0 = credentials }
+        return try await send(credentials)
+    }
+}

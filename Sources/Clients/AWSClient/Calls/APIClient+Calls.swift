@@ -1,0 +1,143 @@
+package import Crypto
+internal import Encodings
+package import HTTPClient
+package import JSON
+internal import NIOCore
+package import NIOHTTP1
+
+/// Calls in each service's protocol.
+extension APIClient {
+    static let callerIdentityForm = [(name: "Action", value: "GetCallerIdentity"), ("Version", "2011-06-15")]
+
+    /// Whether an operation is always safe to repeat. Callers give CreateSecret and PutSecretValue a
+    /// `ClientRequestToken`.
+    private static func isAlwaysIdempotent(_ operation: String) -> Bool {
+        ["Get", "List", "Describe", "Search"].contains { operation.hasPrefix($0) }
+            || ["CreateSecret", "PutSecretValue", "RestoreSecret", "LabelParameterVersion"].contains(operation)
+    }
+
+    /// Calls an AWS JSON 1.1 operation.
+    ///
+    /// - Parameters:
+    ///   - service: The `X-Amz-Target` prefix.
+    ///   - isIdempotent: Marks a write as safe to repeat. Reads and writes with a request token need no mark.
+    ///   - write: Writes the request's members. Must write the same on every attempt.
+    /// - Returns: The response, which may be a refusal.
+    package func call(
+        _ operation: String, of service: String = "secretsmanager", isIdempotent: Bool = false,
+        _ write: (inout JSONWriter) -> Void
+    ) async throws(ClientFailure) -> SecretsAnswer {
+        let name = HTTPSConnection.signingName(of: service)
+        let response = try await send(to: name, isIdempotent: isIdempotent || Self.isAlwaysIdempotent(operation)) {
+            connection, credentials async throws(ClientFailure) in
+            try await connection.post(
+                target: "\(service).\(operation)", service: name, body: HTTPSConnection.body(write), as: credentials,
+                region: settings.region)
+        }
+        return SecretsAnswer(response, to: operation, of: service)
+    }
+
+    /// Calls an operation of the Conclave service whose members are all text, and throws its refusal.
+    package func conclave(_ operation: String, _ members: [String: String?]) async throws -> JSONValue {
+        try await call(operation, of: "Conclave") { json in
+            for case (let name, let text?) in members {
+                json.name(name)
+                json.string(text)
+            }
+        }.successBody()
+    }
+
+    /// Calls a read of the Conclave service that waits for news. Only the first attempt waits, so that a second hung
+    /// node is abandoned within seconds.
+    package func longPoll(_ operation: String, waitSeconds: Int64, _ write: (inout JSONWriter) -> Void)
+        async throws(ClientFailure) -> SecretsAnswer
+    {
+        var waitSeconds = waitSeconds
+        let response = try await send(to: "conclave", isIdempotent: true) {
+            connection, credentials async throws(ClientFailure) in
+            defer { waitSeconds = 0 }
+            var connection = connection
+            connection.responseTimeout = connection.responseTimeout.map { $0 + .seconds(waitSeconds) }
+            let body = HTTPSConnection.body { json in
+                write(&json)
+                json.member("WaitSeconds", waitSeconds)
+            }
+            return try await connection.post(
+                target: "Conclave.\(operation)", service: "conclave", body: body, as: credentials,
+                region: settings.region)
+        }
+        return SecretsAnswer(response)
+    }
+
+    /// Sends an admin query, and returns the JSON of its answer.
+    ///
+    /// - Parameter allowsStaleRead: Whether to fall back to a stale read if no node has a quorum.
+    package func query(_ operation: String, _ json: [UInt8], allowsStaleRead: Bool) async throws(ClientFailure)
+        -> SecretBytes
+    {
+        func send(_ headers: [(name: String, value: String)]) async throws(ClientFailure) -> ClientResponse {
+            try await self.send(to: "conclave", isIdempotent: true) {
+                connection, credentials async throws(ClientFailure) in
+                try await connection.post(
+                    target: "Conclave.\(operation)", service: "conclave", headers: headers,
+                    body: ByteBuffer(bytes: json), as: credentials, region: settings.region)
+            }
+        }
+        var response = try await send([])
+        if response.status == 503, allowsStaleRead { response = try await send([("x-conclave-consistency", "stale")]) }
+        if response.status != 200 { _ = try successBody(of: SecretsAnswer(response), to: operation) }
+        return response.body
+    }
+
+    /// Like ``SecretsAnswer/successBody()``, but explains an operation that came with release 0.9.0.
+    package func successBody(of answer: SecretsAnswer, to operation: String) throws(ClientFailure) -> JSONValue {
+        guard answer.code == "UnknownOperationException" else { return try answer.successBody() }
+        throw ClientFailure(
+            "\(currentEndpoint(for: "conclave").url) does not offer \(operation); upgrade its node to release 0.9.0, or use --data-dir on the node"
+        )
+    }
+
+    /// - Parameter path: The percent-encoded path after `/2015-03-31/functions`.
+    package func lambda(_ method: HTTPMethod, _ path: String = "", query: String = "", body: String = "") async throws
+        -> SecretsAnswer
+    {
+        SecretsAnswer(
+            try await send(to: "lambda", isIdempotent: method == .GET) {
+                connection, credentials async throws(ClientFailure) in
+                try await connection.send(
+                    method, path: "/2015-03-31/functions" + path, query: query, body: ByteBuffer(string: body),
+                    to: "lambda", as: credentials, region: settings.region)
+            })
+    }
+
+    /// Returns the ARN of the identity that signs the calls. Requires no permissions.
+    package func callerARN() async throws -> String {
+        try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true).text("Arn") ?? ""
+    }
+
+    /// - Parameter isIdempotent: Marks a write as safe to repeat.
+    /// - Parameter ignoredCode: An error code to treat as success.
+    @discardableResult
+    package func iam(
+        _ action: String, _ form: [String: String], isIdempotent: Bool = false, ignoring ignoredCode: String = ""
+    ) async throws -> XMLAnswer {
+        try await query(
+            form.map { (name: $0.key, value: $0.value) } + [("Action", action), ("Version", "2010-05-08")], of: "iam",
+            isIdempotent: isIdempotent || Self.isAlwaysIdempotent(action), ignoring: ignoredCode)
+    }
+
+    private func query(
+        _ form: [(name: String, value: String)], of service: String, isIdempotent: Bool,
+        ignoring ignoredCode: String = ""
+    ) async throws -> XMLAnswer {
+        let response = try await send(to: service, isIdempotent: isIdempotent) {
+            connection, credentials async throws(ClientFailure) in
+            try await connection.query(form, of: service, as: credentials, region: settings.region)
+        }
+        let document = XMLAnswer(body: response.body)
+        guard response.status == 200 || document.text("Code") == ignoredCode else {
+            throw ClientFailure(status: response.status, code: document.text("Code"), message: document.text("Message"))
+        }
+        return document
+    }
+}

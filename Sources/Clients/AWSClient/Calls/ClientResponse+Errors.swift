@@ -1,0 +1,23 @@
+internal import HTTPClient
+
+/// Classifies error responses in AWS's JSON and Query protocols.
+extension ClientResponse {
+    private static let unknownKeyCodes: Set<String?> = ["UnrecognizedClientException", "InvalidClientTokenId"]
+    private static let unusableKeyCodes: Set<String?> = [
+        "ExpiredToken", "ExpiredTokenException", "InvalidSignatureException", "SignatureDoesNotMatch",
+    ]
+
+    private var errorCode: String? {
+        status < 400 ? nil : SecretsAnswer(self).code ?? XMLAnswer(body: body).text("Code")
+    }
+
+    /// The service's error code and message, for display.
+    var refusal: String {
+        let message = SecretsAnswer(self).message ?? XMLAnswer(body: body).text("Message")
+        return (errorCode ?? "status \(status)") + (message.map { ": \($0)" } ?? "")
+    }
+
+    var isThrottled: Bool { status == 429 || errorCode?.hasPrefix("Throttling") == true }
+    var rejectsSession: Bool { status < 500 && Self.unknownKeyCodes.contains(errorCode) }
+    var rejectsCredentials: Bool { rejectsSession || Self.unusableKeyCodes.contains(errorCode) }
+}

@@ -1,0 +1,411 @@
+"""Every command that uses the API fails over to the next node, and repeats only requests that are safe to repeat."""
+
+from __future__ import annotations
+
+import json
+import socket
+import subprocess
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.agent import FakeCluster
+from support.company import create_certificate
+from support.functions import Invocation, make_role, register, wait_for_event
+from support.laptop import Laptop
+from support.marks import LONG, long_cases
+from support.node import ACCOUNT, Node, executable, new_name, new_value, plain_environment
+from support.operator import conclave, refusal
+from support.runner import Account, running_runner
+from support.sign_in import Browser, ScriptedProvider, enable, sign_in
+from support.vault import TOKEN, running_vault
+from support.waiting import wait_for
+from support.watch import WatchProcess
+
+pytestmark = pytest.mark.about("kernel", "everyday", "import", "login", "runner")
+
+
+class Client:
+    """Runs commands whose first node is dead, with credentials from a `credential_process`."""
+
+    def __init__(self, node: Node, provider: ScriptedProvider, dead: str, folder: Path) -> None:
+        self.node = node
+        self.provider = provider
+        self.folder = folder
+        self.sm = node.client()
+        self.endpoints = {"AWS_ENDPOINT_URL": dead, "CONCLAVE_ENDPOINTS": f"{dead},{node.endpoint}"}
+        key = {"Version": 1, "AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key}
+        config = self.file(f"[default]\ncredential_process = cat {self.file(json.dumps(key))}\n")
+        self.variables = {
+            **self.endpoints,
+            "AWS_CA_BUNDLE": node.ca_file,
+            "AWS_REGION": node.region,
+            "AWS_CONFIG_FILE": config,
+            "HOME": str(folder),
+        }
+
+    def __call__(self, *arguments: object, statuses: tuple = (0,), **variables: str) -> str:
+        done = conclave(*arguments, **{**self.variables, **variables})
+        assert done.returncode in statuses, done.stdout + done.stderr
+        return done.stdout
+
+    def file(self, text: str) -> str:
+        path = self.folder / new_name("file")
+        path.touch(0o600)
+        path.write_text(text)
+        return str(path)
+
+    def key_file(self, profile: str = "default") -> str:
+        key = f"aws_access_key_id = {self.node.access_key_id}\naws_secret_access_key = {self.node.secret_access_key}"
+        return self.file(f"[{profile}]\n{key}\n")
+
+    def secret(self, *values: str) -> str:
+        """Creates a secret with these versions, and reads it so that the audit trail names it."""
+        name = self.sm.create_secret(Name=new_name(), SecretString=(values or ["first"])[0])["Name"]
+        for value in values[1:]:
+            self.sm.put_secret_value(SecretId=name, SecretString=value)
+        self.value(name)
+        return name
+
+    def value(self, name: str) -> str:
+        return self.sm.get_secret_value(SecretId=name)["SecretString"]
+
+    def role(self) -> str:
+        return make_role(self.node).rpartition("/")[2]
+
+    def person(self) -> str:
+        name = new_name("person-")[:40]
+        self.provider.add_person(name, groups=["staff"])
+        return name
+
+    def signed_in_person(self) -> str:
+        name = self.person()
+        sign_in(self.node, self.provider, name)
+        return name
+
+    def failed_rotation(self) -> str:
+        name = self.secret()
+        function = register(self.node)
+        version = self.sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
+        Invocation(self.node, function).end(error="Broken")
+        wait_for_event(self.node, name, version, "stepFailed")
+        return name
+
+    @contextmanager
+    def started(self, *arguments: object) -> Iterator[WatchProcess]:
+        started = WatchProcess(self.folder / "process", plain_environment(**self.variables), *arguments)
+        try:
+            yield started
+        finally:
+            started.process.kill()
+            started.process.wait()
+
+
+@pytest.fixture(scope="module")
+def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple]:
+    node = Node(
+        tmp_path_factory.mktemp("failover"), options=["--snapshot-directory", str(tmp_path_factory.mktemp("snapshots"))]
+    )
+    with ScriptedProvider(tmp_path_factory.mktemp("provider")) as provider, socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        try:
+            node.init()
+            enable(node.start(), provider)
+            done = conclave("sign-in", "grant", "--group", "staff", "--role", "staff", **node.client_environment())
+            assert done.returncode == 0, done.stderr
+            yield node, provider, f"https://127.0.0.1:{reserved.getsockname()[1]}"
+        finally:
+            node.end()
+
+
+@pytest.fixture
+def client(servers: tuple, tmp_path: Path) -> Client:
+    return Client(*servers, tmp_path)
+
+
+def secret_set(client: Client) -> bool:
+    name = new_name()
+    client("secret", "set", name, "--generate")
+    return bool(client.value(name))
+
+
+def secret_edit(client: Client) -> bool:
+    name = client.secret("old")
+    client("secret", "edit", name, EDITOR="sed -i s/old/new/")
+    return client.value(name) == "new"
+
+
+def secret_rollback(client: Client) -> bool:
+    name = client.secret("old", "new")
+    client("secret", "rollback", name)
+    return client.value(name) == "old"
+
+
+def secret_restore(client: Client) -> bool:
+    name = client.secret("old")
+    client.sm.delete_secret(SecretId=name)
+    client("secret", "restore", name)
+    return client.value(name) == "old"
+
+
+def secret_watch(client: Client) -> bool:
+    name = client.secret()
+    with client.started("secret", "watch", name) as watch:
+        watch.wait_for_log_text("watching for changes")
+        client.sm.put_secret_value(SecretId=name, SecretString=new_value())
+        return name in watch.lines(1)[0]
+
+
+def audit_tail(client: Client) -> bool:
+    name = client.secret()
+    with client.started("audit", "tail", "--secret", name) as tail:
+        return wait_for(lambda: client.value(name) and name in tail.output.read_text(), 30, "a record", every=0.5)
+
+
+def agent(client: Client) -> bool:
+    output = client.folder / "output"
+    secret = f"{client.secret('text')}={output}"
+    client("agent", "--once", "--secret", secret, "--shared-credentials-file", client.key_file())
+    return output.read_text() == "text"
+
+
+def agent_credentials(client: Client) -> bool:
+    iam = client.node.client(service="iam")
+    user = iam.create_user(UserName=new_name("user"))["User"]
+    trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": user["Arn"]}}
+    document = json.dumps({"Version": "2012-10-17", "Statement": [trust]})
+    role = iam.create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=document)["Role"]["Arn"]
+    key = iam.create_access_key(UserName=user["UserName"])["AccessKey"]
+    variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+    return "SessionToken" in client("agent", "credentials", "--role-arn", role, **variables)
+
+
+def import_file(kind: str, text: str) -> Callable[[Client], bool]:
+    def run(client: Client) -> bool:
+        prefix = new_name() + "/"
+        client("import", kind, client.file(text), "--prefix", prefix)
+        return client.value(prefix + "KEY") == "text"
+
+    return run
+
+
+def import_aws(client: Client) -> bool:
+    """The source is the destination itself, so each secret is found unchanged."""
+    name = client.secret()
+    node = client.node
+    source = ("--from-endpoint-url", node.endpoint, "--from-region", node.region, "--from-ca-bundle", node.ca_file)
+    options = ("--from-profile", "old", "--format", "json")
+    output = client("import", "aws", *source, *options, AWS_SHARED_CREDENTIALS_FILE=client.key_file("old"))
+    return name in [entry["name"] for entry in json.loads(output)["secrets"]]
+
+
+def import_vault(client: Client) -> bool:
+    prefix = new_name() + "/"
+    certificate = create_certificate(client.folder, "vault", hosts=["127.0.0.1"])
+    with running_vault(certificate) as vault:
+        vault.secrets = {"app": [{"key": "text"}]}
+        source = ("--from-address", vault.url, "--from-ca-bundle", certificate, "--mount", "kv")
+        client("import", "vault", *source, "--prefix", prefix, VAULT_TOKEN=TOKEN)
+    return "text" in client.value(prefix + "app")
+
+
+def login_and_logout(client: Client) -> bool:
+    """As in a profile that was written while the dead node still ran."""
+    node = client.node
+    laptop = Laptop(client.folder, node, Browser(node, client.provider))
+    laptop.config.parent.mkdir()
+    laptop.config.write_text(
+        f"[profile conclave]\nendpoint_url = {client.endpoints['AWS_ENDPOINT_URL']}\n"
+        f"region = {node.region}\nca_bundle = {node.ca_file}\n"
+    )
+    laptop.login(client.person(), "--profile", "conclave", **client.endpoints)
+    return "Ended the session" in laptop.run("logout", "--profile", "conclave", **client.endpoints).stdout
+
+
+def runner(client: Client) -> bool:
+    account = Account(client.node)
+    with running_runner(client.node, client.folder, "--endpoint-url", client.endpoints["CONCLAVE_ENDPOINTS"]):
+        return account.invoke(account.function("conclave.generated")).error == "Function.InvalidEvent"
+
+
+def rotation_check(client: Client) -> bool:
+    with running_runner(client.node, client.folder):
+        return bool(client("rotation", "check", client.secret(), "--function", register(client.node)))
+
+
+def grant_and_revoke(group: str, *options: str) -> Callable[[Client], bool]:
+    def run(client: Client) -> bool:
+        arguments = ("--role", client.role(), *options, "--format", "json")
+        return all(json.loads(client(group, action, *arguments))["changed"] for action in ("grant", "revoke"))
+
+    return run
+
+
+def names(make: Callable[[Client], str], *command: str) -> Callable[[Client], bool]:
+    """A command whose last argument is made by `make`, and appears in its output."""
+    return lambda client: (name := make(client)) in client(*command, name)
+
+
+def lists(make: Callable[[Client], str], *command: str) -> Callable[[Client], bool]:
+    """A command whose output has what `make` made."""
+    return lambda client: make(client) in client(*command)
+
+
+def snapshot_list(client: Client) -> bool:
+    assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", client.node.data).returncode == 0
+    return json.loads(client("operator", "snapshot", "list", "--format", "json")) is not None
+
+
+def function_name(client: Client) -> str:
+    return register(client.node).rpartition(":")[2]
+
+
+# Each function runs its command, and returns whether it had its effect.
+COMMANDS: dict[str, Callable[[Client], Any]] = {
+    "access explain": lambda c: c(
+        "access", "explain", "--principal", c.role(), "--action", "GetSecretValue", "--resource", c.secret()
+    ),
+    "access grant": grant_and_revoke("access", "--read", "app/*"),
+    "access revoke": grant_and_revoke("access", "--write", "app/*"),
+    "access who-can": lambda c: c.role() in c("access", "who-can", c.secret()),
+    "agent credentials": agent_credentials,
+    "agent run": agent,
+    "audit cost": lambda c: c("audit", "cost"),
+    "audit export": lists(Client.secret, "audit", "export", "--since", "yesterday"),
+    "audit search": names(Client.secret, "audit", "search", "--secret"),
+    "audit tail": audit_tail,
+    "audit verify": lambda c: c("audit", "verify"),
+    "cluster status": lambda c: "leader" in c("cluster", "status"),
+    "function create": names(
+        lambda _: new_name("function"), "function", "create", "--kind", "generated", "--secret", "app/*"
+    ),
+    "function delete": names(function_name, "function", "delete"),
+    "function list": lists(function_name, "function", "list"),
+    "function runner": runner,
+    "import aws": import_aws,
+    "import env": import_file("env", "KEY=text\n"),
+    "import json": import_file("json", '{"KEY": "text"}'),
+    "import vault": import_vault,
+    "login": login_and_logout,
+    "logout": login_and_logout,
+    "operator snapshot list": snapshot_list,
+    "region list": lambda c: c("region", "list", "--format", "json"),
+    "render": lambda c: c("render", c.file("{{secret:" + c.secret("text") + "}}")) == "text",
+    "rotation abandon": names(Client.failed_rotation, "rotation", "abandon"),
+    "rotation check": rotation_check,
+    "rotation list": lists(Client.failed_rotation, "rotation", "list"),
+    "rotation retry": names(Client.failed_rotation, "rotation", "retry"),
+    "rotation show": names(Client.failed_rotation, "rotation", "show"),
+    "run": lambda c: c("run", "--secret", f"KEY={c.secret('text')}", "--", "printenv", "KEY") == "text\n",
+    "secret delete": names(Client.secret, "secret", "delete"),
+    "secret edit": secret_edit,
+    "secret get": lambda c: c("secret", "get", c.secret("text")) == "text",
+    "secret history": lambda c: "AWSCURRENT" in c("secret", "history", c.secret()),
+    "secret list": lists(Client.secret, "secret", "list"),
+    "secret restore": secret_restore,
+    "secret rollback": secret_rollback,
+    "secret set": secret_set,
+    "secret usage": names(Client.secret, "secret", "usage"),
+    "secret watch": secret_watch,
+    "sign-in end": lambda c: "Ended" in c("sign-in", "end", c.signed_in_person()),
+    "sign-in grant": grant_and_revoke("sign-in", "--group", "first"),
+    "sign-in profile": lambda c: "endpoint_url" in c("sign-in", "profile", "--ca-path", c.node.ca_file),
+    "sign-in revoke": grant_and_revoke("sign-in", "--group", "second"),
+    "sign-in sessions": lists(Client.signed_in_person, "sign-in", "sessions"),
+    # Status 1 reports findings; 3 would be no answer.
+    "status": lambda c: "findings" in json.loads(c("status", "--format", "json", statuses=(0, 1))),
+    "whoami": lambda c: "arn:aws:iam::" in c("whoami"),
+}
+# One command of each kind: a query, a read, a write without a token, IAM, an import, and the sign-in.
+QUICK = ["status", "secret get", "secret delete", "access grant", "import env", "login"]
+
+
+def api_commands(command: dict, path: tuple = ()) -> Iterator[str]:
+    """Yields the commands that take a cluster's address and a profile."""
+    flags = {name["name"] for argument in command.get("arguments", []) for name in argument.get("names", [])}
+    if {"endpoint-url", "profile"} <= flags:
+        yield " ".join(path)
+    for subcommand in command.get("subcommands", []):
+        yield from api_commands(subcommand, (*path, subcommand["commandName"]))
+
+
+@LONG
+def test_every_command_that_uses_the_api_is_listed() -> None:
+    program = json.loads(subprocess.check_output([executable(), "--experimental-dump-help"]))["command"]
+    assert sorted(api_commands(program)) == sorted(COMMANDS)
+
+
+@pytest.mark.parametrize("command", [*QUICK, *long_cases(*(name for name in COMMANDS if name not in QUICK))])
+def test_command_works_with_the_first_node_dead(client: Client, command: str) -> None:
+    assert COMMANDS[command](client)
+
+
+def test_a_list_of_nodes_works_as_a_flag_and_in_the_aws_variable(client: Client) -> None:
+    nodes = client.endpoints["CONCLAVE_ENDPOINTS"]
+    assert "leader" in client("cluster", "status", "--endpoint-url", nodes, CONCLAVE_ENDPOINTS="")
+    assert "leader" in client("cluster", "status", AWS_ENDPOINT_URL=nodes, CONCLAVE_ENDPOINTS="")
+
+
+def test_status_names_each_node_if_all_are_dead(client: Client) -> None:
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        nodes = [client.endpoints["AWS_ENDPOINT_URL"], f"https://127.0.0.1:{reserved.getsockname()[1]}"]
+        done = conclave("status", "--endpoint-url", ",".join(nodes), **client.variables)
+    assert done.returncode == 3 and all(f"no answer from {node}" in done.stderr for node in nodes)
+
+
+class ScriptedNode(FakeCluster):
+    """Records each request. `respond` gets its operation, and returns a status, or None to close the connection."""
+
+    def __init__(self, folder: Path, like: FakeCluster | None = None) -> None:
+        super().__init__(folder, like)
+        self.respond: Callable[[str], int | None] = lambda _: 200
+        self.bodies: dict[str, list[str]] = {}
+
+    def answer(self, headers: Any, body: str) -> tuple[int, str]:
+        operation = headers.get("x-amz-target", "GetCallerIdentity").rpartition(".")[2]
+        self.bodies.setdefault(operation, []).append(body)
+        if status := self.respond(operation):
+            return status, json.dumps({"Name": "db", "ARN": "arn", "VersionId": "v"})
+        raise ConnectionAbortedError
+
+
+@pytest.fixture
+def pair(tmp_path: Path) -> Iterator[tuple[ScriptedNode, ScriptedNode]]:
+    first = ScriptedNode(tmp_path)
+    second = ScriptedNode(tmp_path, like=first)
+    yield first, second
+    first.end()
+    second.end()
+
+
+def run_on(pair: tuple[ScriptedNode, ScriptedNode], *arguments: str) -> subprocess.CompletedProcess:
+    nodes = ",".join(node.environment["AWS_ENDPOINT_URL"] for node in pair)
+    key = {"AWS_ACCESS_KEY_ID": "AKIATEST", "AWS_SECRET_ACCESS_KEY": "test"}
+    return conclave(*arguments, "--endpoint-url", nodes, **pair[0].environment, **key)
+
+
+@pytest.mark.parametrize("status", [None, 503])
+def test_a_write_without_a_token_is_sent_only_once(pair: tuple, status: int | None) -> None:
+    first, second = pair
+    first.respond = lambda operation: status if operation == "DeleteSecret" else 200
+    assert "the change may have been made" in refusal(run_on(pair, "secret", "delete", "db"))
+    assert len(first.bodies["DeleteSecret"]) == 1 and not second.bodies
+
+
+def test_a_write_without_a_token_avoids_a_node_that_has_no_leader(pair: tuple) -> None:
+    first, second = pair
+    first.respond = lambda _: 503
+    assert run_on(pair, "secret", "delete", "db").returncode == 0
+    assert "DeleteSecret" not in first.bodies and len(second.bodies["DeleteSecret"]) == 1
+
+
+def test_a_write_with_a_token_is_repeated_with_the_same_token(pair: tuple) -> None:
+    first, second = pair
+    first.respond = lambda operation: None if operation == "PutSecretValue" else 200
+    assert run_on(pair, "secret", "set", "db", "--generate").returncode == 0
+    tokens = [json.loads(node.bodies["PutSecretValue"][0])["ClientRequestToken"] for node in (first, second)]
+    assert tokens[0] == tokens[1]
