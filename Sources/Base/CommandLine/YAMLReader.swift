@@ -1,9 +1,17 @@
 internal import CYAML
+package import Crypto
 
 /// Builds a ``YAMLValue`` from the events of libyaml's parser.
 package struct YAMLReader {
     /// Bounds recursion, both while reading a value and while freeing it.
     static let depthMax = 64
+    /// Bounds a file of secrets with its aliases expanded. Without a bound, each line could double the size.
+    private static let expandedSizeMax = Size(values: 1_000_000, bytes: 32 << 20)
+
+    private struct Size {
+        var values = 0
+        var bytes = 0
+    }
 
     private struct ParseError: Error {
         let line: Int
@@ -15,34 +23,66 @@ package struct YAMLReader {
         let line: Int
         /// The nesting depth of collections in the value. An alias adds this to the depth at which it appears.
         var height = 0
+        /// What an alias of the value adds to ``YAMLReader/expandedSize``.
+        var size = Size()
     }
 
     private let parser: UnsafeMutablePointer<yaml_parser_t>
-    private let input: UnsafeBufferPointer<UInt8>
+    private let input: UnsafeRawBufferPointer
+    private let holdsSecrets: Bool
     private var anchors: [String: Subtree] = [:]
+    private var expandedSize = Size()
 
     /// - Parameter path: Names the file in errors.
     /// - Returns: The only document of `text`, or nil if it has none.
     package static func read(_ text: String, path: String) throws(CommandFailure) -> YAMLValue? {
         guard !text.isEmpty else { return nil }
-        // The parser points to itself, so it must not move.
-        let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
-        defer { parser.deallocate() }
-        guard yaml_parser_initialize(parser) == 1 else {
-            throw CommandFailure(description: "there is not enough memory to read '\(path)'")
-        }
-        defer { yaml_parser_delete(parser) }
-        do {
-            return try Array(text.utf8).withUnsafeBufferPointer { input throws(ParseError) in
-                yaml_parser_set_input_string(parser, input.baseAddress, input.count)
-                var reader = YAMLReader(parser: parser, input: input)
-                return try reader.readSingleDocument()
+        do throws(ParseError) {
+            return try withReader(of: SecretBytes(utf8: text), holdsSecrets: false) { reader throws(ParseError) in
+                try reader.readSingleDocument()
             }
         } catch {
             throw CommandFailure(
                 description:
                     "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
         }
+    }
+
+    /// Reads all documents of a file of secrets. The caller may expand every alias, and errors quote nothing.
+    package static func readSecretDocuments(_ text: SecretBytes) throws(InvalidValue) -> [YAMLValue] {
+        do throws(ParseError) {
+            return try withReader(of: text, holdsSecrets: true) { reader throws(ParseError) in
+                var documents: [YAMLValue] = []
+                while let root = try reader.readValue(depth: 0) {
+                    documents.append(root.value)
+                    // Consumes the end of the document.
+                    _ = try reader.readValue(depth: 0)
+                    reader.anchors = [:]
+                }
+                return documents
+            }
+        } catch { throw InvalidValue("cannot be read as YAML: line \(error.line): \(error.text)") }
+    }
+
+    /// Wipes libyaml's input buffers afterwards. The fragments that it frees while a scalar grows are out of reach.
+    private static func withReader<Value>(
+        of text: SecretBytes, holdsSecrets: Bool, _ body: (inout YAMLReader) throws(ParseError) -> Value
+    ) throws(ParseError) -> Value {
+        // The parser points to itself, so it must not move.
+        let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+        defer { parser.deallocate() }
+        guard yaml_parser_initialize(parser) == 1 else { throw ParseError(line: 1, text: "not enough memory") }
+        defer {
+            let (raw, decoded) = (parser.pointee.raw_buffer, parser.pointee.buffer)
+            wipe(UnsafeMutableRawBufferPointer(start: raw.start, count: raw.end - raw.start))
+            wipe(UnsafeMutableRawBufferPointer(start: decoded.start, count: decoded.end - decoded.start))
+            yaml_parser_delete(parser)
+        }
+        return try text.withUnsafeBytes { input in
+            yaml_parser_set_input_string(parser, input.baseAddress?.assumingMemoryBound(to: UInt8.self), input.count)
+            var reader = YAMLReader(parser: parser, input: input, holdsSecrets: holdsSecrets)
+            return Result { () throws(ParseError) in try body(&reader) }
+        }.get()
     }
 
     /// Explains two common mistakes: `*:8443` is an alias, and `[::1]:8443` begins a list.
@@ -82,18 +122,29 @@ package struct YAMLReader {
                 throw ParseError(line: line, text: "found undefined alias")
             }
             try Self.check(depth: depth + target.height, line: line)
-            return Subtree(value: target.value, line: line, height: target.height)
+            try count(target.size, line: line)
+            return Subtree(value: target.value, line: line, height: target.height, size: target.size)
         case YAML_SCALAR_EVENT:
             let scalar = event.data.scalar
-            let text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
-            return registerAnchor(
-                Subtree(value: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE), line: line),
-                as: scalar.anchor)
+            let bytes = UnsafeMutableRawBufferPointer(start: scalar.value, count: scalar.length)
+            defer { wipe(bytes) }
+            let size = Size(values: 1, bytes: bytes.count)
+            try count(size, line: line)
+            let value = YAMLValue.Scalar(
+                bytes: SecretBytes(copying: UnsafeRawBufferPointer(bytes)),
+                isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE, tag: scalar.tag.map { String(cString: $0) },
+                line: line)
+            return registerAnchor(Subtree(value: .scalar(value), line: line, size: size), as: scalar.anchor)
         case YAML_SEQUENCE_START_EVENT:
+            try check(collectionTag: event.data.sequence_start.tag, line: line)
             let sequence = try readCollection(depth: depth + 1, line: line) { .sequence($0.map(\.value)) }
             return registerAnchor(sequence, as: event.data.sequence_start.anchor)
         case YAML_MAPPING_START_EVENT:
-            let mapping = try readCollection(depth: depth + 1, line: line, Self.mapping)
+            try check(collectionTag: event.data.mapping_start.tag, line: line)
+            let mapping = try readCollection(depth: depth + 1, line: line) {
+                [holdsSecrets] children throws(ParseError) in
+                try Self.mapping(children, quotesKeys: !holdsSecrets)
+            }
             return registerAnchor(mapping, as: event.data.mapping_start.anchor)
         default:
             return nil
@@ -106,19 +157,41 @@ package struct YAMLReader {
         throws(ParseError) -> Subtree
     {
         try Self.check(depth: depth, line: line)
+        let start = expandedSize
+        try count(Size(values: 1), line: line)
         var children: [Subtree] = []
         while let child = try readValue(depth: depth) { children.append(child) }
-        return Subtree(value: try makeValue(children), line: line, height: 1 + (children.map(\.height).max() ?? 0))
+        return Subtree(
+            value: try makeValue(children), line: line, height: 1 + (children.map(\.height).max() ?? 0),
+            size: Size(values: expandedSize.values - start.values, bytes: expandedSize.bytes - start.bytes))
+    }
+
+    private mutating func count(_ size: Size, line: Int) throws(ParseError) {
+        guard holdsSecrets else { return }
+        expandedSize.values += size.values
+        expandedSize.bytes += size.bytes
+        let limit = Self.expandedSizeMax
+        guard expandedSize.values <= limit.values, expandedSize.bytes <= limit.bytes else {
+            throw ParseError(
+                line: line,
+                text: "more than \(limit.values) values or \(limit.bytes) bytes with aliases expanded; split the file")
+        }
+    }
+
+    /// Refuses a tag such as CloudFormation's `!Join` in a file of secrets, where ignoring it would change a value.
+    private func check(collectionTag tag: UnsafeMutablePointer<UInt8>?, line: Int) throws(ParseError) {
+        guard holdsSecrets, let tag, !String(cString: tag).hasPrefix("tag:yaml.org,2002:") else { return }
+        throw ParseError(line: line, text: "a tag (!) that only another tool can resolve; write the value itself")
     }
 
     /// - Parameter children: Alternating keys and values.
-    private static func mapping(_ children: [Subtree]) throws(ParseError) -> YAMLValue {
+    private static func mapping(_ children: [Subtree], quotesKeys: Bool) throws(ParseError) -> YAMLValue {
         var names: Set<String> = []
         var pairs: [(key: YAMLValue, value: YAMLValue)] = []
         var rest = children[...]
         while let key = rest.popFirst(), let value = rest.popFirst() {
             if let name = key.value.text, !names.insert(name).inserted {
-                throw ParseError(line: key.line, text: "'\(name)' appears twice")
+                throw ParseError(line: key.line, text: (quotesKeys ? "'\(name)'" : "a key") + " appears twice")
             }
             pairs.append((key.value, value.value))
         }

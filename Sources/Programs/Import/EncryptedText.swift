@@ -52,6 +52,8 @@ enum EncryptedText {
         switch format {
         case .env: "sops decrypt --output-type dotenv FILE | conclave import env - --dialect sops"
         case .json: "sops decrypt --output-type json FILE | conclave import json -"
+        case .yaml, .kubernetes: "sops decrypt --output-type yaml FILE | conclave import \(format.rawValue) -"
+        case .properties: "sops decrypt FILE | conclave import properties -"
         }
     }
 

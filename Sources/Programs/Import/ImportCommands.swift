@@ -8,12 +8,15 @@ internal import Keyring
 /// `conclave import`: migrates secrets from another store or from a file.
 package struct ImportCommands: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "import", abstract: "Import secrets from AWS, Vault, a .env file or a JSON file.",
+        commandName: "import", abstract: "Import secrets from AWS, Vault, Kubernetes or a file.",
         discussion: """
             Preview the import with --dry-run. A secret that the cluster has already is left alone, and named if its value differs. So the \
             same command can run again, and resumes where it was interrupted. The exit status is 0 when the cluster has all that the source has.
             """,
-        subcommands: [FromAWS.self, FromVault.self, FromEnvironment.self, FromJSON.self])
+        subcommands: [
+            FromAWS.self, FromVault.self, FromKubernetes.self, FromEnvironment.self, FromJSON.self, FromYAML.self,
+            FromProperties.self,
+        ])
 
     package init() {}
 
@@ -214,10 +217,8 @@ package struct ImportCommands: AsyncParsableCommand {
         var prefix = ""
         @Flag(help: "Import values that look encrypted, unchanged.")
         var allowEncrypted = false
-
-        func read(as format: ImportFile.Format) throws(CommandFailure) -> SecretBytes {
-            try ImportFile.read(path, format: format, allowsEncrypted: allowEncrypted)
-        }
+        @Flag(help: "Import a file that looks like another format or another tool's export, or that has references.")
+        var force = false
     }
 
     struct FromEnvironment: AsyncParsableCommand {
@@ -239,8 +240,7 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            let entries = EnvironmentReader.read(
-                try file.read(as: .env), dialect: dialect, allowsEncrypted: file.allowEncrypted)
+            let entries = try file.readEnvironment(dialect: dialect)
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
             let secretName = secret.map { file.prefix + $0 }
             let items =
@@ -267,14 +267,10 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            let text = try file.read(as: .json)
-            let items: [ImportItem]
-            do throws(InvalidValue) {
-                items = try JSONSecrets.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted)
-            } catch {
-                throw ImportFile.refusal(error.reason, file.path)
-            }
-            try await target.importAll(FileImportSource(items))
+            try await target.importAll(
+                try file.source(as: .json) { text throws(InvalidValue) in
+                    try JSONSecrets.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted)
+                })
         }
     }
 }

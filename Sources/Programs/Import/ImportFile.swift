@@ -4,7 +4,8 @@ internal import Glibc
 
 /// Reads an exported file of secrets. Its permissions are not checked, since Conclave does not own the file.
 enum ImportFile {
-    enum Format { case env, json }
+    /// Named as its subcommand is.
+    enum Format: String, CaseIterable { case env, json, yaml, properties, kubernetes }
 
     private static let byteCountMax = 16 << 20
 
@@ -13,11 +14,15 @@ enum ImportFile {
     /// - Throws: ``CommandFailure`` with the path and the reason.
     static func read(_ path: String, format: Format, allowsEncrypted: Bool) throws(CommandFailure) -> SecretBytes {
         let content = try content(of: path)
-        let text = TextEncoding.utf8(content)
+        var text = TextEncoding.utf8(content)
         // Check both the raw and the converted content: git-crypt's marker begins with a zero byte, as UTF-16 does.
         for bytes in [content, text ?? content] where !allowsEncrypted {
             let error = bytes.withUnsafeBytes { EncryptedText.encryptionError(forFile: $0, format: format) }
             if let error { throw refusal(error.reason, path) }
+        }
+        if text == nil, format == .properties, let converted = PropertiesReader.utf8(fromLatin1: content) {
+            FileHandles.printToStandardError("Warning: the file is not UTF-8, so it is read as ISO 8859-1.")
+            text = converted
         }
         guard let text else { throw refusal("is not UTF-8 text; save it as UTF-8", path) }
         guard !text.withUnsafeBytes({ $0.contains(0) }) else {

@@ -13,21 +13,28 @@ enum JSONSecrets {
     static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue)
         -> [ImportItem]
     {
+        guard case .object(let members) = try parse(text) else {
+            throw InvalidValue(#"does not hold one JSON object of names and values, like {"prod/db": "..."}"#)
+        }
+        return items(members, prefix: prefix, allowsEncrypted: allowsEncrypted)
+    }
+
+    /// - Returns: A value whose strings are all secret.
+    static func parse(_ text: SecretBytes) throws(InvalidValue) -> JSONValue {
         var limits = JSONLimits()
         limits.values = 1_000_000
         // Allow long numbers, since they are passed through verbatim.
         limits.numberBytes = 65_536
         limits.exponentDigits = 65_536
-        let root: JSONValue
-        do throws(JSONError) { root = try JSONReader.readSecret(text.bytes, limits: limits) } catch {
+        do throws(JSONError) { return try JSONReader.readSecret(text.bytes, limits: limits) } catch {
             let line = text.withUnsafeBytes { $0.lineNumber(at: error.position) }
             let kind = limits.sentence(for: error) == nil ? "is not valid JSON" : "is more than can be read"
             throw InvalidValue("\(kind): line \(line): \(error.reason.rawValue)")
         }
-        guard case .object(let members) = root else {
-            throw InvalidValue(#"does not hold one JSON object of names and values, like {"prod/db": "..."}"#)
-        }
-        return members.map { member in
+    }
+
+    static func items(_ members: [JSONMember], prefix: String, allowsEncrypted: Bool) -> [ImportItem] {
+        members.map { member in
             let valueError = allowsEncrypted ? nil : encryptionError(in: member.value)
             return ImportItem(name: prefix + member.name, value: valueError.map { .failure($0) } ?? value(member.value))
         }
@@ -44,7 +51,8 @@ enum JSONSecrets {
 
     static func value(_ json: JSONValue) -> Result<FetchedSecretValue, InvalidValue> {
         switch json {
-        case .secret(let text): return .success(FetchedSecretValue(isText: true, bytes: text))
+        // Only a `!!binary` value of YAML is not UTF-8.
+        case .secret(let text): return .success(FetchedSecretValue(isText: text.isUTF8, bytes: text))
         case .null: return .failure(InvalidValue("is null, and no value"))
         default:
             var writer = JSONWriter()

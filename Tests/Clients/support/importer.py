@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import subprocess
+from pathlib import Path
 
-from support.node import MARKER, Node
+from support.node import MARKER, Node, new_name
 from support.operator import conclave
 
 
@@ -17,3 +19,25 @@ def run_import(node: Node, *arguments: object, **environment: str) -> tuple[int,
     return done.returncode, {
         secret["name"]: f"{secret['result']} {secret.get('reason', '')}".strip() for secret in secrets
     }
+
+
+def stored_values(node: Node, prefix: str) -> dict[str, str | bytes]:
+    """Returns the value of each secret below the prefix, by the rest of its name."""
+    client = node.client()
+    pages = client.get_paginator("list_secrets").paginate(Filters=[{"Key": "name", "Values": [prefix]}])
+    answers = [client.get_secret_value(SecretId=secret["Name"]) for page in pages for secret in page["SecretList"]]
+    return {
+        answer["Name"].removeprefix(prefix): answer.get("SecretString", answer.get("SecretBinary"))
+        for answer in answers
+    }
+
+
+def import_file(
+    node: Node, kind: str, file: Path, content: str | bytes, *options: str
+) -> tuple[subprocess.CompletedProcess, dict[str, str | bytes]]:
+    """Imports the content under a new prefix. Returns the finished command and what it stored."""
+    file.write_bytes(content.encode() if isinstance(content, str) else content)
+    prefix = new_name() + "/"
+    done = conclave("import", kind, file, "--prefix", prefix, *options, **node.client_environment())
+    assert MARKER not in done.stdout + done.stderr
+    return done, stored_values(node, prefix)

@@ -112,7 +112,10 @@ extension APIClient {
 
     /// Returns the ARN of the identity that signs the calls. Requires no permissions.
     package func callerARN() async throws -> String {
-        try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true).text("Arn") ?? ""
+        guard let arn = try await query(Self.callerIdentityForm, of: "sts", isIdempotent: true).text("Arn") else {
+            throw ClientFailure("the answer of \(currentEndpoint(for: "sts").url) names no caller; check the endpoint")
+        }
+        return arn
     }
 
     /// - Parameter isIdempotent: Marks a write as safe to repeat.

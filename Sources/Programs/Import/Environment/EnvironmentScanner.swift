@@ -15,9 +15,9 @@ struct EnvironmentStatement {
     var hasUnexpandedVariable = false
 
     static func invalidLine(_ line: TextSlice) -> EnvironmentStatement {
-        EnvironmentStatement(
-            value: .failure(InvalidValue("is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'")),
-            trailingText: line)
+        let reason = "is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'"
+        let advice = line.position(of: ": ") == nil ? "" : "; if the file is YAML, use 'conclave import yaml'"
+        return EnvironmentStatement(value: .failure(InvalidValue(reason + advice)), trailingText: line)
     }
 }
 

@@ -1,0 +1,130 @@
+internal import AWSClient
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import JSON
+
+/// Reads Kubernetes manifests. Each key of each Secret becomes the secret `NAME/KEY`.
+struct KubernetesSecrets {
+    /// The types of Secret that belong to one Kubernetes cluster's own machinery.
+    private static let internalTypes = [
+        "helm.sh/release.v1", "kubernetes.io/service-account-token", "bootstrap.kubernetes.io/token",
+    ]
+    /// The kinds from which a controller creates a Secret. They hold ciphertext or references.
+    private static let indirectKinds = ["SealedSecret", "ExternalSecret", "OnePasswordItem", "VaultStaticSecret"]
+
+    var prefix = ""
+    /// Whether names begin with the namespace.
+    var includesNamespace = false
+    var allowsEncrypted = false
+    /// Whether to import Secrets of ``internalTypes``, and to skip ``indirectKinds`` rather than refuse the file.
+    var isForced = false
+
+    /// - Returns: The secrets, and a description of each object that was left out.
+    /// - Throws: ``InvalidValue`` if the file as a whole is unusable.
+    func read(_ text: SecretBytes) throws(InvalidValue) -> (items: [ImportItem], skipped: [String]) {
+        var items: [ImportItem] = []
+        var skipped: [String] = []
+        var folders: Set<String> = []
+        var namespaces: Set<String> = []
+        var hasSecret = false
+        for (kind, object) in try SecretDocuments.read(text).flatMap({ Self.objects(in: $0, impliedKind: nil) }) {
+            guard let kind else {
+                throw InvalidValue(
+                    "has an object without 'kind'; for plain names and values, use 'conclave import yaml'")
+            }
+            guard isForced || !Self.indirectKinds.contains(kind) else {
+                throw InvalidValue(
+                    "has an object of kind \(kind), which does not hold the values; skip it with --force, or import the Secret "
+                        + "that Kubernetes made of it: kubectl get secret NAME -o json | conclave import kubernetes - --dry-run"
+                )
+            }
+            let name = object["metadata"]?["name"]?.publicText ?? ""
+            guard kind == "Secret" else {
+                skipped.append("\(kind) '\(name)', which is not a Secret")
+                continue
+            }
+            hasSecret = true
+            if !isForced, let type = object["type"]?.publicText, Self.internalTypes.contains(type) {
+                skipped.append("Secret '\(name)' of type \(type); --force imports it")
+                continue
+            }
+            let namespace = object["metadata"]?["namespace"]?.publicText.flatMap { $0.isEmpty ? nil : $0 }
+            if let namespace { namespaces.insert(namespace) }
+            guard includesNamespace || namespaces.count <= 1 else {
+                throw InvalidValue("has Secrets of several namespaces; give --include-namespace to keep them apart")
+            }
+            let folder = try folder(name: name, namespace: namespace)
+            guard folders.insert(folder).inserted else {
+                throw InvalidValue("has the Secret '\(name)' twice; keep the one that is right")
+            }
+            let keys = try self.items(of: object, name: name, folder: folder)
+            if keys.isEmpty { skipped.append("Secret '\(name)', which has no data") }
+            items += keys
+        }
+        guard hasSecret else {
+            throw InvalidValue("has no Kubernetes Secret; check the command or file that it came from")
+        }
+        return (items, skipped)
+    }
+
+    /// Flattens lists. The items of the API's `SecretList` have no kind of their own.
+    private static func objects(in json: JSONValue, impliedKind: String?) -> [(kind: String?, object: JSONValue)] {
+        if case .array(let elements) = json { return elements.flatMap { objects(in: $0, impliedKind: impliedKind) } }
+        let kind = json["kind"]?.publicText ?? impliedKind
+        guard let kind, kind.hasSuffix("List"), json["items"] != nil else { return [(kind, json)] }
+        return json.list("items").flatMap {
+            objects(in: $0, impliedKind: kind == "List" ? nil : String(kind.dropLast(4)))
+        }
+    }
+
+    private func folder(name: String, namespace: String?) throws(InvalidValue) -> String {
+        // Kubernetes's own limit. The folder is repeated in the name of every key.
+        guard [name, namespace ?? "default"].allSatisfy({ (1...253).contains($0.utf8.count) }) else {
+            throw InvalidValue("has a Secret whose metadata.name or namespace is missing or too long; correct it")
+        }
+        guard includesNamespace else { return "\(prefix)\(name)/" }
+        guard let namespace else {
+            throw InvalidValue("has no namespace for the Secret '\(name)'; use --prefix instead of --include-namespace")
+        }
+        return "\(prefix)\(namespace)/\(name)/"
+    }
+
+    /// A key of `stringData` replaces the same key of `data`, as in the API server.
+    private func items(of secret: JSONValue, name: String, folder: String) throws(InvalidValue) -> [ImportItem] {
+        func members(_ field: String) throws(InvalidValue) -> [JSONMember] {
+            switch secret[field] {
+            case .object(let members): members
+            case .null, nil: []
+            default:
+                throw InvalidValue(
+                    "has a Secret '\(name)' whose \(field) is not a mapping of keys to values; correct it")
+            }
+        }
+        let plain = try members("stringData")
+        let replaced = Set(plain.map(\.name))
+        let encoded = try members("data").filter { !replaced.contains($0.name) }
+        return encoded.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: true)) }
+            + plain.map { ImportItem(name: folder + $0.name, value: value($0.value, isEncoded: false)) }
+    }
+
+    private func value(_ json: JSONValue, isEncoded: Bool) -> Result<FetchedSecretValue, InvalidValue> {
+        guard case .secret(let text) = json else {
+            return .failure(
+                InvalidValue(json.kind == .null ? "is null, and no value" : "is not a string; put it in quotes"))
+        }
+        let decoded = isEncoded ? Base64.decodeWrapped(text) : text
+        if !allowsEncrypted, let error = (decoded ?? text).withUnsafeBytes(EncryptedText.encryptionError(forValue:)) {
+            return .failure(error)
+        }
+        guard let decoded else { return .failure(InvalidValue("is not Base64; plain text belongs under stringData")) }
+        return .success(FetchedSecretValue(detectingText: decoded))
+    }
+}
+
+extension FetchedSecretValue {
+    /// For formats that do not say whether a value is text. It is, if it is UTF-8 without zero bytes.
+    init(detectingText bytes: SecretBytes) {
+        self.init(isText: bytes.isUTF8 && !bytes.withUnsafeBytes { $0.contains(0) }, bytes: bytes)
+    }
+}

@@ -1,0 +1,162 @@
+internal import AWSClient
+internal import CommandLine
+internal import Crypto
+
+/// Reads a Java properties file by the grammar of `java.util.Properties.load`.
+///
+/// Java takes any line as a property, including the rest of a value that lacks a backslash at the end of its first
+/// line. Lines that may be such a rest are reported by number, since their keys would be part of a secret.
+struct PropertiesReader {
+    private static let blanks = " \t\u{C}"
+    private static let propertyCountMax = 1_000_000
+
+    private var cursor: TextCursor
+    /// Wiped memory for one logical line. Unescaping happens in place, since it never lengthens the text.
+    private let buffer: UnsafeMutableRawBufferPointer
+    private var lineNumber = 1
+
+    /// - Parameter text: UTF-8.
+    /// - Returns: One item per key, with the key's last value.
+    static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue)
+        -> [ImportItem]
+    {
+        var result: Result<[ImportItem], InvalidValue> = .success([])
+        _ = SecretBytes(count: text.count) { buffer in
+            text.withUnsafeBytes { bytes in
+                var reader = PropertiesReader(cursor: TextCursor(bytes[...]), buffer: buffer)
+                result = Result { () throws(InvalidValue) in
+                    try reader.readAll(prefix: prefix, allowsEncrypted: allowsEncrypted)
+                }
+            }
+        }
+        return try result.get()
+    }
+
+    /// Converts ISO 8859-1, the traditional encoding of these files, to UTF-8.
+    ///
+    /// - Returns: Nil if the file has a byte order mark, or bytes that are printable only in another encoding, such as
+    ///   the euro sign of Windows-1252.
+    static func utf8(fromLatin1 content: SecretBytes) -> SecretBytes? {
+        content.withUnsafeBytes { bytes in
+            guard TextEncoding(of: bytes) == .utf8(start: 0), bytes.allSatisfy({ $0 < 0x80 || $0 > 0x9F }) else {
+                return nil
+            }
+            return SecretBytes(count: bytes.count + bytes.count(where: { $0 >= 0x80 })) {
+                $0.copyBytes(from: bytes.lazy.flatMap { Unicode.Scalar($0).utf8 })
+            }
+        }
+    }
+
+    private mutating func readAll(prefix: String, allowsEncrypted: Bool) throws(InvalidValue) -> [ImportItem] {
+        var items: [ImportItem] = []
+        var indexByName: [String: Int] = [:]
+        while let (line, number) = takeLogicalLine() {
+            guard items.count < Self.propertyCountMax else {
+                throw InvalidValue("has more than \(Self.propertyCountMax) properties; import it in parts")
+            }
+            let (rawKey, rawValue, hasSeparator) = Self.split(line)
+            guard rawValue.position(of: "-----BEGIN ") == nil || rawValue.position(of: "-----END ") != nil else {
+                throw InvalidValue(
+                    #"has a PEM text in line \#(number) of which Java reads only the start; end its lines with \n\"#)
+            }
+            let mayBeFragment = (rawValue.isEmpty && !hasSeparator) || UnquotedLines.isEndOfBase64(line, after: nil)
+            let name = String(decoding: try unescape(rawKey, line: number), as: UTF8.self)
+            let value = try unescape(rawValue, line: number)
+            guard !mayBeFragment || indexByName[name] != nil, SecretLimits.isValidName(name) else {
+                let reason = "is not NAME=VALUE, with a name of letters, digits and characters of -/_+=.@"
+                items.append(ImportItem(name: "line \(number)", value: .failure(InvalidValue(reason))))
+                continue
+            }
+            let error = allowsEncrypted ? nil : EncryptedText.encryptionError(forValue: value)
+            let fetched = FetchedSecretValue(isText: true, bytes: SecretBytes(copying: value))
+            let item = ImportItem(name: prefix + name, value: error.map { .failure($0) } ?? .success(fetched))
+            if let index = indexByName[name] {
+                items[index] = item
+            } else {
+                indexByName[name] = items.count
+                items.append(item)
+            }
+        }
+        return items
+    }
+
+    /// Skips comments and blank lines, and joins the lines that end in an odd number of backslashes.
+    ///
+    /// - Returns: The line in ``buffer``, and the number of its first line in the file.
+    private mutating func takeLogicalLine() -> (text: TextSlice, number: Int)? {
+        var count = 0
+        var number = lineNumber
+        while cursor.peek != nil {
+            if count == 0 { number = lineNumber }
+            cursor.take(while: { $0.isOne(of: Self.blanks) })
+            let line = cursor.take(while: { $0 != "\r" && $0 != "\n" })
+            if !cursor.take("\r\n") { _ = cursor.next() }
+            lineNumber += 1
+            if count == 0, line.isEmpty || line.begins(with: "#") || line.begins(with: "!") { continue }
+            let isContinued = (line.count - line.trimmingEnd { $0 == "\\" }.count) % 2 == 1
+            let content = line.dropLast(isContinued ? 1 : 0)
+            buffer[count..<count + content.count].copyBytes(from: content)
+            count += content.count
+            if !isContinued { break }
+        }
+        return count == 0 ? nil : (UnsafeRawBufferPointer(buffer)[..<count], number)
+    }
+
+    /// The key ends at the first `=`, `:` or blank that is not escaped.
+    private static func split(_ line: TextSlice) -> (key: TextSlice, value: TextSlice, hasSeparator: Bool) {
+        var text = TextCursor(line)
+        while let character = text.peek, !character.isOne(of: "=:"), !character.isOne(of: blanks) {
+            _ = text.next()
+            if character == "\\" { _ = text.next() }
+        }
+        let key = line[..<text.position]
+        text.take(while: { $0.isOne(of: blanks) })
+        let hasSeparator = text.take("=") || text.take(":")
+        text.take(while: { $0.isOne(of: blanks) })
+        return (key, text.rest, hasSeparator)
+    }
+
+    /// - Parameter raw: A part of ``buffer``, which is overwritten.
+    private func unescape(_ raw: TextSlice, line: Int) throws(InvalidValue) -> UnsafeRawBufferPointer {
+        var text = TextCursor(raw)
+        var end = raw.startIndex
+        func append(_ byte: UInt8) {
+            buffer[end] = byte
+            end += 1
+        }
+        while var character = text.next() {
+            if character == "\\", text.take("u") {
+                guard let scalar = Self.takeUnicodeEscape(from: &text) else {
+                    throw InvalidValue(
+                        #"has a \u in line \#(line) that is no whole character; write a backslash as \\"#)
+                }
+                for byte in scalar.utf8 { append(byte) }
+                continue
+            }
+            if character == "\\", let letter = text.next() {
+                character = letter.isOne(of: "tnrf") ? EnvironmentScanner.controlEscapes[letter] ?? letter : letter
+            }
+            append(UInt8(truncatingIfNeeded: character.value))
+        }
+        return UnsafeRawBufferPointer(rebasing: buffer[raw.startIndex..<end])
+    }
+
+    /// Parses the digits after `\u`, and the second escape of a surrogate pair.
+    private static func takeUnicodeEscape(from text: inout TextCursor) -> Unicode.Scalar? {
+        guard let first = takeCodeUnit(from: &text) else { return nil }
+        guard UTF16.isLeadSurrogate(first) else { return Unicode.Scalar(first) }
+        guard text.take("\\u"), let second = takeCodeUnit(from: &text), UTF16.isTrailSurrogate(second) else {
+            return nil
+        }
+        return Unicode.Scalar(0x10000 + UInt32(first - 0xD800) << 10 + UInt32(second - 0xDC00))
+    }
+
+    private static func takeCodeUnit(from text: inout TextCursor) -> UInt16? {
+        var unit: UInt16 = 0
+        for _ in 0..<4 {
+            guard let character = text.next(), let digit = Character(character).hexDigitValue else { return nil }
+            unit = unit << 4 | UInt16(digit)
+        }
+        return unit
+    }
+}

@@ -1,0 +1,117 @@
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import JSON
+
+/// Reads a YAML or JSON file of secrets into one representation, so that the same code imports and checks both.
+///
+/// A YAML scalar becomes the text that was written: `no`, `010` and `1e3` are strings. Only an unquoted null is not.
+enum SecretDocuments {
+    private static let standardTagPrefix = "tag:yaml.org,2002:"
+
+    /// - Returns: The documents that are not empty, with aliases and merge keys expanded.
+    static func read(_ text: SecretBytes) throws(InvalidValue) -> [JSONValue] {
+        // JSON goes first, because libyaml refuses some of it, such as escaped surrogate pairs.
+        if let root = try? JSONSecrets.parse(text) { return [root] }
+        return try YAMLReader.readSecretDocuments(text).filter { !$0.isNull }.map { root throws(InvalidValue) in
+            try convert(root, depth: 0)
+        }
+    }
+
+    /// Reads a file of one mapping, in which each member is a secret.
+    static func readMapping(_ text: SecretBytes) throws(InvalidValue) -> [JSONMember] {
+        let documents = try read(text)
+        guard documents.count <= 1 else {
+            throw InvalidValue("has \(documents.count) YAML documents; import each by itself, with its own --prefix")
+        }
+        guard case .object(let members)? = documents.first else {
+            throw InvalidValue("does not hold a YAML mapping of names and values, like 'prod/db: ...'")
+        }
+        return members
+    }
+
+    private static func convert(_ value: YAMLValue, depth: Int) throws(InvalidValue) -> JSONValue {
+        switch value {
+        case .scalar(let scalar):
+            if scalar.tag == nil ? value.isNull : scalar.tag == standardTagPrefix + "null" { return .null }
+            return .secret(try bytes(of: scalar, mayBeBinary: depth == 1))
+        case .sequence(let items):
+            return .array(try items.map { item throws(InvalidValue) in try convert(item, depth: depth + 1) })
+        case .mapping(let pairs):
+            return .object(try members(of: pairs, depth: depth))
+        }
+    }
+
+    /// Applies merge keys (yaml.org/type/merge): a mapping's own keys win, then those of the earlier merged mapping.
+    private static func members(of pairs: [(key: YAMLValue, value: YAMLValue)], depth: Int) throws(InvalidValue)
+        -> [JSONMember]
+    {
+        var own: [JSONMember] = []
+        var merged: [JSONMember] = []
+        for pair in pairs {
+            guard case .scalar(let key) = pair.key else {
+                throw InvalidValue(
+                    "has a list or mapping as a key, as a template with {{ }} has; render it, or put the value in quotes"
+                )
+            }
+            let name = try bytes(of: key, mayBeBinary: false).unwipedString
+            guard name == "<<", key.isPlain else {
+                own.append(JSONMember(name: name, value: try convert(pair.value, depth: depth + 1)))
+                continue
+            }
+            for source in pair.value.items ?? [pair.value] {
+                guard let pairs = source.pairs else {
+                    throw InvalidValue("merges something other than a mapping in line \(key.line); correct its '<<'")
+                }
+                merged += try members(of: pairs, depth: depth)
+            }
+        }
+        var names = Set(own.map(\.name))
+        return merged.filter { names.insert($0.name).inserted } + own
+    }
+
+    /// - Parameter mayBeBinary: False for a value that will be part of JSON, which holds only text.
+    private static func bytes(of scalar: YAMLValue.Scalar, mayBeBinary: Bool) throws(InvalidValue) -> SecretBytes {
+        // `EncryptedText` recognises the value that follows Ansible's tag.
+        guard let tag = scalar.tag, tag != "!vault" else { return scalar.bytes }
+        // The message omits the tag, which may be a password that begins with an exclamation mark.
+        guard tag.hasPrefix(standardTagPrefix) else {
+            throw InvalidValue(
+                "has a tag (!) in line \(scalar.line) that only another tool can resolve; write the value itself, in quotes"
+            )
+        }
+        guard tag == standardTagPrefix + "binary" else { return scalar.bytes }
+        guard let bytes = Base64.decodeWrapped(scalar.bytes) else {
+            throw InvalidValue("has a !!binary value in line \(scalar.line) that is not Base64; correct it")
+        }
+        guard mayBeBinary || bytes.isUTF8 else {
+            throw InvalidValue(
+                "has binary data in line \(scalar.line), which JSON cannot hold; move it to the top level, or remove !!binary"
+            )
+        }
+        return bytes
+    }
+}
+
+extension Base64 {
+    /// Decodes Base64 that may be broken into lines.
+    static func decodeWrapped(_ text: SecretBytes) -> SecretBytes? {
+        text.withUnsafeBytes { bytes in
+            let digits = bytes.lazy.filter { !Unicode.Scalar($0).isOne(of: " \r\n") }
+            return decode(SecretBytes(count: digits.count) { $0.copyBytes(from: digits) })
+        }
+    }
+}
+
+extension SecretBytes {
+    var isUTF8: Bool {
+        withUnsafeBytes {
+            !transcode($0.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
+        }
+    }
+}
+
+extension JSONValue {
+    /// A string of a secret document that is known to be no secret, such as a name. The copy is not wiped.
+    var publicText: String? { if case .secret(let text) = self { text.unwipedString } else { nil } }
+}
