@@ -8,6 +8,9 @@ let forFuzzer: [SwiftSetting] = isFuzzing ? [.define("CONCLAVE_FUZZING"), .unsaf
 /// For the scripts' release build: one call of `swift build` then makes both executables and nothing else.
 let isProductsOnly = Context.environment["CONCLAVE_PRODUCTS_ONLY"] != nil
 
+/// For `build_client` in Cluster/lib.sh. Other builds leave `conclave-client` out, since it needs a static archive of every library.
+let hasStaticClient = Context.environment["CONCLAVE_STATIC_CLIENT"] != nil
+
 /// No warning is left standing with the compiler that CI uses. A new warning of a later compiler must not stop a user's build.
 #if compiler(>=6.4)
 let warnings: [SwiftSetting] = []
@@ -38,6 +41,15 @@ let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration:
 /// Targets in which tests and the simulator spend most of their time. Their debug build is optimized, and keeps its assertions.
 let optimizedInDebug: [SwiftSetting] = isFuzzing ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
 
+/// Links an executable that needs no shared library, and still loads at a random address, which takes lld.
+let staticExecutable: [LinkerSetting] = [
+    .unsafeFlags(["-static-executable", "-use-ld=lld", "-Xclang-linker", "-static-pie", "-Xlinker", "-z", "-Xlinker", "pack-relative-relocs"]),
+    // Debian 13's libcrypto.a needs these.
+    .linkedLibrary("z"), .linkedLibrary("zstd"),
+    // CStaticStartup replaces these functions.
+    .unsafeFlags(["-Xlinker", "--wrap=X509_get_default_cert_file", "-Xlinker", "--wrap=swift_copyAuxiliaryExecutablePath"]),
+]
+
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
@@ -58,8 +70,8 @@ func module(_ name: String, on dependencies: [Target.Dependency] = [], _ setting
     .target(name: name, dependencies: dependencies, swiftSettings: strict + settings)
 }
 
-func program(_ name: String, on dependencies: [Target.Dependency], _ settings: [SwiftSetting] = [], path: String? = nil) -> Target {
-    .executableTarget(name: name, dependencies: dependencies, path: path, swiftSettings: strict + settings)
+func program(_ name: String, on dependencies: [Target.Dependency], _ settings: [SwiftSetting] = [], path: String? = nil, linker: [LinkerSetting] = []) -> Target {
+    .executableTarget(name: name, dependencies: dependencies, path: path, swiftSettings: strict + settings, linkerSettings: linker)
 }
 
 func tests(_ name: String, on dependencies: [Target.Dependency], _ settings: [SwiftSetting] = [], exclude: [String] = []) -> Target {
@@ -93,11 +105,12 @@ let package = Package(
             .target(name: "COpenSSL", linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
             .target(name: "CChecksum"),
             .target(name: "CLinux"),
+            .target(name: "CStaticStartup", dependencies: ["COpenSSL"]),
             .target(name: "CLMDB", linkerSettings: [.linkedLibrary("lmdb")]),
-            .target(name: "CPCRE2", linkerSettings: [.linkedLibrary(":libpcre2-8.a")]),
+            .target(name: "CPCRE2", linkerSettings: [.linkedLibrary("pcre2-8")]),
             .systemLibrary(name: "CPostgreSQL", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
             .systemLibrary(name: "CMariaDB", pkgConfig: "libmariadb", providers: [.apt(["libmariadb-dev"])]),
-            // No `pkgConfig`, whose flags would link the shared libraries. Every C module names its package in an `#error`, too.
+            // No `pkgConfig`, whose search path could hide the archives that Cluster/lib.sh prefers. Every C module names its package in an `#error`, too.
             .systemLibrary(name: "CYAML", providers: [.apt(["libyaml-dev"])]),
             .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
             .systemLibrary(name: "CZstd", providers: [.apt(["libzstd-dev"])]),
@@ -185,10 +198,12 @@ let package = Package(
             module("Launcher", on: ["SecretReader"], unoptimized),
             module("Everyday", on: ["SecretReader"], unoptimized),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
+            module("EntryPoint", on: ["Everyday", "Launcher"], unoptimized),
             program(
-                "conclave", on: ["Agent", "Backups", "Console", "Dev", "Everyday", "Explain", "Import", "Kubernetes", "Launcher", "Login", "ParameterStore", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Import", "Kubernetes", "Login", "ParameterStore", "Watch"], unoptimized),
+            program("conclave-client", on: ["Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
-            program("conclave-database", on: ["CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
+            program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
         ]),
 
         // What breaks, and what notices; none of it ships.
@@ -293,7 +308,8 @@ let package = Package(
             tests("ConclaveCheckTests", on: ["conclave-check"]),
             tests("FuzzTests", on: ["IdentityProvider", "conclave"]),
         ]),
-    ].flatMap { $0 }.filter { !isFuzzing || !$0.isTest || $0.name == "FuzzTests" },
+    ].flatMap { $0 }.filter { !isFuzzing || !$0.isTest || $0.name == "FuzzTests" }
+        .filter { hasStaticClient || !["CStaticStartup", "conclave-client"].contains($0.name) },
     swiftLanguageModes: [.v6]
 )
 

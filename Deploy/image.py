@@ -2,8 +2,8 @@
 
 usage: image.py NAME USER FOLDER LAYER VERSION ARCHITECTURE TIME DIRECTORY
 
-USER is the numeric ID of the user that runs the image and writes to FOLDER. LAYER is a tar archive. TIME is in seconds
-since 1970. The image's files are written to DIRECTORY.
+USER is the numeric ID of the user that runs the image and writes to FOLDER, which the client does not have. LAYER is a
+tar archive. TIME is in seconds since 1970. The image's files are written to DIRECTORY.
 """
 
 from __future__ import annotations
@@ -18,11 +18,15 @@ from typing import Any
 
 
 def service_config(image: str, folder: str) -> dict[str, Any]:
-    """Returns the command, environment and ports of the image's configuration."""
+    """Returns the command, environment, volumes and ports of the image's configuration."""
     variables = ["PATH=/usr/bin", "SWIFT_BACKTRACE=enable=no"]
+    if image == "conclave-client":
+        return {"Entrypoint": ["/usr/bin/conclave-client"], "Env": variables}
+    service = {"Entrypoint": ["/usr/bin/conclave"], "Volumes": {folder: {}}}
     if image == "conclave-runner":
-        return {"Cmd": ["function", "runner", f"--work-dir={folder}"], "Env": variables}
+        return {**service, "Cmd": ["function", "runner", f"--work-dir={folder}"], "Env": variables}
     return {
+        **service,
         "Cmd": ["serve"],
         "Env": [*variables, f"CONCLAVE_DATA_DIR={folder}"],
         "ExposedPorts": {"8443/tcp": {}, "8444/tcp": {}},
@@ -59,10 +63,8 @@ def main(
                 "os": "linux",
                 "config": {
                     "User": f"{user}:{user}",
-                    "Entrypoint": ["/usr/bin/conclave"],
                     "Labels": labels,
                     "StopSignal": "SIGTERM",
-                    "Volumes": {folder: {}},
                     **service_config(image, folder),
                 },
                 "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(archive).hexdigest()}"]},

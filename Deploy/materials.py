@@ -1,17 +1,49 @@
-"""Writes the bill of materials (CycloneDX) and the licences of the components in the executable.
+"""Writes the bill of materials (CycloneDX) and the licences of the components in an executable.
 
-usage: materials.py VERSION SWIFT_VERSION DIRECTORY
+usage: materials.py PROGRAM VERSION SWIFT_VERSION DIRECTORY
 """
 
 from __future__ import annotations
 
 import json
 import re
+import subprocess
 import sys
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
+from urllib.parse import quote
 
 ROOT = Path(__file__).resolve().parents[1]
+
+
+class Library(NamedTuple):
+    name: str
+    #: The Debian package that has its static archive.
+    package: str
+    licence: str
+
+
+YAML = Library("libyaml", "libyaml-dev", "MIT")
+COMPRESSION = [Library("zlib", "zlib1g-dev", "Zlib"), Library("zstd", "libzstd-dev", "BSD-3-Clause")]
+# True from Debian 13 on.
+OPENSSL_COMPRESSES = any("-lzstd" in file.read_text() for file in Path("/usr/lib").glob("*/pkgconfig/libcrypto.pc"))
+# The C libraries that each program links statically.
+LIBRARIES = {
+    "conclave": [
+        YAML,
+        Library("lmdb", "liblmdb-dev", "OLDAP-2.8"),
+        Library("pcre2", "libpcre2-dev", "BSD-3-Clause WITH PCRE2-exception"),
+        *COMPRESSION,
+    ],
+    "conclave-client": [
+        YAML,
+        Library("glibc", "libc6-dev", "LGPL-2.1-or-later"),
+        Library("libstdc++", "libstdc++6", "GPL-3.0-or-later WITH GCC-exception-3.1"),
+        Library("openssl", "libssl-dev", "Apache-2.0"),
+        *(COMPRESSION if OPENSSL_COMPRESSES else []),
+    ],
+}
+COMMON_LICENCES = {"conclave": [], "conclave-client": ["LGPL-2.1", "GPL-3"]}
 
 
 def read_licences() -> dict[str, str]:
@@ -42,18 +74,17 @@ def component(name: str, version: str, licence: str, url: str) -> dict[str, Any]
     }
 
 
-def bill_of_materials(version: str, swift: str) -> dict[str, Any]:
-    (zlib,) = re.findall(r'#define ZLIB_VERSION "(.+)"', Path("/usr/include/zlib.h").read_text())
-    zstd = ".".join(
-        re.findall(r"#define ZSTD_VERSION_(?:MAJOR|MINOR|RELEASE) +(\d+)", Path("/usr/include/zstd.h").read_text())
-    )
-    pcre2 = ".".join(re.findall(r"#define PCRE2_(?:MAJOR|MINOR) +(\d+)", Path("/usr/include/pcre2.h").read_text()))
-    (yaml,) = re.findall(r"Version: (.+)", next(Path("/usr/lib").glob("*/pkgconfig/yaml-0.1.pc")).read_text())
+def library_component(library: Library) -> dict[str, Any]:
+    """Describes a library by the upstream version of the Debian package that is installed."""
+    query = ["dpkg-query", "--show", "--showformat=${source:Upstream-Version}", library.package]
+    version = re.split(r"[+~]|\.dfsg", subprocess.check_output(query, text=True))[0]
+    purl = f"pkg:generic/{quote(library.name)}@{version}"
+    return {**component(library.name, version, library.licence, ""), "purl": purl}
+
+
+def bill_of_materials(program: str, version: str, swift: str) -> dict[str, Any]:
     runtime = [
-        {**component("libyaml", yaml, "MIT", ""), "purl": f"pkg:generic/libyaml@{yaml}"},
-        {**component("pcre2", pcre2, "BSD-3-Clause WITH PCRE2-exception", ""), "purl": f"pkg:generic/pcre2@{pcre2}"},
-        {**component("zlib", zlib, "Zlib", ""), "purl": f"pkg:generic/zlib@{zlib}"},
-        {**component("zstd", zstd, "BSD-3-Clause", ""), "purl": f"pkg:generic/zstd@{zstd}"},
+        *map(library_component, LIBRARIES[program]),
         component("swift", swift, "Apache-2.0 WITH Swift-exception", "github.com/swiftlang/swift"),
     ]
     return {
@@ -63,7 +94,7 @@ def bill_of_materials(version: str, swift: str) -> dict[str, Any]:
         "metadata": {
             "component": {
                 "type": "application",
-                "name": "conclave",
+                "name": program,
                 "version": version,
                 "licenses": [{"expression": "Apache-2.0"}],
             }
@@ -76,7 +107,7 @@ def bill_of_materials(version: str, swift: str) -> dict[str, Any]:
     }
 
 
-def licences() -> str:
+def licences(program: str) -> str:
     """Returns Conclave's licence, followed by the licences and notices of the packages."""
     texts = [f"Conclave\n\n{(ROOT / 'LICENSE').read_text()}"]
     for name in read_licences():
@@ -86,17 +117,21 @@ def licences() -> str:
             for kind in ("LICENSE*", "NOTICE*")
             for file in checkout.glob(kind)
         ]
-    texts.append(f"libyaml\n\n{Path('/usr/share/doc/libyaml-dev/copyright').read_text()}")
-    texts.append(f"PCRE2\n\n{Path('/usr/share/doc/libpcre2-dev/copyright').read_text()}")
-    texts.append(f"zstd\n\n{Path('/usr/share/doc/libzstd-dev/copyright').read_text()}")
+    texts += [
+        f"{library.name}\n\n{Path('/usr/share/doc', library.package, 'copyright').read_text()}"
+        for library in LIBRARIES[program]
+    ]
+    # Debian's copyright files only refer to these texts, which other systems do not have.
+    texts += [Path("/usr/share/common-licenses", name).read_text() for name in COMMON_LICENCES[program]]
     return f"\n{'-' * 80}\n".join(texts)
 
 
-def main(version: str, swift: str, directory: str) -> None:
+def main(program: str, version: str, swift: str, directory: str) -> None:
     if differing := ", ".join(sorted(read_licences().keys() ^ read_versions().keys())):
         sys.exit(f"Deploy/packages.txt and the packages that the program was built with differ: {differing}")
-    (Path(directory) / "conclave.cdx.json").write_text(json.dumps(bill_of_materials(version, swift), indent=1) + "\n")
-    (Path(directory) / "LICENSES").write_text(licences())
+    materials = bill_of_materials(program, version, swift)
+    (Path(directory) / f"{program}.cdx.json").write_text(json.dumps(materials, indent=1) + "\n")
+    (Path(directory) / "LICENSES").write_text(licences(program))
 
 
 if __name__ == "__main__":

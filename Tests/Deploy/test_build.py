@@ -14,6 +14,19 @@ from image_files import run_in_image, unpack_image
 from machine import run
 from support.node import REPOSITORY, executable
 
+# The newest symbol versions of RHEL 9 and Amazon Linux 2023, which docs/run/install.md lists too.
+RHEL_9_VERSIONS = {
+    "GLIBC": [2, 34],
+    "GLIBCXX": [3, 4, 29],
+    "CXXABI": [1, 3, 13],
+    "GCC": [7, 0, 0],
+    "OPENSSL": [3, 0, 0],
+}
+RHEL_9_LIBRARIES = {
+    *("libc.so.6", "libm.so.6", "libgcc_s.so.1", "libstdc++.so.6"),
+    *("libcrypto.so.3", "libssl.so.3", "libmariadb.so.3", "libpq.so.5"),
+}
+
 
 def test_packaging_is_reproducible(files: Path, tmp_path: Path) -> None:
     environment = [
@@ -32,7 +45,7 @@ def test_packaging_is_reproducible(files: Path, tmp_path: Path) -> None:
 def test_executable_contains_no_build_paths(files: Path) -> None:
     if Path(executable()).parent.name == "debug":
         pytest.skip("a debug build names its sources")
-    (archive,) = files.glob("*.tar.gz")
+    (archive,) = files.glob("conclave-[0-9]*.tar.gz")
     with tarfile.open(archive) as content:
         (member,) = [member for member in content.getmembers() if member.name.endswith("/bin/conclave")]
         program = content.extractfile(member)
@@ -52,20 +65,17 @@ def test_image_is_complete_and_runs_as_its_own_user(files: Path, tmp_path: Path)
     "VERSION_CODENAME=bookworm" not in Path("/etc/os-release").read_text(),
     reason="the manual describes a build on Debian 12",
 )
-def test_manual_lists_the_required_library_versions() -> None:
-    headers = run(
-        "objdump", "--private-headers", executable(), Path(executable()).with_name("conclave-database")
-    ).stdout
+@pytest.mark.parametrize("name", ["conclave", "conclave-database"])
+def test_executable_needs_only_what_rhel_9_has(name: str) -> None:
+    headers = run("objdump", "--private-headers", Path(executable()).with_name(name)).stdout
+    assert set(re.findall(r"NEEDED +(lib\S+)", headers)) <= RHEL_9_LIBRARIES
+    required = re.findall(rf" ({'|'.join(RHEL_9_VERSIONS)})_(\S+)$", headers, flags=re.M)
+    assert {"GLIBC", "OPENSSL"} <= {library for library, _ in required}
+    for library, version in required:
+        assert [*map(int, version.split("."))] <= RHEL_9_VERSIONS[library], f"{library}_{version}"
 
-    def newest(library: str) -> str:
-        return max(
-            re.findall(rf" {library}_([\d.]+)$", headers, flags=re.M),
-            key=lambda version: [*map(int, version.split("."))],
-        )
 
-    manual = (REPOSITORY / "docs/run/install.md").read_text()
-    assert (
-        f"| glibc | {newest('GLIBC')} |" in manual
-        and f"`GLIBCXX_{newest('GLIBCXX')}`" in manual
-        and newest("OPENSSL") == "3.0.0"
-    )
+def test_build_requires_no_static_archive() -> None:
+    """RHEL has no package with most of them."""
+    for file in (REPOSITORY / "Package.swift", *REPOSITORY.glob("Sources/**/module.modulemap")):
+        assert not re.findall(r'"[^"\s]*\.a"', file.read_text()), file

@@ -39,7 +39,7 @@ def builder(debian: Path) -> Machine:
     run("cp", "--archive", "--reflink=auto", debian, root)
     (root / "checkout").mkdir()
     run("cp", "--recursive", "Deploy", "Cluster", "LICENSE", "Package.resolved", root / "checkout", cwd=REPOSITORY)
-    for name in ("conclave", "conclave-database"):
+    for name in ("conclave", "conclave-client", "conclave-database"):
         shutil.copy(Path(executable()).with_name(name), root / "opt")
     (root / "usr/local/bin/swift").write_text(f"#!/bin/sh\necho {shlex.quote(run('swift', '--version').stdout)}\n")
     (root / "usr/local/bin/swift").chmod(0o755)
@@ -62,7 +62,7 @@ def files_of_13(builder: Machine) -> Path:
 
 
 def listing(files: Path) -> list[str]:
-    (archive,) = files.glob("*.tar.gz")
+    (archive,) = files.glob("conclave-[0-9]*.tar.gz")
     with tarfile.open(archive) as content:
         return sorted(path.name for path in files.iterdir()) + content.getnames()
 

@@ -27,7 +27,8 @@ from support.node import REPOSITORY, executable
 from support.programs import conda
 from support.waiting import wait_for
 
-IMAGES = ("conclave", "conclave-runner")
+CHART_IMAGES = ("conclave", "conclave-runner")
+IMAGES = (*CHART_IMAGES, "conclave-client")
 
 
 @pytest.fixture(scope="module")
@@ -150,7 +151,7 @@ def test_release_has_images_for_both_architectures_and_a_chart_that_uses_them(
     chart = (f"oci://{environment['CHART_REGISTRY']}/conclave", f"--version={version()}")
     assert names[0] in run("helm", "template", "conclave", *chart, env=environment).stdout
     values = run("helm", "show", "values", *chart, env=environment).stdout
-    assert all(f"repository: {environment['IMAGE_REGISTRY']}/{image}" in values for image in IMAGES)
+    assert all(f"repository: {environment['IMAGE_REGISTRY']}/{image}" in values for image in CHART_IMAGES)
 
 
 def test_invalid_release_input_is_refused(environment: dict, dists: tuple, tmp_path: Path) -> None:
@@ -166,6 +167,10 @@ def test_invalid_release_input_is_refused(environment: dict, dists: tuple, tmp_p
     assert "set IMAGE_REGISTRY" in refusal(IMAGE_REGISTRY=f"https://{environment['IMAGE_REGISTRY']}")
     assert "would replace the image" in refusal(CHART_REGISTRY=environment["IMAGE_REGISTRY"])
     assert "takes its images from elsewhere" in refusal(IMAGE_REGISTRY=f"{environment['IMAGE_REGISTRY']}/else")
+    (client,) = other.glob("conclave-client-*")
+    client.unlink()
+    write_checksums(other)
+    assert "lacks the client" in refusal()
     (chart,) = other.glob("*.tgz")
     chart.write_bytes(gzip.compress(b"another chart"))
     assert "not as ./Deploy/build left it" in refusal()

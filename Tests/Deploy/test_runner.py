@@ -58,7 +58,7 @@ def assert_runner_works(database: Database, environment: dict, folder: Path) -> 
 def test_node_package_has_no_runner_dependencies(files: Path, package: Path) -> None:
     needed = run("dpkg-deb", "--field", package, "Depends", "Recommends").stdout
     assert [name for name in ("libpq", "libmariadb", "bubblewrap", "runner") if name in needed] == []
-    (archive,) = files.glob("*.tar.gz")
+    (archive,) = files.glob("conclave-[0-9]*.tar.gz")
     with tarfile.open(archive) as content:
         names = {name.partition("/")[2] for name in content.getnames()}
     assert {"libexec/conclave/conclave-database", "share/doc/conclave/conclave-runner.service"} <= names

@@ -2,10 +2,9 @@ internal import Agent
 internal import ArgumentParser
 internal import Audit
 internal import CommandLine
-internal import Crypto
 internal import Dev
+internal import EntryPoint
 internal import Everyday
-internal import Glibc
 internal import Import
 internal import Kubernetes
 internal import Launcher
@@ -28,46 +27,14 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 AgentCommands.self, FunctionGroup.self,
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
-                RenderCommand.self, RunCommand.self, CompletionCommand.self,
+                RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self,
             ] + capabilities.flatMap { $0.commands }
         ))
 
     static func main() async {
-        let isRunCommand = RunCommand.saveInitialProcessState()
-        // Harden the process before any key is read or any file is opened.
-        ProcessHardening.apply(keepsHardCoreLimit: isRunCommand)
-        signal(SIGPIPE, SIG_IGN)
-        let arguments = OlderSpellings.replaced(in: Array(Swift.CommandLine.arguments.dropFirst()))
-        do {
-            var command = try await parseCommand(arguments)
-            if var command = command as? any AsyncParsableCommand {
-                try await command.run()
-            } else {
-                try command.run()
-            }
-        } catch {
-            // An error may quote user-supplied text, so it is printed here instead of by ArgumentParser.
-            let refusal = (error as? ValidationError).map { HelpText.usageError($0, of: arguments, under: Self.self) }
-            let message = ConnectionHelp.shortening(refusal ?? fullMessage(for: error, columns: nil), for: arguments)
-            let status = exitCode(for: error)
-            let text = status.isSuccess ? HelpText.endingWithExample(message, of: Self.self) : message
-            if !text.isEmpty {
-                _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO)
-            }
-            Glibc.exit(status.rawValue)
-        }
-    }
-
-    private static func parseCommand(_ arguments: [String]) async throws -> any ParsableCommand {
-        try VersionOption.check(arguments, of: Self.self)
-        if let get = await SecretCommands.parseGet(arguments) { return get }
-        do {
-            return try await asyncParseAsRoot(arguments)
-        } catch let error where message(for: error).hasPrefix("Unknown option '--endpoint-url") {
-            throw ValidationError("--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir")
-        } catch let error where !exitCode(for: error).isSuccess {
-            let suggestion = CommandSuggestion.message(for: arguments, of: Self.self)
-            throw suggestion.map { ValidationError($0) } ?? error
+        await EntryPoint.run(Self.self, rewriting: OlderSpellings.replaced) { message in
+            message.hasPrefix("Unknown option '--endpoint-url")
+                ? "--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir" : nil
         }
     }
 }

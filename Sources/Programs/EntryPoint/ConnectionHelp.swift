@@ -1,11 +1,11 @@
 internal import AWSClient
-internal import ArgumentParser
+package import ArgumentParser
 
 /// `conclave help connection`: explains the connection options once, so that other commands' help can refer to it.
 ///
 /// The options are removed from the rendered help. Declaring them hidden would also remove them from shell completion.
-struct ConnectionHelp: ParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ConnectionHelp: ParsableCommand {
+    package static let configuration = CommandConfiguration(
         commandName: "connection", abstract: "Explain the options that choose the cluster and your identity.",
         usage: usage,
         discussion: """
@@ -22,6 +22,8 @@ struct ConnectionHelp: ParsableCommand {
         """
 
     @OptionGroup(title: "Connection options") var options: IdentityOptions
+
+    package init() {}
 
     /// Replaces the connection options in a command's help or usage error by a reference to this topic. A command that
     /// has only some of these names, such as `serve` with its own `--config`, keeps them.

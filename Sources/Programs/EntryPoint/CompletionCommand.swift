@@ -1,17 +1,20 @@
-internal import ArgumentParser
+package import ArgumentParser
 internal import CommandLine
 internal import Files
 internal import Glibc
 
-struct CompletionCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "completion", abstract: "Install shell completion for commands, options and the names of secrets.",
-        discussion: """
-            Without SHELL, it adds one line to the startup file of the shell in $SHELL. With SHELL, it prints that shell's script instead.
+package struct CompletionCommand<Root: ParsableCommand>: ParsableCommand {
+    package static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "completion",
+            abstract: "Install shell completion for commands, options and the names of secrets.",
+            discussion: """
+                Without SHELL, it adds one line to the startup file of the shell in $SHELL. With SHELL, it prints that shell's script instead.
 
-            Example:
-              conclave completion
-            """)
+                Example:
+                  conclave completion
+                """)
+    }
 
     @Argument(help: "bash, zsh or fish.")
     var shell: Shell?
@@ -29,9 +32,11 @@ struct CompletionCommand: ParsableCommand {
         var changed: Bool?
     }
 
-    func run() throws {
+    package init() {}
+
+    package func run() throws {
         if let shell, !install {
-            let script = shell.script
+            let script = shell.script(for: Root.self)
             return FileHandles.print(
                 format == .json ? JSONText.line(Report(shell: shell.rawValue, script: script)) : script)
         }
@@ -42,10 +47,10 @@ struct CompletionCommand: ParsableCommand {
                 })
         else {
             throw ValidationError(
-                "$SHELL is not bash, zsh or fish; name the shell: conclave completion --install SHELL")
+                "$SHELL is not bash, zsh or fish; name the shell: \(Root._commandName) completion --install SHELL")
         }
-        let file = try shell.startupFile()
-        let didAppend = try Self.append(shell.startupLine, to: file)
+        let file = try shell.startupFile(for: Root._commandName)
+        let didAppend = try Self.append(shell.startupLine(for: Root._commandName), to: file)
         let sentence =
             didAppend
             ? "Added completion to \(file). It works in every new shell." : "\(file) loads the completion already."
@@ -77,8 +82,9 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
 
     /// Bash splits words at `=`, `:` and `@`, and ArgumentParser's script treats each piece as an argument. This
     /// wrapper rejoins the pieces first.
-    private static let bashWrapper = #"""
-        _conclave_whole_words() {
+    private static func bashWrapper(for program: String) -> String {
+        #"""
+        _\#(program)_whole_words() {
             local rest="${COMP_LINE:0:COMP_POINT}" piece word
             local -a whole=()
             for piece in "${COMP_WORDS[@]:0:COMP_CWORD}"; do
@@ -95,28 +101,29 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
             local -a COMP_WORDS=("${whole[@]}")
             local COMP_CWORD=$((${#whole[@]} - 1)) COMP_LINE="${whole[*]}"
             local COMP_POINT=${#COMP_LINE}
-            _conclave "${1}" "${word}" "${whole[COMP_CWORD - 1]}"
+            _\#(program) "${1}" "${word}" "${whole[COMP_CWORD - 1]}"
             COMPREPLY=("${COMPREPLY[@]#"${kept//\\/}"}")
         }
-        complete -o filenames -F _conclave_whole_words conclave
+        complete -o filenames -F _\#(program)_whole_words \#(program)
 
         """#
+    }
 
-    var script: String {
+    func script(for root: any ParsableCommand.Type) -> String {
         switch self {
-        case .bash: Conclave.completionScript(for: .bash) + "\n\n" + Self.bashWrapper
-        case .zsh: Conclave.completionScript(for: .zsh) + "\n"
+        case .bash: root.completionScript(for: .bash) + "\n\n" + Self.bashWrapper(for: root._commandName)
+        case .zsh: root.completionScript(for: .zsh) + "\n"
         case .fish:
-            Conclave.completionScript(for: .fish).split(separator: "\n", omittingEmptySubsequences: false).map(
-                Self.addingFishGuard
-            ).joined()
+            root.completionScript(for: .fish).split(separator: "\n", omittingEmptySubsequences: false).map {
+                Self.addingFishGuard($0, for: root._commandName)
+            }.joined()
         }
     }
 
     /// Prepends a cheap test of the command's words to a fish completion rule. Otherwise fish evaluates the condition
     /// of every option of every command, which takes seconds.
-    private static func addingFishGuard(_ line: Substring) -> String {
-        let start = "complete -c 'conclave' "
+    private static func addingFishGuard(_ line: Substring, for program: String) -> String {
+        let start = "complete -c '\(program)' "
         let quoted = line.split(separator: "\"", maxSplits: 2)
         guard line.hasPrefix(start + "-n "), quoted.count == 3 else { return line + "\n" }
         let words = quoted[1].split(separator: " ").joined(separator: " +")
@@ -125,17 +132,17 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
 
     /// The line for the startup file. It regenerates the script whenever a shell starts, so that completion stays
     /// current across upgrades.
-    var startupLine: String {
+    func startupLine(for program: String) -> String {
         switch self {
-        case .bash: #"if command -v conclave >/dev/null; then eval "$(conclave completion bash)"; fi"#
+        case .bash: #"if command -v \#(program) >/dev/null; then eval "$(\#(program) completion bash)"; fi"#
         case .zsh:
-            "if (( $+commands[conclave] )); then (( $+functions[compdef] )) || { autoload -Uz compinit && compinit }; "
-                + #"eval "$(conclave completion zsh)"; fi"#
-        case .fish: "conclave completion fish | source"
+            "if (( $+commands[\(program)] )); then (( $+functions[compdef] )) || { autoload -Uz compinit && compinit }; "
+                + #"eval "$(\#(program) completion zsh)"; fi"#
+        case .fish: "\(program) completion fish | source"
         }
     }
 
-    func startupFile() throws(CommandFailure) -> String {
+    func startupFile(for program: String) throws(CommandFailure) -> String {
         guard let home = EnvironmentVariables.text("HOME") else {
             throw CommandFailure(description: "HOME is not set; set it to your home directory")
         }
@@ -143,7 +150,7 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
         case .bash: home + "/.bashrc"
         case .zsh: (EnvironmentVariables.text("ZDOTDIR") ?? home) + "/.zshrc"
         case .fish:
-            (EnvironmentVariables.text("XDG_CONFIG_HOME") ?? home + "/.config") + "/fish/completions/conclave.fish"
+            (EnvironmentVariables.text("XDG_CONFIG_HOME") ?? home + "/.config") + "/fish/completions/\(program).fish"
         }
     }
 }

@@ -1,0 +1,43 @@
+#include "static_startup.h"
+
+#include <nss.h>
+#include <openssl/crypto.h>
+#include <unistd.h>
+
+// Declared in the Swift runtime's RuntimeStubs.h.
+void _swift_stdlib_overrideUnsafeArgvArgc(char **arguments, int count);
+
+static const char *const ca_bundles[] = {
+    "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Alpine, Arch, distroless
+    "/etc/pki/tls/certs/ca-bundle.crt",                   // RHEL 9, Amazon Linux
+    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora, RHEL 10
+    "/etc/ssl/ca-bundle.pem",                             // SUSE
+    "/etc/ssl/cert.pem",                                  // Alpine without the package ca-certificates
+};
+
+const char *__wrap_X509_get_default_cert_file(void) {
+    for (size_t i = 0; i < sizeof ca_bundles / sizeof *ca_bundles; i++) {
+        if (access(ca_bundles[i], F_OK) == 0) return ca_bundles[i];
+    }
+    return ca_bundles[0];
+}
+
+char *__wrap_swift_copyAuxiliaryExecutablePath(const char *name) {
+    (void)name;
+    return NULL;
+}
+
+// glibc passes the arguments of `main` to constructors.
+__attribute__((constructor)) static void start(int count, char **arguments) {
+    // The Swift runtime would read the arguments from /proc, which a chroot may lack.
+    _swift_stdlib_overrideUnsafeArgvArgc(arguments, count);
+
+    // Only these name services are built into glibc. For any other in nsswitch.conf, it would load the system's module
+    // and with it a second libc, which crashes unless the versions match.
+    __nss_configure_lookup("hosts", "files dns");
+    __nss_configure_lookup("passwd", "files");
+    __nss_configure_lookup("group", "files");
+
+    // openssl.cnf is written for the system's OpenSSL, and may load providers and engines, which are shared libraries.
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
+}

@@ -1,0 +1,64 @@
+package import ArgumentParser
+internal import CommandLine
+internal import Crypto
+internal import Everyday
+internal import Glibc
+internal import Launcher
+
+/// The `main` of both `conclave` and `conclave-client`: hardens the process, runs a command, and prints its error.
+package enum EntryPoint {
+    /// - Parameter rewrite: Changes the command line before it is parsed.
+    /// - Parameter explainParseError: Given the parser's message, returns a better one, or nil to keep it.
+    package static func run<Root: AsyncParsableCommand & Sendable>(
+        _ root: Root.Type, rewriting rewrite: ([String]) -> [String] = { $0 },
+        explainParseError: @Sendable (String) -> String? = { _ in nil }
+    ) async {
+        let isRunCommand = RunCommand.saveInitialProcessState()
+        // Harden the process before any key is read or any file is opened.
+        ProcessHardening.apply(keepsHardCoreLimit: isRunCommand)
+        signal(SIGPIPE, SIG_IGN)
+        let arguments = rewrite(Array(Swift.CommandLine.arguments.dropFirst()))
+        do {
+            var command = try await parse(arguments, under: root, explainParseError)
+            if var command = command as? any AsyncParsableCommand {
+                try await command.run()
+            } else {
+                try command.run()
+            }
+        } catch {
+            // An error may quote user-supplied text, so it is printed here instead of by ArgumentParser.
+            let refusal = (error as? ValidationError).map { HelpText.usageError($0, of: arguments, under: root) }
+            let message = ConnectionHelp.shortening(
+                refusal ?? root.fullMessage(for: error, columns: nil), for: arguments)
+            let status = root.exitCode(for: error)
+            let text =
+                status.isSuccess ? namingProgram(root, in: HelpText.endingWithExample(message, of: root)) : message
+            if !text.isEmpty {
+                _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO)
+            }
+            Glibc.exit(status.rawValue)
+        }
+    }
+
+    private static func parse<Root: AsyncParsableCommand & Sendable>(
+        _ arguments: [String], under root: Root.Type, _ explainParseError: @Sendable (String) -> String?
+    ) async throws -> any ParsableCommand {
+        try VersionOption.check(arguments, of: root)
+        if let get = await SecretCommands.parseGet(arguments) { return get }
+        do {
+            return try await root.asyncParseAsRoot(arguments)
+        } catch let error where !root.exitCode(for: error).isSuccess {
+            let explanation =
+                explainParseError(root.message(for: error)) ?? CommandSuggestion.message(for: arguments, of: root)
+            throw explanation.map { ValidationError($0) } ?? error
+        }
+    }
+
+    /// Help texts are written for `conclave`. This puts the program's own name before the commands that it has.
+    private static func namingProgram(_ root: any ParsableCommand.Type, in help: String) -> String {
+        guard root._commandName != "conclave" else { return help }
+        return (root.configuration.subcommands.map { $0._commandName } + ["help"]).reduce(help) {
+            $0.replacing("conclave \($1)", with: "\(root._commandName) \($1)")
+        }
+    }
+}

@@ -1,0 +1,43 @@
+internal import Agent
+internal import ArgumentParser
+internal import CommandLine
+internal import EntryPoint
+internal import Everyday
+internal import Import
+internal import Launcher
+internal import Login
+
+/// The commands of `conclave` that applications and their developers need, as a small static executable.
+@main
+struct ConclaveClient: AsyncParsableCommand, Sendable {
+    static let configuration = CommandConfiguration(
+        commandName: installedName,
+        abstract: "Read and write the secrets of a Conclave cluster, and pass them to programs.",
+        discussion: """
+            This is the client. The server and the operator's commands are in the full 'conclave' executable.
+
+            Example:
+              conclave run --secret prod/db -- ./app
+            """,
+        version: Release.version,
+        subcommands: [
+            SecretGroup.self, RunCommand.self, RenderCommand.self, AgentCommands.self, LoginCommand.self,
+            LogoutCommand.self, WhoamiCommand.self, ImportCommands.self, CompletionCommand<Self>.self,
+            ConnectionHelp.self,
+        ])
+
+    /// The client may be installed as `conclave`, so that scripts work with either executable. Help and shell
+    /// completion then use that name.
+    private static var installedName: String {
+        Swift.CommandLine.arguments.first?.split(separator: "/").last == "conclave" ? "conclave" : "conclave-client"
+    }
+
+    static func main() async {
+        await EntryPoint.run(Self.self)
+    }
+}
+
+struct SecretGroup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "secret", abstract: "Read, write, find and delete secrets.", subcommands: SecretCommands.all)
+}
