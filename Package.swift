@@ -47,7 +47,7 @@ let staticExecutable: [LinkerSetting] = [
     // Debian 13's libcrypto.a needs these.
     .linkedLibrary("z"), .linkedLibrary("zstd"),
     // CStaticStartup replaces these functions.
-    .unsafeFlags(["-Xlinker", "--wrap=X509_get_default_cert_file", "-Xlinker", "--wrap=swift_copyAuxiliaryExecutablePath"]),
+    .unsafeFlags(["X509_get_default_cert_file", "swift_copyAuxiliaryExecutablePath", "_dispatch_workq_worker_register"].flatMap { ["-Xlinker", "--wrap=\($0)"] }),
 ]
 
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
@@ -191,14 +191,14 @@ let package = Package(
         ]),
 
         folder("Sources/Programs", [
-            module("Agent", on: ["LoopbackServer", "SecretReader"], unoptimized),
+            module("Agent", on: ["LoopbackServer", "SecretReader"], small),
             module("Runner", on: ["AWSClient", "LoopbackServer"], unoptimized),
             module("Import", on: ["SecretReader"], small),
-            module("Login", on: ["AWSClient", "LoopbackServer"], unoptimized),
-            module("Launcher", on: ["SecretReader"], unoptimized),
-            module("Everyday", on: ["SecretReader"], unoptimized),
+            module("Login", on: ["AWSClient", "LoopbackServer"], small),
+            module("Launcher", on: ["SecretReader"], small),
+            module("Everyday", on: ["SecretReader"], small),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
-            module("EntryPoint", on: ["Everyday", "Launcher"], unoptimized),
+            module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
                 "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Import", "Kubernetes", "Login", "ParameterStore", "Watch"], unoptimized),
             program("conclave-client", on: ["Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),

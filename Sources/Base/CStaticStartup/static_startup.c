@@ -27,6 +27,12 @@ char *__wrap_swift_copyAuxiliaryExecutablePath(const char *name) {
     return NULL;
 }
 
+void __real__dispatch_workq_worker_register(void *queue);
+
+void __wrap__dispatch_workq_worker_register(void *queue) {
+    if (access("/proc/self/stat", F_OK) == 0) __real__dispatch_workq_worker_register(queue);
+}
+
 // glibc passes the arguments of `main` to constructors.
 __attribute__((constructor)) static void start(int count, char **arguments) {
     // The Swift runtime would read the arguments from /proc, which a chroot may lack.
@@ -39,5 +45,6 @@ __attribute__((constructor)) static void start(int count, char **arguments) {
     __nss_configure_lookup("group", "files");
 
     // openssl.cnf is written for the system's OpenSSL, and may load providers and engines, which are shared libraries.
-    OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
+    // Freeing OpenSSL's tables at exit would only take time.
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT, NULL);
 }

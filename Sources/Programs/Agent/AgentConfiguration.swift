@@ -18,7 +18,7 @@ struct AgentConfiguration: Sendable {
     init(_ source: ClientSettingsSource, files: FileFlags) throws(CommandFailure) {
         client = try APIClient(source)
         agentSettings = try AgentSettings(source, flags: files)
-        if agentSettings.listener != nil, case .external(.container) = settings.identity {
+        if agentSettings.listener != nil, case .external(.container) = client.settings.identity {
             throw CommandFailure(
                 description:
                     "an agent that serves credentials cannot take its own from AWS_CONTAINER_CREDENTIALS_FULL_URI, "

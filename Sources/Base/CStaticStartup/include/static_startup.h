@@ -10,4 +10,7 @@ const char *__wrap_X509_get_default_cert_file(void);
 /// Replaces the Swift runtime's search for its backtrace tool, which aborts where /proc is not mounted. Finds nothing.
 char *__wrap_swift_copyAuxiliaryExecutablePath(const char *name);
 
+/// Keeps libdispatch from monitoring its worker threads where /proc is not mounted, since its monitor would crash.
+void __wrap__dispatch_workq_worker_register(void *queue);
+
 #endif
