@@ -183,11 +183,11 @@ def agent_credentials(client: Client) -> bool:
     return "SessionToken" in client("agent", "credentials", "--role-arn", role, **variables)
 
 
-def import_file(kind: str, text: str) -> Callable[[Client], bool]:
+def import_file(kind: str, text: str, name: str = "KEY") -> Callable[[Client], bool]:
     def run(client: Client) -> bool:
         prefix = new_name() + "/"
         client("import", kind, client.file(text), "--prefix", prefix)
-        return client.value(prefix + "KEY") == "text"
+        return client.value(prefix + name) == "text"
 
     return run
 
@@ -288,6 +288,11 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
     "import aws": import_aws,
     "import env": import_file("env", "KEY=text\n"),
     "import json": import_file("json", '{"KEY": "text"}'),
+    "import kubernetes": import_file(
+        "kubernetes", "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData: {KEY: text}\n", "db/KEY"
+    ),
+    "import properties": import_file("properties", "KEY=text\n"),
+    "import yaml": import_file("yaml", "KEY: text\n"),
     "import vault": import_vault,
     "login": login_and_logout,
     "logout": login_and_logout,
@@ -347,6 +352,19 @@ def test_a_list_of_nodes_works_as_a_flag_and_in_the_aws_variable(client: Client)
     nodes = client.endpoints["CONCLAVE_ENDPOINTS"]
     assert "leader" in client("cluster", "status", "--endpoint-url", nodes, CONCLAVE_ENDPOINTS="")
     assert "leader" in client("cluster", "status", AWS_ENDPOINT_URL=nodes, CONCLAVE_ENDPOINTS="")
+
+
+@LONG
+def test_stopped_node_in_the_variable_falls_back_to_the_listed_nodes(client: Client, tmp_path: Path) -> None:
+    stopped = str(tmp_path)
+    assert "leader" in client("cluster", "status", CONCLAVE_DATA_DIR=stopped)
+    client("cluster", "status", "--data-dir", stopped, statuses=(3,))
+    client("cluster", "status", CONCLAVE_DATA_DIR=stopped, CONCLAVE_ENDPOINTS="", statuses=(3,))
+
+
+@LONG
+def test_whoami_names_the_node_that_answered(client: Client) -> None:
+    assert f"Cluster:  {client.node.endpoint} in" in client("whoami")
 
 
 def test_status_names_each_node_if_all_are_dead(client: Client) -> None:

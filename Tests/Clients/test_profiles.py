@@ -118,6 +118,34 @@ def test_value_goes_only_to_the_endpoint_of_secrets_manager(
 
 
 @LONG
+def test_general_endpoint_of_another_server_is_named_before_it_is_called(
+    home: Home, cluster: TracingCluster, other: TracingCluster
+) -> None:
+    variables = {"AWS_ENDPOINT_URL": other.url, "AWS_ENDPOINT_URL_SECRETS_MANAGER": cluster.url}
+    done = home.run(*GET, "--role-arn", f"{ROLES}r", **variables)
+    assert f"calls of sts go to {other.url} (AWS_ENDPOINT_URL)" in done.stderr
+    assert "calls of" not in home.run(*GET, **variables).stderr
+
+
+@LONG
+def test_endpoint_in_the_agents_file_covers_every_service(
+    home: Home, cluster: TracingCluster, other: TracingCluster
+) -> None:
+    file = home.folder / "agent.yaml"
+    file.write_text(f"endpoint-url: {cluster.url}\nrole-arn: {ROLES}r\n")
+    done = home.run("agent", "credentials", "--config", str(file), AWS_ENDPOINT_URL_STS=other.url)
+    assert json.loads(done.stdout)["AccessKeyId"] == "KEYdefault:r" and not other.requests
+
+
+@LONG
+@pytest.mark.parametrize("lines", [f"role_arn = {ROLES}admin\nsource_profile = default\n", "sso_account_id = 1\n"])
+def test_key_of_a_named_credentials_file_ignores_the_config_files_identity(home: Home, lines: str) -> None:
+    home.write("config", f"[default]\n{lines}{home.settings}")
+    home.write("service", "[default]\naws_access_key_id = SERVICE\naws_secret_access_key = s3cr3t\n")
+    assert home.output(*GET, "--shared-credentials-file", str(home.folder / ".aws/service")) == "SERVICE"
+
+
+@LONG
 def test_endpoint_that_cannot_be_a_cluster_is_left_to_other_programs(home: Home, cluster: TracingCluster) -> None:
     variables = {"AWS_ENDPOINT_URL": "http://127.0.0.1:1", "AWS_ENDPOINT_URL_SECRETS_MANAGER": cluster.url}
     done = home.run("whoami", "--format", "json", **variables, AWS_ENDPOINT_URL_SSM="127.0.0.1:1")

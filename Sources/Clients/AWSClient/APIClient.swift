@@ -75,7 +75,7 @@ package struct APIClient: Sendable {
         to service: String, isIdempotent: Bool,
         _ request: (HTTPSConnection, AccessCredentials) async throws(ClientFailure) -> ClientResponse
     ) async throws(ClientFailure) -> ClientResponse {
-        let endpoints = settings.endpoints(for: service)
+        let endpoints = settings.endpointsToCall(for: service)
         func send(as credentials: AccessCredentials) async throws(ClientFailure) -> ClientResponse {
             if !isIdempotent { try await findWorkingNode(among: endpoints, as: credentials) }
             return try await failover.send(
@@ -106,7 +106,7 @@ package struct APIClient: Sendable {
             }
         } catch {
             guard let busy = error.busy else { throw error }
-            // A node that throttles is working. Any other response must not pass for that of the write.
+            // A node that throttles is working. Any other response must not be returned as the write's response.
             if !busy.response.isThrottled { throw ClientFailure(error.description, isRetryable: true) }
         }
     }

@@ -333,7 +333,8 @@ struct LocalCluster {
                 let name = "node \(nodes[index].number)"
                 switch outcome {
                 case .stopped:
-                    FileHandles.printToStandardError("\(name) was stopped, and stays so until the next start")
+                    FileHandles.printToStandardError(
+                        "\(name) was stopped; it starts again with the next 'conclave dev'")
                 case .failed(let exitDescription) where nodes[index].hasServed:
                     FileHandles.printToStandardError("\(name) was ended \(exitDescription), and is started again")
                     try launch(index)

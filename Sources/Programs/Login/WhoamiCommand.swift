@@ -38,9 +38,14 @@ package struct WhoamiCommand: AsyncParsableCommand {
         var report = Report(
             region: settings.region, endpoints: Dictionary(uniqueKeysWithValues: endpoints),
             settings: try source.explain(settings))
+        let client = APIClient(settings, retryPolicy: .interactive)
         // The settings matter most when the call fails.
-        defer { FileHandles.print(format == .json ? JSONText.line(report) : Self.text(report, at: settings.endpoint)) }
-        let arn = try await APIClient(settings, retryPolicy: .interactive).callerARN()
+        defer {
+            FileHandles.print(
+                format == .json
+                    ? JSONText.line(report) : Self.text(report, at: client.currentEndpoint(for: "secretsmanager")))
+        }
+        let arn = try await client.callerARN()
         report.arn = arn
         report.account = arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init)
     }

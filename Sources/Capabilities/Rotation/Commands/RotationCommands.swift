@@ -19,13 +19,13 @@ struct RotationCommands: AsyncParsableCommand {
         /// Calls `operation`, if given, and then prints the rotation's status.
         func printStatus(after operation: String? = nil) async throws {
             let client = try options.client()
-            if let operation { _ = try await client.conclave(operation, ["SecretId": secret]) }
+            if let operation { _ = try await client.callConclave(operation, ["SecretId": secret]) }
             let view = try await fetchStatus(client)
             options.printResult(view, view.text)
         }
 
         func fetchStatus(_ client: APIClient) async throws -> RotationView {
-            RotationView(try await client.conclave("DescribeRotation", ["SecretId": secret]))
+            RotationView(try await client.callConclave("DescribeRotation", ["SecretId": secret]))
         }
     }
 
@@ -96,7 +96,7 @@ struct RotationCommands: AsyncParsableCommand {
         func run() async throws {
             let client = try target.options.client()
             let members = ["SecretId": target.secret, "FunctionName": function, "WhileFailing": "Check"]
-            let version = try await client.conclave("TestRotation", members)["VersionId"]?.text
+            let version = try await client.callConclave("TestRotation", members)["VersionId"]?.text
             var waitingSince = ContinuousClock.now
             var view = try await target.fetchStatus(client)
             func latestTestEvent() -> RotationView.Event? {

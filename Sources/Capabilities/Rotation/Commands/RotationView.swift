@@ -144,7 +144,7 @@ extension APIClient {
         var views: [RotationView] = []
         var token: String?
         repeat {
-            let page = try await conclave("ListRotations", ["NextToken": token])
+            let page = try await callConclave("ListRotations", ["NextToken": token])
             views += page.list("Rotations").map(RotationView.init)
             token = page["NextToken"]?.text
         } while token != nil

@@ -38,7 +38,7 @@ extension APIClient {
     }
 
     /// Calls an operation of the Conclave service whose members are all text, and throws its refusal.
-    package func conclave(_ operation: String, _ members: [String: String?]) async throws -> JSONValue {
+    package func callConclave(_ operation: String, _ members: [String: String?]) async throws -> JSONValue {
         try await call(operation, of: "Conclave") { json in
             for case (let name, let text?) in members {
                 json.name(name)
@@ -47,7 +47,7 @@ extension APIClient {
         }.successBody()
     }
 
-    /// Calls a read of the Conclave service that waits for news. Only the first attempt waits, so that a second hung
+    /// Calls a read of the Conclave service that waits for changes. Only the first attempt waits, so that a second hung
     /// node is abandoned within seconds.
     package func longPoll(_ operation: String, waitSeconds: Int64, _ write: (inout JSONWriter) -> Void)
         async throws(ClientFailure) -> SecretsAnswer

@@ -39,7 +39,8 @@ package struct CredentialsFetcher: Sendable {
         case .external(let external): return try await external.fetch()
         case .login(let profile):
             return try await profile.credentials(
-                calling: settings.endpoints(for: "signin"), caFile: settings.caFile, responseTimeout: responseTimeout)
+                calling: settings.endpointsToCall(for: "signin"), caFile: settings.caFile,
+                responseTimeout: responseTimeout)
         case .environmentVariables, .profile, .configProfile, .webIdentity:
             guard let key = try identity.userCredentials() else {
                 throw ClientFailure("a web identity token requires a role")
@@ -64,7 +65,7 @@ package struct CredentialsFetcher: Sendable {
             form.append(("Action", "AssumeRole"))
         }
         form.append(("Version", Self.version))
-        return try await settings.endpoints(for: "sts").firstResponse { endpoint async throws(ClientFailure) in
+        return try await settings.endpointsToCall(for: "sts").firstResponse { endpoint async throws(ClientFailure) in
             let tls = ClientTLS(caPath: settings.caFile, unknownCAAdvice: unknownCAAdvice)
             let connection = try await HTTPSConnection.open(endpoint, tls: tls, responseTimeout: responseTimeout)
             let result: Result<AccessCredentials, ClientFailure>

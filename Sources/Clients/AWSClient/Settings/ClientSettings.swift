@@ -1,6 +1,7 @@
 package import CommandLine
 internal import Glibc
 package import HTTPClient
+internal import Synchronization
 
 /// The cluster that a client calls, and the identity that it uses. Shared by the agent, the runner and the commands
 /// that call the API.
@@ -8,6 +9,8 @@ package struct ClientSettings: Sendable {
     /// The first of the cluster's nodes.
     package let endpoint: APIEndpoint
     private var endpointsByService: [AWSService: [APIEndpoint]] = [:]
+    private var warningsByService: [AWSService: String] = [:]
+    private static let printedWarnings = Mutex<Set<String>>([])
     /// `ca-bundle`: PEM file of the CAs to trust. Defaults to the system's.
     package var caFile: String?
     /// `region`: the signing region. There is no default.
@@ -22,7 +25,10 @@ package struct ClientSettings: Sendable {
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     package init(_ source: ClientSettingsSource) throws(CommandFailure) {
         endpoint = try source.clusterEndpoints().nodes[0]
-        for service in AWSService.allCases { endpointsByService[service] = try source.endpoints(for: service).nodes }
+        for service in AWSService.allCases {
+            endpointsByService[service] = try source.endpoints(for: service).nodes
+            warningsByService[service] = try source.otherServerWarning(for: service)
+        }
         region = try source.require("region", "region", Self.parseRegion)
         caFile = try source.caFile()
         identity = try ClientIdentity(source)
@@ -50,6 +56,16 @@ package struct ClientSettings: Sendable {
     /// - Parameter service: The signing name, such as `ssm`. Conclave's own service is where Secrets Manager is.
     package func endpoints(for service: String) -> [APIEndpoint] {
         endpointsByService[AWSService(rawValue: service) ?? .secretsManager] ?? [endpoint]
+    }
+
+    /// Like ``endpoints(for:)``, for a call that is about to be sent. Warns once if it may go to the wrong server.
+    func endpointsToCall(for service: String) -> [APIEndpoint] {
+        if let warning = AWSService(rawValue: service).flatMap({ warningsByService[$0] }),
+            Self.printedWarnings.withLock({ $0.insert(warning).inserted })
+        {
+            FileHandles.printToStandardError(warning)
+        }
+        return endpoints(for: service)
     }
 
     package static func parseRegion(_ text: String) throws(InvalidValue) -> String {

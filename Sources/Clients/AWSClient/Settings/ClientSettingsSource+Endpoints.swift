@@ -52,6 +52,18 @@ extension ClientSettingsSource {
         return own
     }
 
+    /// Returns a warning if a setting for all services sends this service's calls away from the cluster. That setting
+    /// is often meant for another server, such as an S3 store.
+    func otherServerWarning(for service: AWSService) throws(CommandFailure) -> String? {
+        let endpoint = try endpoints(for: service).nodes[0]
+        guard try !clusterEndpoints().nodes.contains(endpoint), let origin = try endpointSetting(for: service)?.origin,
+            origin == "AWS_ENDPOINT_URL" || origin == profile?["endpoint_url"]?.origin
+        else { return nil }
+        return
+            "Warning: calls of \(service.rawValue) go to \(endpoint.url) (\(origin)), not to the cluster of Secrets Manager; "
+            + "set \(service.endpointVariable) to choose."
+    }
+
     func configuredEndpoints(for service: AWSService) throws(CommandFailure) -> ServiceEndpoints? {
         guard let setting = try endpointSetting(for: service) else { return nil }
         let nodes = try setting.endpoints()
@@ -74,6 +86,13 @@ extension ClientSettingsSource {
         if let flag = rawSetting("endpoint-url", in: .flag) { return flag }
         let fileSetting = rawSetting("endpoint-url", in: .file)
         guard settingThatIgnoresEndpoints == nil else { return fileSetting }
+        // If the configuration file names the cluster, a variable that is meant for other programs must not redirect
+        // one of its services.
+        if let fileSetting, service != .secretsManager,
+            try endpointSetting(for: .secretsManager)?.origin == fileSetting.origin
+        {
+            return fileSetting
+        }
         if let setting = variableSetting(service.endpointVariable) ?? variableSetting("AWS_ENDPOINT_URL") {
             guard isProfileFromFlag, try profileEndpointSetting(for: service) != nil else { return setting }
         }

@@ -36,6 +36,15 @@ extension ClientSettingsSource {
         }
         if let profileFailure { throw profileFailure }
         if let profile {
+            // A key in a file that the user names for this program is used as it is. AWS's configuration file belongs
+            // to other keys then.
+            if let file = rawSetting("shared-credentials-file", in: .flag)
+                ?? rawSetting("shared-credentials-file", in: .file),
+                profile.hasKeyInCredentialsFile, profile.credentialsFileSettings["role_arn"] == nil
+            {
+                return ResolvedIdentity(
+                    identity: .profile(profile.name, file: try credentialsFile()), origin: file.origin)
+            }
             if Self.assumesRole(profile) { return try roleIdentity(of: profile, visited: []) }
             if let own = try ownIdentity(of: profile, isSelected: true) { return own }
         }

@@ -61,6 +61,9 @@ package struct AdminClient: Sendable {
         return reader
     }
 
+    /// Whether a node accepts connections on the socket.
+    var isNodeRunning: Bool { (try? connectSocket()).map { close($0) } != nil }
+
     private func connectSocket() throws -> CInt {
         let directory = try SocketDirectory(of: directory.adminSocket)
         let descriptor = socket(AF_UNIX, CInt(SOCK_STREAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue), 0)

@@ -30,7 +30,14 @@ package struct AdminQueryOptions: ParsableArguments {
                         "--data-dir asks the node on this machine, and \(flag) is for the API; give only one of them")
             }
         } else if dataDir != nil || EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) != nil {
-            return .adminSocket(AdminClient(directory: try DataDirectory(flag: dataDir)))
+            let node = AdminClient(directory: try DataDirectory(flag: dataDir))
+            // A local cluster's variables name one node's directory and the addresses of all nodes.
+            let listsNodes = EnvironmentVariables.text(EnvironmentVariables.name(of: "endpoints")) != nil
+            guard dataDir == nil, listsNodes, !node.isNodeRunning,
+                try identity.settingsSource(isQuiet: true).hasClusterSettings
+            else { return .adminSocket(node) }
+            FileHandles.printToStandardError(
+                "The node of CONCLAVE_DATA_DIR does not answer; asking the nodes of CONCLAVE_ENDPOINTS.")
         }
         let source = try identity.settingsSource()
         guard source.hasClusterSettings else {
