@@ -21,7 +21,7 @@ from support.operator import conclave
 from support.programs import conda
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("kernel")
+pytestmark = pytest.mark.about("entrypoint", "kernel")
 
 SHELLS = ["bash", pytest.param("zsh", marks=pytest.mark.real), pytest.param("fish", marks=pytest.mark.real)]
 

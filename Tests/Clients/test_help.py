@@ -16,7 +16,7 @@ from support.marks import LONG
 from support.node import executable
 from support.operator import conclave
 
-pytestmark = pytest.mark.about("kernel")
+pytestmark = pytest.mark.about("entrypoint", "kernel")
 
 HELP_ONLY = ("help", "connection")
 CONNECTION_REFERENCE = "see 'conclave help connection'"

@@ -11,7 +11,7 @@ import pytest
 from support.marks import LONG
 from support.operator import conclave
 
-pytestmark = pytest.mark.about("kernel")
+pytestmark = pytest.mark.about("entrypoint", "kernel")
 
 # One line for each command in the help of that release: its words, and then its options.
 RELEASED = Path(__file__).parent / "releases/0.9.0-commands.txt"

@@ -29,7 +29,8 @@ struct TemplateTests {
             "a: |\n  VALUE", "a: >-\n  b\n  VALUE", "- --password=VALUE", "a: [b VALUE]", "a: b\nc:VALUE", "a: !VALUE",
         ],
         "json": [
-            "{\"url\": \"postgres://app:VALUE@db\"}", "{\"a\": \"b\\\" VALUE\"}", "{\"a\": \"b\"VALUE}", "a = 'b VALUE'",
+            "{\"url\": \"postgres://app:VALUE@db\"}", "{\"a\": \"b\\\" VALUE\"}", "{\"a\": \"b\"VALUE}",
+            "a = 'b VALUE'",
             "url: postgres://app:VALUE", "URL=postgres://app:VALUE", "a: Bearer VALUE", "- --password=VALUE",
             "a = VALUE.example.org", "a=bVALUE", "a: |\n  VALUE", "a = `b VALUE`",
         ],

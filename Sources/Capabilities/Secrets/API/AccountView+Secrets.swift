@@ -72,10 +72,8 @@ extension AccountView {
         _ address: SecretAddress, knownReference: SecretReference? = nil,
         _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {
-        if let knownReference = try replicatedState.query({ store in try knownReference ?? store.reference(at: address)
-            })
-        {
-            return try change(knownReference, at: address, attemptsLeft: Self.attemptsMax, command)
+        if let reference = try replicatedState.query({ store in try knownReference ?? store.reference(at: address) }) {
+            return try change(reference, at: address, attemptsLeft: Self.attemptsMax, command)
         }
         return try require(address).flatMap { record throws(StateFailure) in
             try change(record.reference, at: address, attemptsLeft: Self.attemptsMax, command)
