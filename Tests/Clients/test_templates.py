@@ -367,6 +367,7 @@ MISTAKES = [
     ("'{{secret:NAME|shell}}'", "x", "adds the quotes itself"),
     ("A={{secret:NAME|shell}}\r\n", "x", "CRLF"),
     ('URL="postgres://app:{{secret:NAME|shell}}@db"', "a$(echo RAN)b", "could run the value"),
+    ('sh -c "echo {{secret:NAME|shell}}"', "x", 'pass it as "$1"'),
     ("url: postgres://app:{{secret:NAME|yaml}}@db", "x", "longer value"),
     ("{{- secret:NAME -}}", "x", "resembles a placeholder"),
     ('{{ with secret "NAME" }}{{ end }}', "x", "reference of Vault"),

@@ -22,6 +22,11 @@ struct TemplateTests {
             "A[VALUE]=1", "A=\\VALUE", "A=$VALUE", "A=\"$(echo \"VALUE\")\"", "A=\"$(echo case) VALUE\"",
             "A=\"$(case a in a) echo \"VALUE\";; esac)\"", "cat <<EOF\nA=VALUE\nEOF", "cat <<EOF\n EOF\nVALUE\nEOF",
             "sh <<'EOF'\nA=\"VALUE\"\nEOF", "# it's\nA='VALUE' # it's", "A=a#\"VALUE\"",
+            "name: Bob's job\nrun: |\n  cat <<EOF\n  A=VALUE\n  EOF", "name: Bob's\nrun: |\n  echo \"a\n  VALUE\n  b\"",
+            "name: Bob's\nrun: |\n  echo 'a\n  VALUE\n  b'", "sh -c \"echo \"VALUE\"\"",
+            "sudo /bin/bash -e -lc a\\ VALUE",
+            "if eval echo VALUE", "run: eval A=VALUE", "a=([VALUE]=1)", "a+=(b\n[1+VALUE]=1)", "[[ VALUE -eq 1 ]]",
+            "[[ a && ( 1 -lt VALUE ) ]]", "let a=VALUE", "url: postgres://app:VALUE@db", "- host: VALUE.example.org",
         ],
         "yaml": [
             "url: postgres://app:VALUE@db", "a: Bearer VALUE", "a: VALUE.example.org", "a: VALUE b", "a: b,VALUE",
@@ -41,7 +46,10 @@ struct TemplateTests {
     private static let rightPositions: [String: [String]] = [
         "shell": [
             "note: it's YAML\ncommand: mysql -pVALUE", "<<: *base\ncommand: echo VALUE", "cat <<<VALUE",
-            "run: |\n  cat <<EOF\n  a\n  EOF\n  echo VALUE",
+            "run: |\n  cat <<EOF\n  a\n  EOF\n  echo VALUE", "sh -c 'app \"$1\"' sh VALUE", "eval a; echo VALUE",
+            "eval \"$(app VALUE)\"", "grep -c VALUE", "bash app.sh -c VALUE", "a=(VALUE [1]=VALUE)", "[ VALUE -eq 1 ]",
+            "[[ VALUE == a && 1 -eq 1 ]]", "[[ $(app -pVALUE) -eq 1 ]]", "password: VALUE", "web: A=VALUE app -pVALUE",
+            "name: Bob's job\nrun: |\n  cat <<EOF\n  a\n  EOF\n  echo VALUE",
         ],
         "yaml": ["password = VALUE", "a: &b\n  VALUE", "a: b\nVALUE: c", "? VALUE\n: VALUE"],
         "json": [

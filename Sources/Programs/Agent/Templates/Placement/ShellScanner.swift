@@ -16,8 +16,12 @@ struct ShellScanner {
     }
 
     private let text: Placement.Outline
+    /// Whether a `'` after a letter is an apostrophe, unless its line has another.
+    private let allowsApostrophes: Bool
     private var rest: Placement.Outline
     private var contexts = [Context.commands(openCases: 0)]
+    /// One for each `commands` in `contexts`.
+    private var wordLists = [ShellWords()]
     /// Here-documents whose bodies start on the next line.
     private var pendingDocuments: [HereDocument] = []
     private var isAtWordStart = true
@@ -25,11 +29,19 @@ struct ShellScanner {
     private var placements: [Int: Placement] = [:]
     private lazy var lines = Set(text.lines)
 
+    private var words: ShellWords {
+        get { wordLists[wordLists.count - 1] }
+        _modify { yield &wordLists[wordLists.count - 1] }
+    }
+
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
         let scanner = ShellScanner(scanning: outline)
         // A quote that never closes means that the file is no script, but has commands on some of its lines.
         let isScript = scanner.contexts.count == 1 || outline.starts(with: "#!".utf8)
-        return isScript ? scanner.placements : scanEachLine(outline)
+        if isScript { return scanner.placements }
+        // Here-documents and quotes may still span lines.
+        return ShellScanner(scanning: outline, allowsApostrophes: true).placements
+            .merging(scanEachLine(outline)) { inFile, _ in inFile }
     }
 
     private static func scanEachLine(_ outline: Placement.Outline) -> [Int: Placement] {
@@ -38,14 +50,19 @@ struct ShellScanner {
         }
     }
 
-    private init(scanning outline: Placement.Outline) {
+    private init(scanning outline: Placement.Outline, allowsApostrophes: Bool = false) {
+        self.allowsApostrophes = allowsApostrophes
         text = outline
         rest = outline
         while let context = contexts.last, let byte = rest.popFirst() { read(byte, in: context) }
     }
 
     private mutating func read(_ byte: UInt8, in context: Context) {
-        if byte == Placement.marker { placements[rest.startIndex - 1] = placement(in: context) }
+        if case .commands = context { followWords(byte) }
+        if byte == Placement.marker {
+            let placement = placement(in: context)
+            placements[rest.startIndex - 1] = placement
+        }
         if byte == "\\", context != .singleQuotes {
             if rest.first == Placement.marker { placements[rest.startIndex] = .afterBackslash }
             if !rest.starts(with: "\n") { isAtWordStart = false }
@@ -69,35 +86,48 @@ struct ShellScanner {
         }
     }
 
-    private func placement(in context: Context) -> Placement? {
+    private mutating func followWords(_ byte: UInt8) {
+        if byte.isOne(of: "\n;&|") { return words.endCommand() }
+        guard isAtWordStart, !byte.endsShellWord, byte != "\\" || !rest.starts(with: "\n") else { return }
+        let word = text[(rest.startIndex - 1)...].prefix { !$0.endsShellWord }
+        for index in words.startWord(word) { placements[index] = ShellWords.arithmetic }
+    }
+
+    private mutating func placement(in context: Context) -> Placement? {
         switch context {
         case .commands, .expansion(isQuoted: false, takesWord: true):
-            !rest.starts(with: "\r")
-                ? nil
-                : .invalid(
+            guard !rest.starts(with: "\r") else {
+                return .invalid(
                     reason:
                         "ends a line with CRLF, and a shell would add the CR to the value; save the template with LF")
+            }
+            let isWholeWord = isAtWordStart && rest.first?.endsShellWord != false
+            return words.placeMarker(at: rest.startIndex - 1, isWholeWord: isWholeWord)
         case .singleQuotes, .doubleQuotes, .dollarQuotes, .expansion(isQuoted: true, _):
-            .invalid(
-                reason: "adds the quotes itself, and inside other quotes a shell could run the value; "
-                    + #"close them around the placeholder, like "a"{{secret:NAME|shell}}"b""#)
-        case .backticks: .invalid(reason: "cannot protect a value inside backticks; use $(...)")
-        case .arithmetic, .expansion: .invalid(reason: "cannot protect a value that a shell evaluates as arithmetic")
+            let advice =
+                words.isInScript
+                ? ShellWords.scriptAdvice : #"assign it to a variable, like A={{secret:NAME|shell}}, and use "$A""#
+            return .invalid(
+                reason: "adds the quotes itself, and inside other quotes a shell could run the value; " + advice)
+        case .backticks: return .invalid(reason: "cannot protect a value inside backticks; use $(...)")
+        case .arithmetic, .expansion: return ShellWords.arithmetic
         }
     }
 
     private mutating func readCommand(_ byte: UInt8, openCases: Int) {
         let startsWord = isAtWordStart
         let startsCommand = isAtCommandStart
-        isAtWordStart = byte.isOne(of: " \t\n;&|()<>")
+        isAtWordStart = byte.endsShellWord
         isAtCommandStart = byte.isOne(of: "\n;&|(){!") || (byte.isBlank && startsCommand)
         switch byte {
         case "#" where startsWord: skipComment()
         case "\n": skipHereDocuments()
         case "<" where skip("<<"): break
         case "<" where skip("<"): readDelimiter()
-        case "(": openParenthesis()
-        case ")": if openCases == 0, contexts.count > 1 { close() }
+        case "(": openParenthesis(words.parenthesized(isAssigned: previousByte == UInt8(ascii: "=")))
+        case ")": if openCases == 0, contexts.count > 1 { close() } else { words.endCommand() }
+        case "[" where startsWord && words.isInArray: contexts.append(.arithmetic(end: "]"))
+        case "'" where isApostrophe: break
         case _ where byte.isLetter && startsWord && startsCommand:
             let word = text[(rest.startIndex - 1)...].prefix { $0.isWordCharacter }
             rest = text[word.endIndex...]
@@ -113,6 +143,14 @@ struct ShellScanner {
         }
     }
 
+    /// The byte before the one that is being read.
+    private var previousByte: UInt8? { text[..<(rest.startIndex - 1)].last }
+
+    private var isApostrophe: Bool {
+        allowsApostrophes && previousByte?.isLetter == true
+            && rest.first { $0.isOne(of: "'\n") } != UInt8(ascii: "'")
+    }
+
     /// Enters the quotes or the substitution that this byte opens, if any.
     private mutating func openNested(_ byte: UInt8, isQuoted: Bool) {
         switch byte {
@@ -120,7 +158,7 @@ struct ShellScanner {
         case "'" where !isQuoted: contexts.append(.singleQuotes)
         case "`": contexts.append(.backticks)
         case "$" where skip("$"): break
-        case "$" where skip("("): openParenthesis()
+        case "$" where skip("("): openParenthesis(ShellWords())
         case "$" where skip("["): contexts.append(.arithmetic(end: "]"))
         case "$" where !isQuoted && skip("'"): contexts.append(.dollarQuotes)
         case "$" where skip("{"):
@@ -136,14 +174,19 @@ struct ShellScanner {
         }
     }
 
-    private mutating func openParenthesis() {
-        contexts += skip("(") ? [.arithmetic(end: ")"), .arithmetic(end: ")")] : [.commands(openCases: 0)]
+    private mutating func openParenthesis(_ innerWords: ShellWords) {
+        if skip("(") {
+            contexts += [.arithmetic(end: ")"), .arithmetic(end: ")")]
+        } else {
+            contexts.append(.commands(openCases: 0))
+            wordLists.append(innerWords)
+        }
         isAtWordStart = true
         isAtCommandStart = true
     }
 
     private mutating func close() {
-        contexts.removeLast()
+        if case .commands = contexts.removeLast() { wordLists.removeLast() }
         isAtWordStart = false
         isAtCommandStart = false
     }
@@ -210,4 +253,8 @@ struct ShellScanner {
     private mutating func place(_ placement: Placement, in part: Placement.Outline) {
         for index in part.indices where part[index] == Placement.marker { placements[index] = placement }
     }
+}
+
+extension UInt8 {
+    fileprivate var endsShellWord: Bool { isOne(of: " \t\n;&|()<>") }
 }
