@@ -5,6 +5,7 @@ password.
 from __future__ import annotations
 
 import json
+import os
 import signal
 import time
 from collections.abc import Iterator
@@ -91,6 +92,20 @@ def test_a_restart_ends_the_programs_processes_and_no_others(node: Node, sm: Any
         app.wait_for("start 2")
         assert [state(int((tmp_path / file).read_text())) for file in ("server1", "sibling")] == ["", "S"]
         assert "killed a process that did not stop in time" in app.log
+
+
+def test_a_restart_spares_the_orphans_of_inherited_processes(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+    sm.create_secret(Name=name, SecretString="1")
+    job = "until test -e own1; do sleep 0.02; done; (sleep 1000 & echo $! > foreign); echo orphaned"
+    entry_point = ["sh", "-c", f'({job}) & exec "$@"', "sh"]
+    script = f'(env -i sleep 1000 & echo $! > own$A); echo "start $A"; {IDLE}'
+    with run_script(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, script=script, through=entry_point) as app:
+        app.wait_for("orphaned")
+        sm.put_secret_value(SecretId=name, SecretString="2")
+        app.wait_for("start 2")
+        own, foreign = (int((tmp_path / file).read_text()) for file in ("own1", "foreign"))
+        assert [state(own), state(foreign)] == ["", "S"]
+        os.kill(foreign, signal.SIGKILL)
 
 
 def test_restart_signals_the_server_while_its_wrapper_waits(node: Node, sm: Any, name: str, tmp_path: Path) -> None:

@@ -41,6 +41,12 @@ struct Descendant {
 
     func ignores(_ signal: CInt) -> Bool { contains(signal, inMasks: ["SigIgn:"]) }
 
+    /// The hard limit on file locks. Nil if /proc does not show it.
+    var fileLockLimit: UInt64? {
+        let line = Self.read("limits", of: pid).split(separator: "\n").first { $0.hasPrefix("Max file locks") }
+        return line?.split(separator: " ").dropFirst(4).first.map { UInt64($0) ?? .max }
+    }
+
     private func contains(_ signal: CInt, inMasks names: [Substring]) -> Bool {
         Self.read("status", of: pid).split(separator: "\n").contains { line in
             let words = line.split(separator: "\t")

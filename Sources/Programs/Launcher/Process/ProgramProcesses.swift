@@ -18,15 +18,24 @@ struct ProgramProcesses {
     /// Processes that are left alone: those inherited from a script that exec'd this process, and those that this
     /// process may not signal.
     private var ignored = Set(Descendant.all().map(\.id))
+    /// Nil if no process was inherited, so that every orphan is the program's.
+    private let mark: ProgramMark?
     /// The last signal with which each process was asked to exit.
     private var stopRequests: [Descendant.ID: CInt] = [:]
 
     init(signalsMainOnly: Bool, logger: Logger) {
         self.signalsMainOnly = signalsMainOnly
         self.logger = logger
+        mark = ignored.isEmpty ? nil : ProgramMark()
     }
 
-    private var all: [Descendant] { Descendant.all { ignored.contains($0.id) } }
+    private var all: [Descendant] { Descendant.all(excluding: isLeftAlone) }
+
+    private func isLeftAlone(_ process: Descendant) -> Bool {
+        if ignored.contains(process.id) { return true }
+        let isUnknownOrphan = process.isChild && process.pid != mainPID && stopRequests[process.id] == nil
+        return isUnknownOrphan && mark?.isMissing(from: process) == true
+    }
 
     func wasAskedToStop(_ pid: pid_t) -> Bool { stopRequests.keys.contains { $0.pid == pid } }
 
@@ -61,7 +70,7 @@ struct ProgramProcesses {
     ///
     /// - Returns: Whether all have exited.
     mutating func stopOrphans(with signal: CInt) -> Bool {
-        let unasked = Descendant.all { ignored.contains($0.id) || stopRequests[$0.id] != nil }
+        let unasked = Descendant.all { isLeftAlone($0) || stopRequests[$0.id] != nil }
         for process in unasked where process.isChild || !signalsMainOnly {
             // A shell starts its background jobs with SIGINT and SIGQUIT ignored.
             stop(process, with: process.ignores(signal) ? SIGTERM : signal)
