@@ -14,7 +14,7 @@ import pytest
 from support.importer import import_file, stored_values
 from support.marks import LONG, long_cases
 from support.node import MARKER, Node, executable
-from support.operator import refusal
+from support.operator import conclave, refusal
 
 pytestmark = pytest.mark.about("import")
 
@@ -137,6 +137,30 @@ def test_file_without_values_is_refused_unless_forced(
     assert advice in refusal(done) and not stored
     done, stored = import_file(node, kind, tmp_path / "file", as_text(content), "--force")
     assert done.returncode == 0 and stored
+
+
+@LONG
+@NEEDS_JQ
+@pytest.mark.parametrize("content", ["B=op://a/b/c", '{"B": "b"}'])
+def test_conversion_keeps_the_secret_and_the_connection(node: Node, tmp_path: Path, content: str) -> None:
+    done, _ = import_file(node, "env", tmp_path / "d.env", content, "--secret", "app", "--region", "us-east-1")
+    assert "import json - --region us-east-1 " in refusal(done)
+    stored = run_suggestion(node, refusal(done))
+    assert {name: json.loads(value) for name, value in stored.items()} == {"app": {"B": "b"}}
+
+
+def test_file_named_env_only_gets_warnings_about_properties(node: Node, tmp_path: Path) -> None:
+    done, stored = import_file(node, "env", tmp_path / "h.env", "log-level=debug #x\na.b=c\\!")
+    assert (done.returncode, stored) == (0, {"log-level": "debug", "a.b": "c\\!"})
+    assert "Warning: log-level ends before" in done.stderr and "Warning: a.b has backslashes" in done.stderr
+
+
+def test_run_advice_says_that_the_stored_values_differ(node: Node, name: str, tmp_path: Path) -> None:
+    file = tmp_path / "c.env"
+    for content, differs in [("A=1", False), ("A=2", True)]:
+        file.write_text(content)
+        done = conclave("import", "env", file, "--secret", name, **node.client_environment())
+        assert ("The stored values differ" in done.stdout) == differs
 
 
 def test_similar_files_still_import(node: Node, tmp_path: Path) -> None:

@@ -13,8 +13,10 @@ extension ImportCommands.FileOptions {
         }
     }
 
-    func readEnvironment(dialect: EnvironmentDialect?) throws(CommandFailure) -> [EnvironmentReader.Entry] {
-        try read(as: .env) { text, fileGuard throws(InvalidValue) in
+    func readEnvironment(dialect: EnvironmentDialect?, secret: String?) throws(CommandFailure) -> [EnvironmentReader
+        .Entry]
+    {
+        try read(as: .env, secret: secret) { text, fileGuard throws(InvalidValue) in
             let entries = EnvironmentReader.read(text, dialect: dialect, allowsEncrypted: allowEncrypted)
             guard let fileGuard else { return entries }
             try fileGuard.checkReferences(in: entries.map { ImportItem($0, prefix: prefix, allowsEncrypted: true) })
@@ -28,11 +30,16 @@ extension ImportCommands.FileOptions {
     }
 
     private func read<Content>(
-        as format: ImportFile.Format, _ parse: (SecretBytes, FileGuard?) throws(InvalidValue) -> Content
+        as format: ImportFile.Format, secret: String? = nil,
+        _ parse: (SecretBytes, FileGuard?) throws(InvalidValue) -> Content
     ) throws(CommandFailure) -> Content {
         let text = try ImportFile.read(path, format: format, allowsEncrypted: allowEncrypted)
         let fileGuard =
-            force ? nil : FileGuard(path: path, format: format, prefix: prefix, allowsEncrypted: allowEncrypted)
+            force
+            ? nil
+            : FileGuard(
+                path: path, format: format, prefix: prefix, allowsEncrypted: allowEncrypted, secret: secret,
+                connectionOptions: RunAdvice.connectionOptions(in: CommandLine.arguments))
         do throws(InvalidValue) {
             try fileGuard?.checkFormat(of: text)
             return try parse(text, fileGuard)

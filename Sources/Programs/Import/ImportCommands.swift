@@ -76,7 +76,9 @@ package struct ImportCommands: AsyncParsableCommand {
                 if !report.entries.isEmpty { show(report) }
                 throw error
             }
+            let isDifferent = report.entries.contains { $0.result == .different }
             if report.entries.contains(where: { $0.result != .refused }) { report.runAdvice = runAdvice }
+            report.runAdvice?.storedValuesDiffer = isDifferent
             show(report)
             if !report.isInSync { throw ExitCode.failure }
         }
@@ -240,7 +242,7 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
-            let entries = try file.readEnvironment(dialect: dialect)
+            let entries = try file.readEnvironment(dialect: dialect, secret: secret)
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
             let secretName = secret.map { file.prefix + $0 }
             let items =

@@ -12,10 +12,12 @@ struct RunAdvice: Encodable {
         let option: String?
     }
 
-    private enum CodingKeys: CodingKey { case command, withheld }
+    private enum CodingKeys: CodingKey { case command, withheld, storedValuesDiffer }
 
     let command: String
     let withheld: [Withheld]
+    /// Whether the cluster has kept other values than the file's, which the command would pass on.
+    var storedValuesDiffer = false
     /// Sentences about other variables that do not arrive unchanged.
     private var notes: [String] = []
 
@@ -46,7 +48,11 @@ struct RunAdvice: Encodable {
     }
 
     var text: String {
-        var lines = ["", "Start a program with these variables:", "  " + command]
+        let heading =
+            storedValuesDiffer
+            ? "The stored values differ from the file's; --overwrite replaces them. Start a program with the stored values:"
+            : "Start a program with these variables:"
+        var lines = ["", heading, "  " + command]
         if !withheld.isEmpty {
             lines.append("It withholds these, which can steer a program, unless you add the option:")
         }
@@ -54,7 +60,7 @@ struct RunAdvice: Encodable {
         return (lines + notes).map { $0.asOneLine + "\n" }.joined()
     }
 
-    private static func connectionOptions(in arguments: [String]) -> [String] {
+    static func connectionOptions(in arguments: [String]) -> [String] {
         let flags = (SettingNames.aws + ["config"]).map { "--" + $0 }
         return arguments.indices.flatMap { index in
             let argument = arguments[index]

@@ -58,7 +58,8 @@ extension FileGuard {
         return false
     }
 
-    /// Refuses a `.env` file that seems to be Java properties, if Java reads one of its values differently.
+    /// Refuses a `.env` file that seems to be Java properties, if Java reads one of its values differently. A file
+    /// whose name says `.env` only gets warnings.
     ///
     /// - Returns: A warning for each value that is more likely followed by a comment than cut short.
     func checkIsNotProperties(_ text: SecretBytes, entries: [EnvironmentReader.Entry]) throws(InvalidValue) -> [String]
@@ -67,6 +68,7 @@ extension FileGuard {
             entries.compactMap { entry in (try? entry.value.get()).map { (entry.line, $0) } },
             uniquingKeysWith: { first, _ in first })
         let isNamedProperties = hasExtension("properties")
+        let refuses = isNamedProperties || !isNamedEnv
         var warnings: [String] = []
         var misreadLine: Int?
         text.withUnsafeBytes { bytes in
@@ -78,9 +80,17 @@ extension FileGuard {
                     misreadLine = number
                 }
                 guard isUnquoted, !name.isIdentifier else { continue }
-                if Self.hasJavaEscapes(raw.prefix(stored.count)) { misreadLine = number }
+                if Self.hasJavaEscapes(raw.prefix(stored.count)) {
+                    if refuses {
+                        misreadLine = number
+                    } else {
+                        warnings.append(
+                            "\(String(decoding: name, as: UTF8.self)) has backslashes; if the file is Java "
+                                + "properties, where they are escapes, use 'conclave import properties'")
+                    }
+                }
                 guard !rest.isEmpty else { continue }
-                if rest.begins(with: "# ") {
+                if rest.begins(with: "# ") || !refuses {
                     warnings.append(
                         "\(String(decoding: name, as: UTF8.self)) ends before ' #'; if the file is Java properties, "
                             + "which have no such comments, use 'conclave import properties'")

@@ -10,14 +10,20 @@ struct FileGuard {
     let format: ImportFile.Format
     var prefix = ""
     var allowsEncrypted = false
+    /// The value of `--secret`, which only `import env` has.
+    var secret: String?
+    var connectionOptions: [String] = []
 
     /// The file as a word in a suggested command.
     var fileWord: String { path == "-" ? "FILE" : (path.hasPrefix("-") ? "./" + path : path).asShellWord }
 
     /// A suggested import. It is always a dry run, because the user has not yet seen what it would store.
     func importCommand(_ format: ImportFile.Format, from source: String) -> String {
-        let prefixOption = prefix.isEmpty ? "" : " --prefix " + prefix.asShellWord
-        return "conclave import \(format.rawValue) \(source)\(prefixOption) --dry-run"
+        var options = connectionOptions
+        if let secret, format == .env { options += ["--secret", secret] }
+        if !prefix.isEmpty { options += ["--prefix", prefix] }
+        return (["conclave import", format.rawValue, source] + options.map(\.asShellWord) + ["--dry-run"])
+            .joined(separator: " ")
     }
 
     /// - Parameter advice: Ends the message, so that a command in it can be copied.
@@ -26,12 +32,20 @@ struct FileGuard {
     }
 
     func wrongSubcommand(_ description: String, use format: ImportFile.Format) -> InvalidValue {
-        refusal("looks like \(description)", "run: " + importCommand(format, from: path == "-" ? "-" : fileWord))
+        let finding = "looks like \(description)"
+        let source = path == "-" ? "-" : fileWord
+        guard secret != nil else { return refusal(finding, "run: " + importCommand(format, from: source)) }
+        if format == .json { return conversion(finding, command: "cat " + source) }
+        return refusal(
+            finding,
+            "that subcommand has no --secret, and stores each value separately; run: "
+                + importCommand(format, from: source))
     }
 
     /// - Parameter command: Writes one JSON object of names and values.
     func conversion(_ finding: String, command: String) -> InvalidValue {
-        refusal(finding, "convert it: \(command) | " + importCommand(.json, from: "-"))
+        let nesting = secret.map { "jq --arg name \($0.asShellWord) '{($name): .}' | " } ?? ""
+        return refusal(finding, "convert it: \(command) | " + nesting + importCommand(.json, from: "-"))
     }
 
     /// Checks that the text has the subcommand's format, and is no export of another tool.
@@ -86,7 +100,6 @@ struct FileGuard {
         switch format {
         case .env: return nil
         case .properties:
-            let isNamedEnv = hasExtension("env") || path.split(separator: "/").last?.hasPrefix(".env.") == true
             return isNamedEnv || lines.contains(where: Self.isShellAssignment)
                 ? wrongSubcommand("a .env file", use: .env) : nil
         case .json, .yaml, .kubernetes:
@@ -119,6 +132,8 @@ struct FileGuard {
         return name.isIdentifier && !name.characters.contains(where: \.isASCIILowercase)
             && ["\"", "'"].contains { value.begins(with: $0) && value.dropFirst().ends(with: $0) }
     }
+
+    var isNamedEnv: Bool { hasExtension("env") || path.split(separator: "/").last?.hasPrefix(".env.") == true }
 
     func hasExtension(_ name: String) -> Bool { path.lowercased().hasSuffix("." + name) }
 }
