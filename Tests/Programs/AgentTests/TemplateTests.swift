@@ -24,6 +24,7 @@ struct TemplateTests {
             "sh <<'EOF'\nA=\"VALUE\"\nEOF", "# it's\nA='VALUE' # it's", "A=a#\"VALUE\"",
             "name: Bob's job\nrun: |\n  cat <<EOF\n  A=VALUE\n  EOF", "name: Bob's\nrun: |\n  echo \"a\n  VALUE\n  b\"",
             "name: Bob's\nrun: |\n  echo 'a\n  VALUE\n  b'", "sh -c \"echo \"VALUE\"\"",
+            "name: Bob's job\nrun: echo 'a VALUE b'\nnote: it's",
             "sudo /bin/bash -e -lc a\\ VALUE",
             "if eval echo VALUE", "run: eval A=VALUE", "a=([VALUE]=1)", "a+=(b\n[1+VALUE]=1)", "[[ VALUE -eq 1 ]]",
             "[[ a && ( 1 -lt VALUE ) ]]", "let a=VALUE", "url: postgres://app:VALUE@db", "- host: VALUE.example.org",

@@ -138,7 +138,7 @@ struct GrantOptions: ParsableArguments {
 
     static func fetchSettings(by client: APIClient) async throws -> SignInSettings {
         var json = JSONWriter()
-        try await client.conclave(DescribeSignIn.name, [:]).write(to: &json)
+        try await client.callConclave(DescribeSignIn.name, [:]).write(to: &json)
         let answer = try JSONText.value(
             DescribeSignIn.Answer.self, from: SecretBytes(copying: json.finish().readableBytesSpan))
         guard let settings = answer.settings else {

@@ -36,12 +36,12 @@ struct ShellScanner {
 
     static func scan(_ outline: Placement.Outline) -> [Int: Placement] {
         let scanner = ShellScanner(scanning: outline)
-        // A quote that never closes means that the file is no script, but has commands on some of its lines.
-        let isScript = scanner.contexts.count == 1 || outline.starts(with: "#!".utf8)
-        if isScript { return scanner.placements }
-        // Here-documents and quotes may still span lines.
+        if outline.starts(with: "#!".utf8) { return scanner.placements }
+        // The file may be no script, but have commands on some of its lines. Two apostrophes in its other text look
+        // like a quote, and one leaves a quote open. A placeholder must be valid in both readings.
+        let otherReading = scanner.contexts.count == 1 ? scanner.placements : scanEachLine(outline)
         return ShellScanner(scanning: outline, allowsApostrophes: true).placements
-            .merging(scanEachLine(outline)) { inFile, _ in inFile }
+            .merging(otherReading) { first, _ in first }
     }
 
     private static func scanEachLine(_ outline: Placement.Outline) -> [Int: Placement] {
