@@ -304,7 +304,7 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
     "rotation list": lists(Client.failed_rotation, "rotation", "list"),
     "rotation retry": names(Client.failed_rotation, "rotation", "retry"),
     "rotation show": names(Client.failed_rotation, "rotation", "show"),
-    "run": lambda c: c("run", "--secret", f"KEY={c.secret('text')}", "--", "printenv", "KEY") == "text\n",
+    "run": lambda c: c("run", "--env", f"KEY={c.secret('text')}", "--", "printenv", "KEY") == "text\n",
     "secret delete": names(Client.secret, "secret", "delete"),
     "secret edit": secret_edit,
     "secret get": lambda c: c("secret", "get", c.secret("text")) == "text",
@@ -340,7 +340,8 @@ def api_commands(command: dict, path: tuple = ()) -> Iterator[str]:
 @LONG
 def test_every_command_that_uses_the_api_is_listed() -> None:
     program = json.loads(subprocess.check_output([executable(), "--experimental-dump-help"]))["command"]
-    assert sorted(api_commands(program)) == sorted(COMMANDS)
+    # `connection` is the help topic that explains these options.
+    assert sorted(api_commands(program)) == sorted([*COMMANDS, "connection"])
 
 
 @pytest.mark.parametrize("command", [*QUICK, *long_cases(*(name for name in COMMANDS if name not in QUICK))])
