@@ -6,6 +6,7 @@ internal import Everyday
 internal import Import
 internal import Launcher
 internal import Login
+internal import TLS
 
 /// The commands of `conclave` that applications and their developers need, as a small static executable.
 @main
@@ -33,7 +34,16 @@ struct ConclaveClient: AsyncParsableCommand, Sendable {
     }
 
     static func main() async {
+        if Swift.CommandLine.arguments.dropFirst().starts(with: ["secret", "get"]) { preloadOpenSSL() }
         await EntryPoint.run(Self.self)
+    }
+
+    /// OpenSSL loads its algorithms when the first context is made, which takes a sixth of a `secret get`. Another
+    /// thread does that while this one parses the arguments. Exiting meanwhile is safe, because CStaticStartup turns off
+    /// OpenSSL's cleanup at exit.
+    private static func preloadOpenSSL() {
+        // Trusting no CA fails, but only after the loading, and reads no file.
+        Task.detached { _ = try? TLSContext.apiClient(trusting: "") }
     }
 }
 
