@@ -41,7 +41,8 @@ def builder(debian: Path) -> Machine:
     run("cp", "--recursive", "Deploy", "Cluster", "LICENSE", "Package.resolved", root / "checkout", cwd=REPOSITORY)
     for name in ("conclave", "conclave-client", "conclave-database"):
         shutil.copy(Path(executable()).with_name(name), root / "opt")
-    shutil.copy(shutil.which("llvm-objcopy"), root / "usr/local/bin")
+    # Swift's own copy, since Debian's needs a library of this machine.
+    shutil.copy(Path(shutil.which("swift")).resolve().with_name("llvm-objcopy"), root / "usr/local/bin")
     (root / "usr/local/bin/swift").write_text(f"#!/bin/sh\necho {shlex.quote(run('swift', '--version').stdout)}\n")
     (root / "usr/local/bin/swift").chmod(0o755)
     machine = Machine(root)

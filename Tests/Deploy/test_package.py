@@ -128,7 +128,9 @@ def previous_release_package(package: Path, folder: Path) -> Path:
         )
     )
     control = tree / "DEBIAN/control"
-    control.write_text(re.sub("Version: .*", "Version: 0.1.0", control.read_text()))
+    # That release links LMDB dynamically.
+    fields = control.read_text().replace("\nDepends: ", "\nDepends: liblmdb0, ")
+    control.write_text(re.sub("Version: .*", "Version: 0.1.0", fields))
     run("dpkg-deb", "--root-owner-group", "-Zgzip", "-z1", "--build", tree, folder / "conclave_0.1.0.deb")
     return folder / "conclave_0.1.0.deb"
 
