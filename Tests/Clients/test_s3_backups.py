@@ -174,8 +174,13 @@ def test_corrupt_object_is_deleted_later_if_the_first_delete_fails(saver: Saver)
 def test_wrong_credentials_raise_a_finding_until_they_are_fixed(saver: Saver) -> None:
     saver.store.write_credentials("wrong")
     saver.fail(Request.forward)
-    finding = wait_for_finding(saver.node, "backup-failing")
-    assert "SignatureDoesNotMatch" in finding["text"] and "check the credentials" in finding["text"]
+
+    def text() -> str:
+        return wait_for_finding(saver.node, "backup-failing")["text"]
+
+    # Until the next check, the finding may still describe an earlier test's failure.
+    wait_for(lambda: "SignatureDoesNotMatch" in text(), 30, "the finding to name the signature")
+    assert "check the credentials" in text()
     saver.store.write_credentials(saver.store.secret)
     saver.save()
     wait_for_no_finding(saver.node, "backup-failing")
