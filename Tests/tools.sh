@@ -14,6 +14,11 @@ missing_tools() {
         has_file '/usr/lib/*/ossl-modules/tpm2.so' || echo tpm2-openssl
         has_file '/usr/lib/*/libtss2-tcti-swtpm.so.0' || echo libtss2-tcti-swtpm0
     fi
+    if is_chosen clients && is_about import && [[ -n "${CONCLAVE_LONG:-}" ]]; then
+        has_program jq || echo jq
+        has_program kubectl || echo kubernetes-client
+        has_program javac || echo default-jdk-headless
+    fi
     if is_chosen clients console real deploy; then
         # These packages contain the server binaries, but start no service.
         has_program mariadbd || echo mariadb-server-core mariadb-client-core

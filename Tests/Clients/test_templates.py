@@ -1,4 +1,4 @@
-"""Templates in `conclave render` and in the agent. Each filter's output is checked with a real parser."""
+"""Templates in `conclave render`. Each filter's output is checked with a real parser."""
 
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
@@ -11,12 +11,9 @@ import os
 import pty
 import random
 import shutil
-import signal
-import socket
 import stat
 import subprocess
-from pathlib import Path
-from typing import Any, Callable
+from typing import Callable
 from urllib.parse import parse_qs, unquote, unquote_to_bytes, urlsplit
 from xml.etree import ElementTree
 
@@ -25,7 +22,8 @@ import yaml
 
 from support.agent import cluster, pod, start  # noqa: F401
 from support.marks import LONG, long_cases
-from support.node import MARKER, Node, executable, new_name, new_value
+from support.node import MARKER
+from support.templates import Run, conclave, fill_template, make_secret  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
@@ -71,54 +69,6 @@ TRICKY_VALUES = [
 ]
 FRAGMENTS = [*"'\"\\`$(){}[]<>&;#!=:,-*| \t\n\raä😀", "$(echo RAN)", "]]>", "-->", "&amp;", "\\u0041", "\nEOF\n"]
 RANDOM_VALUES = ["".join(random.Random(seed).choices(FRAGMENTS, k=1 + seed % 8)) for seed in range(40)]
-Run = Callable[..., subprocess.CompletedProcess]
-
-
-@pytest.fixture
-def conclave(node: Node, tmp_path: Path) -> Run:
-    def run(
-        *words: object, input: bytes = b"", status: int = 0, stdout: int = subprocess.PIPE, **variables: str
-    ) -> subprocess.CompletedProcess:
-        done = subprocess.run(
-            [executable(), *map(str, words)],
-            env={**node.client_environment(), **variables},
-            cwd=tmp_path,
-            input=input,
-            stdout=stdout,
-            stderr=subprocess.PIPE,
-            timeout=60,
-        )
-        assert MARKER.encode() not in done.stderr
-        assert done.returncode == status, done.stderr
-        assert status == 0 or not done.stdout
-        return done
-
-    return run
-
-
-@pytest.fixture
-def make_secret(sm: Any) -> Callable[[Any], str]:
-    """Returns `make_secret(value)`, which creates a secret and returns its name."""
-
-    def make(value: Any) -> str:
-        member = (
-            {"SecretBinary": value}
-            if isinstance(value, bytes)
-            else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
-        )
-        return sm.create_secret(Name=new_name(), **member)["Name"]
-
-    return make
-
-
-def fill_template(text: str, name: str) -> bytes:
-    return text.replace("NAME", name).encode()
-
-
-def wait_for_text(path: Path, text: str) -> None:
-    wait_for(lambda: path.exists() and path.read_text() == text, 20, f"the content of {path.name}")
-
-
 # ---------------------------------------------------------------- filters
 
 
@@ -475,115 +425,3 @@ def test_control_characters_are_escaped_on_a_terminal(conclave, make_secret):
     finally:
         os.close(controller)
         os.close(terminal)
-
-
-# ---------------------------------------------------------------- the agent
-
-
-def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make_secret, tmp_path):
-    name = make_secret({"user": "a", "password": "pl41n-a"})
-    other = make_secret("pl41n")
-    arn = sm.describe_secret(SecretId=name)["ARN"]
-    template, result, user, password, reloads = (
-        tmp_path / file for file in ("template", "result", "user", "password", "told")
-    )
-    template.write_bytes(fill_template("{{secret:NAME#user}}:{{secret:NAME#password|json}}", name))
-    (tmp_path / "agent.yaml").write_text(
-        json.dumps(
-            {
-                "secrets": [
-                    {"name": arn, "member": "user", "path": str(user)},
-                    {"name": other, "path": f"{tmp_path}/other"},
-                ],
-                "templates": [{"template": str(template), "path": str(result), "mode": "0440"}],
-                "refresh-seconds": 3600,
-                "reload-command": f"echo $(cat {user}) $(cat {password}) >> {reloads}",
-            }
-        )
-    )
-    agent = start(
-        node.client_environment(), "--config", f"{tmp_path}/agent.yaml", "--secret", f"{name}#password={password}"
-    )
-    wait_for_text(reloads, "a pl41n-a\n")
-    assert result.read_text() == 'a:"pl41n-a"' and stat.S_IMODE(result.stat().st_mode) == 0o440
-
-    sm.put_secret_value(SecretId=name, SecretString=json.dumps({"user": "b", "password": "pl41n-b"}))
-    wait_for_text(reloads, "a pl41n-a\nb pl41n-b\n")
-    assert result.read_text() == 'b:"pl41n-b"'
-
-    # If a version is missing one member, none of its files is updated.
-    sm.put_secret_value(SecretId=name, SecretString=json.dumps({"user": "c"}))
-    wait_for(lambda: "must stay of one version" in agent.log.read_text(), 20, "the file that waits")
-    wait_for(lambda: "no member 'password'" in agent.log.read_text(), 20, "the cause in the log")
-    assert (result.read_text(), user.read_text(), password.read_text()) == ('b:"pl41n-b"', "b", "pl41n-b")
-    sm.put_secret_value(SecretId=name, SecretString=json.dumps({"user": "d", "password": "pl41n-d"}))
-    wait_for_text(reloads, "a pl41n-a\nb pl41n-b\nd pl41n-d\n")
-    assert agent.stop() == 0
-
-
-def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start, node: Node, make_secret, tmp_path):
-    name = make_secret("pl41n")
-    template = tmp_path / "template"
-    result = tmp_path / "result"
-    template.write_text("no secret")
-    agent = start(node.client_environment(), "--template", f"{template}={result}", "--refresh-seconds", "1")
-    wait_for_text(result, "no secret")
-    for text in ("{{secret:NAME}}!", "{{secret:NAME"):
-        template.write_bytes(fill_template(text, name))
-        agent.signal(signal.SIGHUP)
-        wait_for_text(result, "pl41n!")
-    wait_for(lambda: "not closed" in agent.log.read_text(), 20, "the cause in the log")
-    template.write_text("")
-    agent.signal(signal.SIGHUP)
-    wait_for(lambda: "is empty" in agent.log.read_text(), 20, "the cause in the log")
-    assert result.read_text() == "pl41n!"
-    result.unlink()
-    wait_for_text(result, "pl41n!")
-
-
-def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node, sm, make_secret, tmp_path):
-    """The cluster sends no notifications to a caller that has lost its permission, so only polling detects the loss."""
-    name = make_secret("pl41n")
-    agent = start(node.client_environment(), "--secret", f"{name}={tmp_path}/x", "--refresh-seconds", "1")
-    wait_for_text(tmp_path / "x", "pl41n")
-    denial = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
-    sm.put_resource_policy(SecretId=name, ResourcePolicy=json.dumps({"Version": "2012-10-17", "Statement": [denial]}))
-    wait_for(lambda: "AccessDeniedException" in agent.log.read_text(), 20, "the refusal in the log")
-
-
-@pytest.mark.real
-def test_a_watching_agent_restores_a_file_within_a_minute(start, node: Node, make_secret, tmp_path):
-    start(node.client_environment(), "--secret", f"{make_secret('pl41n')}={tmp_path}/x")
-    wait_for_text(tmp_path / "x", "pl41n")
-    (tmp_path / "x").unlink()
-    wait_for((tmp_path / "x").exists, 90, "the file to come back")
-
-
-def test_once_writes_all_files_or_none(conclave, make_secret, tmp_path):
-    value = new_value()
-    name = make_secret({"password": value})
-    (tmp_path / "t").write_bytes(fill_template("{{secret:NAME#password|shell}}", name))
-    once = ("agent", "--once", "--template", "t=result", "--secret", f"{name}#password=password")
-    for more, cause in [
-        (f"{name}/missing=x", "ResourceNotFoundException"),
-        (f"{name}#user=x", "no member 'user'"),
-        (f"{name}=no/x", "no directory"),
-        (f"{name}=t", "are the same file"),
-    ]:
-        assert cause in conclave(*once, "--secret", more, status=1).stderr.decode()
-        assert [path.name for path in tmp_path.iterdir()] == ["t"]
-
-    assert b"ended with status 3" in conclave(*once, "--reload-command", "exit 3", status=1).stderr
-    for _ in range(2):
-        assert not conclave(*once, "--reload-command", "echo >> told").stdout
-    assert [(tmp_path / file).read_text() for file in ("result", "password", "told")] == [f"'{value}'", value, "\n"]
-    assert b"--secret or --template" in conclave("agent", "--once", status=1).stderr
-    assert b"remove --listen" in conclave(*once, "--listen", "127.0.0.1:0", status=64).stderr
-
-
-def test_unreachable_cluster_is_reported_as_the_cause(conclave):
-    with socket.socket() as unused:
-        unused.bind(("127.0.0.1", 0))
-        down = ("--endpoint-url", f"https://127.0.0.1:{unused.getsockname()[1]}")
-        assert b"no answer from" in conclave("render", "-", *down, input=b"{{secret:a}}", status=1).stderr
-        assert b"no answer from" in conclave("agent", "--once", "--secret", "a=a", *down, status=1).stderr

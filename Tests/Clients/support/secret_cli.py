@@ -1,0 +1,117 @@
+"""Runs `conclave secret`, with pipes or on a terminal."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import pty
+import select
+import subprocess
+import termios
+from contextlib import contextmanager
+
+import pytest
+
+from support.node import MARKER, executable
+from support.waiting import wait_for
+
+
+class SecretCLI:
+    def __init__(self, environment):
+        self.environment = environment
+
+    def with_variables(self, **variables):
+        return SecretCLI(self.environment | variables)
+
+    def as_identity(self, somebody):
+        return self.with_variables(
+            AWS_ACCESS_KEY_ID=somebody.credentials["AccessKeyId"],
+            AWS_SECRET_ACCESS_KEY=somebody.credentials["SecretAccessKey"],
+        )
+
+    def attempt(self, *words, typed=b""):
+        done = subprocess.run(
+            [executable(), "secret", *map(str, words)],
+            env=self.environment,
+            input=typed,
+            capture_output=True,
+            timeout=60,
+        )
+        assert MARKER.encode() not in done.stderr, "a value is in an error"
+        return done
+
+    def __call__(self, *words, typed=b""):
+        done = self.attempt(*words, typed=typed)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def json(self, *words, typed=b""):
+        return json.loads(self(*words, "--format", "json", typed=typed))
+
+    def refusal(self, *words, typed=b"", status=1):
+        done = self.attempt(*words, typed=typed)
+        assert (done.returncode, done.stdout) == (status, b""), done.stderr
+        return done.stderr.decode()
+
+    @contextmanager
+    def on_terminal(self, *words, stdin=None):
+        session = TerminalSession(self.environment, words, stdin)
+        try:
+            yield session
+        finally:
+            session.close()
+
+
+class TerminalSession:
+    """A `conclave secret` command that runs on a pseudo-terminal."""
+
+    def __init__(self, environment, words, stdin=None):
+        self.keyboard, self.device = pty.openpty()
+        streams = {"stdin": stdin or self.device, "stdout": self.device, "stderr": self.device}
+        # With another standard input, the command finds the keyboard through its controlling terminal.
+        take_terminal = (lambda: fcntl.ioctl(2, termios.TIOCSCTTY, 0)) if stdin else None
+        self.process = subprocess.Popen(
+            [executable(), "secret", *words],
+            env=environment,
+            start_new_session=True,
+            preexec_fn=take_terminal,
+            **streams,
+        )
+        self.seen = b""
+
+    def screen(self):
+        while select.select([self.keyboard], [], [], 0)[0]:
+            self.seen += os.read(self.keyboard, 4096)
+        return self.seen
+
+    def answer(self, question, keys):
+        wait_for(lambda: question in self.screen(), 30, "the question")
+        os.write(self.keyboard, keys)
+
+    def end(self):
+        status = self.process.wait(30)
+        assert termios.tcgetattr(self.device)[3] & termios.ECHO, "the terminal was left without its echo"
+        return status
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
+        os.close(self.keyboard)
+        os.close(self.device)
+
+
+@pytest.fixture
+def cli(node):
+    return SecretCLI(node.client_environment())
+
+
+def current_value(sm, name):
+    return sm.get_secret_value(SecretId=name)["SecretString"]
+
+
+def labels(sm, name):
+    return [
+        version.get("VersionStages", [])
+        for version in sm.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]
+    ]
