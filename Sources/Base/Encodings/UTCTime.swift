@@ -14,3 +14,30 @@ package struct UTCTime {
         return "\(date)T\(timeOfDay).\(Int(millisecondsSince1970 % 1000).zeroPadded(to: 3))Z"
     }
 }
+
+extension UTCTime {
+    /// Parses an RFC 3339 time, with `Z` or an offset. Digits beyond milliseconds are dropped.
+    package init?(rfc3339 text: String) {
+        let bytes = text.uppercased().utf8
+        let pattern = "####-##-##T##:##:##"
+        guard var seconds = DateFields(bytes.prefix(pattern.utf8.count), pattern: pattern)?.secondsSince1970() else {
+            return nil
+        }
+        var zone = bytes.dropFirst(pattern.utf8.count)
+        var milliseconds: Int64 = 0
+        if zone.first == UInt8(ascii: ".") {
+            let digits = zone.dropFirst().prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+            for (digit, weight) in zip(digits, [100, 10, 1] as [Int64]) {
+                milliseconds += Int64(digit - UInt8(ascii: "0")) * weight
+            }
+            zone = zone.dropFirst(1 + digits.count)
+        }
+        if !zone.elementsEqual("Z".utf8) {
+            guard let offset = (DateFields(zone, pattern: "+##:##") ?? DateFields(zone, pattern: "-##:##"))?.numbers,
+                offset[0] < 24, offset[1] < 60
+            else { return nil }
+            seconds += Int64(offset[0] * 3_600 + offset[1] * 60) * (zone.first == UInt8(ascii: "+") ? -1 : 1)
+        }
+        self.init(millisecondsSince1970: seconds * 1_000 + milliseconds)
+    }
+}

@@ -38,7 +38,15 @@ package final class DurableFile {
         try self.init(path: path, mode: mode, systemCalls: SystemCalls())
     }
 
-    init(path: String, mode: mode_t, systemCalls: SystemCalls) throws(FileFailure) {
+    /// Writes a file whose name is never reused. Unlike ``write(_:to:mode:)`` it does not search the directory for
+    /// leftovers of earlier attempts, so its cost does not grow with the number of files there.
+    package static func writeOnce(_ content: RawSpan, to path: String) throws(FileFailure) {
+        let file = try DurableFile(path: path, mode: 0o600, systemCalls: SystemCalls(), removesLeftovers: false)
+        try file.write(content)
+        try file.publish()
+    }
+
+    init(path: String, mode: mode_t, systemCalls: SystemCalls, removesLeftovers: Bool = true) throws(FileFailure) {
         self.path = path
         self.systemCalls = systemCalls
         // Writers use random names instead of a lock: some file systems have no locks, and on SMB a locked file cannot
@@ -62,7 +70,7 @@ package final class DurableFile {
             temporaryPath = linkedTemporaryPath
             isLinked = true
         }
-        removeAbandonedFiles()
+        if removesLeftovers { removeAbandonedFiles() }
     }
 
     /// The number of hex digits in a temporary file's name; enough that it cannot match a name that a user chose.

@@ -22,7 +22,7 @@ package struct BackupSettings: Sendable {
         )
         {
         case (nil, nil): store = nil
-        case (let path?, nil): store = DirectoryStore(address: path)
+        case (let path?, nil): store = DirectoryStore(address: path, reserve: (dataDirectory, reserveFreeByteCount))
         case (nil, let address?):
             store = S3Store(
                 folder: S3Folder(address, try S3Settings(source)),

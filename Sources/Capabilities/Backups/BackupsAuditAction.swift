@@ -10,4 +10,5 @@ enum BackupsAuditAction: String, AuditAction {
     // System events
     case scheduledSnapshot = "ScheduledSnapshot"
     case snapshotProof = "SnapshotProof"
+    case backupTimelineStarted = "BackupTimelineStarted"
 }

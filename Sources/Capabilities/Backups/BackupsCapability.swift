@@ -8,7 +8,7 @@ package import Operator
 package import State
 internal import Telemetry
 
-/// Saves snapshots to files or S3, manually or on a schedule, tests that they can be restored, and restores them.
+/// Saves snapshots and every change to files or S3, tests that they can be restored, and restores them.
 package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner {
     package static var stateDescription: StateDescription { BackupsState.description }
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
@@ -42,7 +42,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
 
     package init(on node: NodeContext, early settings: BackupSettings) {
         self.node = node
-        snapshots = SharedSnapshots(store: node.store, settings: settings, logger: node.logger)
+        snapshots = SharedSnapshots(member: node.member, store: node.store, settings: settings, logger: node.logger)
         storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
     }
@@ -52,7 +52,9 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package func serve(_ services: Services) -> [any LeaderTask] {
         [
             SnapshotTask(
-                node: node.member.node.id, snapshots: snapshots, clock: node.member.node.clock, logger: node.logger)
+                node: node.member.node.id, snapshots: snapshots, clock: node.member.node.clock, logger: node.logger),
+            LogShipper(snapshots: snapshots, logger: node.logger),
+            ChangePruner(snapshots: snapshots, logger: node.logger),
         ]
     }
 
@@ -73,11 +75,20 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         page.add(
             "conclave_snapshot_proof_age_seconds", .gauge,
             "Time since a scheduled snapshot was last restored for a proof.", age(.drill))
+        if let lag = node.member.lastView?.backupLag {
+            page.add(
+                "conclave_backup_lag_seconds", .gauge,
+                "Age of the oldest change that the backup lacks; 0 if it has all.", lag.seconds)
+        }
     }
 
     package func findings() async throws -> [Finding] {
         let backups = try node.store.backups()
-        return backups.findings(at: WallClock.now, hasSnapshotStore: snapshots.settings.store != nil)
+        // Until the first snapshot, the findings about that say more.
+        let lag = backups.saveProgress.lastSuccessAt == nil ? nil : node.member.lastView?.backupLag
+        return backups.findings(
+            at: WallClock.now, hasSnapshotStore: snapshots.settings.store != nil,
+            lostSchedule: try node.store.scheduleBeforeRestore()) + (lag?.findings ?? [])
             + storeMonitor.findings
             + snapshots.pruningFindings(backups)
     }

@@ -30,10 +30,12 @@ final class S3Client: Sendable {
     /// Role credentials are renewed this long before they expire.
     private static let renewalLeadSeconds: Int64 = 300
 
+    private static let idleConnectionsMax = 8
+
     private let settings: S3Settings
     private let endpoint: APIEndpoint
     private let bucketPath: String
-    private let idleConnection = Mutex<HTTPSConnection?>(nil)
+    private let idleConnections = Mutex<[HTTPSConnection]>([])
     /// Cached role credentials. A user's key is reread for each request instead, so that its file can be replaced.
     private let roleCredentials = Mutex<AccessCredentials?>(nil)
 
@@ -94,13 +96,16 @@ final class S3Client: Sendable {
             let answer = try await connection.send(
                 request.method, target, headers: headers, body: ByteBuffer(bytes: request.body))
             // A store may reject a request before reading its body, which leaves the connection unusable.
-            var connectionToClose: HTTPSConnection? = connection
-            if answer.status < 300 { idleConnection.withLock { swap(&$0, &connectionToClose) } }
+            let connectionToClose: HTTPSConnection? = idleConnections.withLock {
+                guard answer.status < 300 else { return connection }
+                $0.append(connection)
+                return $0.count > Self.idleConnectionsMax ? $0.removeFirst() : nil
+            }
             await connectionToClose?.close()
             return answer
         }
         // The store may be closing the idle connection, so fall back to a new one on failure.
-        if let reusedConnection = idleConnection.withLock({ $0.take() }), reusedConnection.isOpen,
+        if let reusedConnection = idleConnections.withLock({ $0.popLast() }), reusedConnection.isOpen,
             let answer = try? await send(on: reusedConnection)
         {
             return answer

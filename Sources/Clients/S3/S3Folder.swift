@@ -43,11 +43,17 @@ package struct S3Folder: Sendable {
 
     /// Lists the objects whose names start with `namePrefix` and have no further slash. Incomplete uploads are not
     /// listed.
-    package func list(_ namePrefix: String) async throws -> [(name: String, byteCount: Int)] {
+    ///
+    /// - Parameter start: Only names that sort after this one are listed.
+    package func list(_ namePrefix: String, after start: String? = nil) async throws -> [(name: String, byteCount: Int)]
+    {
         var objects: [(name: String, byteCount: Int)] = []
         var continuationToken: String? = nil
         while true {
-            let page = try await listPage(of: namePrefix, continuationToken.map { [("continuation-token", $0)] } ?? [])
+            let position =
+                continuationToken.map { ("continuation-token", $0) }
+                ?? start.map { ("start-after", address.key(of: $0)) }
+            let page = try await listPage(of: namePrefix, position.map { [$0] } ?? [])
             let keys = page.texts("Key")
             let sizes = page.texts("Size").compactMap { Int($0) }
             guard keys.count == sizes.count else { throw client.notS3Failure }

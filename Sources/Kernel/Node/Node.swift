@@ -38,6 +38,7 @@ package final class Node: ReplicatedLog {
     /// What revocations have used since the disks last had room, and whether the log has said that it is used up.
     private let reserve = Mutex((allowance: ReserveAllowance(), hasWarned: false))
     private let logger: Logger
+    private let hashes: StateHashes
     /// Whether a read is on its way for nobody but ``stalenessMilliseconds``.
     private let isLooking = Atomic<Bool>(false)
     /// How long ago the last look at the cluster may be before stale readers cause another one.
@@ -83,6 +84,7 @@ package final class Node: ReplicatedLog {
         keyring = store.keyring
         self.eventLoop = eventLoop
         self.logger = logger
+        self.hashes = hashes
         space = DiskSpace(path: settings.logDirectory, reserveByteCount: settings.reserveFreeByteCount)
         let core = try RaftCore(
             id: settings.id, incarnation: settings.incarnation, settings: settings.raft, recovered: opened.state, now: BootClock.now)
@@ -301,6 +303,23 @@ package final class Node: ReplicatedLog {
             return Keyring.term(ofWrapped: entry.span.bytes) != term
         }
     }
+
+    // MARK: Backups
+
+    /// Returns the first entries of a committed range; none if the log no longer has the first one.
+    package func committedEntries(_ range: ClosedRange<UInt64>, byteCountMax: Int) async -> [Applier.Entry] {
+        await withCheckedContinuation { continuation in
+            log.readForBackup(LogIndex(range.lowerBound)...LogIndex(range.upperBound), byteCountMax: byteCountMax) {
+                continuation.resume(returning: $0.map(Applier.Entry.init))
+            }
+        }
+    }
+
+    /// Has the log keep two files more than the consensus needs, so that a backup can catch up. It keeps none while the disk is low.
+    package func retainLogForBackup(_ isRetained: Bool) { log.keepExtraSegments(isRetained && !isDiskLow ? 2 : 0) }
+
+    /// The checksum of all rows at the last commit, which the nodes compare with each other.
+    package var committedChecksum: (index: UInt64, checksum: UInt64)? { hashes.lastCommit }
 
     // MARK: Measures
 

@@ -101,6 +101,15 @@ final class KeySet: Sendable {
         ]
     }
 
+    /// Returns the keys of a term, wrapped for the file of another key set.
+    func wrappedKeys(of term: UInt32, for target: KeySet) throws(KeyringError) -> [KeyringFile.Key] {
+        let root = WrappingKey(root: rootKey, id: file.rootKeyID, clusterID: file.clusterID)
+        let targetRoot = WrappingKey(root: target.rootKey, id: target.file.rootKeyID, clusterID: file.clusterID)
+        let domain = KeyFamily.domain.reference(term)
+        return [.init(domain, try file.open(domain, under: root), under: targetRoot, clusterID: file.clusterID)]
+            + file.keys.filter { KeyFamily.term(of: $0.reference) == term && $0.reference != domain }
+    }
+
     /// Returns the existing keys plus keys for a newer term, wrapped for a file with a new root key.
     func adding(term: UInt32, under newRoot: WrappingKey) throws(KeyringError) -> [KeyringFile.Key] {
         let oldRoot = WrappingKey(root: rootKey, id: file.rootKeyID, clusterID: file.clusterID)

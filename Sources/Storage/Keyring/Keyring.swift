@@ -125,9 +125,16 @@ package final class Keyring: Sendable {
             try body(&file, &root)
             let newKeySet = try KeySet(file, root: root)
             try PrivateFile.write(file.encode().span.bytes, to: path)
-            keySetPerThread.forEach { $0 = newKeySet }
-            availableTerms.withLock { $0 = newKeySet.terms }
+            publish(newKeySet)
         }
+    }
+
+    /// Takes the keys and seals of another keyring of this cluster, in memory only.
+    package func replaceKeys(with other: Keyring) { changeLock.withLock { _ in publish(other.keys) } }
+
+    private func publish(_ keys: KeySet) {
+        keySetPerThread.forEach { $0 = keys }
+        availableTerms.withLock { $0 = keys.terms }
     }
 
     /// Encrypts with the keys of `term` from now on. The replicated state decides when, since every node must have the

@@ -19,15 +19,17 @@ struct BackupHandler: Sendable {
         case .status:
             try await clusterMember.catchUp()
             let record = try snapshots.store.backups()
-            var status = BackupStatus(record)
+            var status = BackupStatus(record, lag: try await clusterMember.refreshView().backupLag)
             if record.schedule != nil {
                 do { try await snapshots.check(record) } catch { status.nodeProblem = "\(error)" }
             }
             return Answer(json: status)
-        case .schedule(let seconds, let count):
-            try await propose(
-                .setSchedule(seconds > 0 ? BackupSchedule(intervalSeconds: seconds, keptCount: count) : nil),
-                at: WallClock.now)
+        case .schedule(let seconds, let count, let isContinuous):
+            try await clusterMember.catchUp()
+            let schedule = BackupSchedule(
+                intervalSeconds: seconds, keptCount: count,
+                isContinuous: try isContinuous ?? snapshots.store.backups().schedule?.isContinuous ?? true)
+            try await propose(.setSchedule(seconds > 0 ? schedule : nil), at: WallClock.now)
             return Answer()
         case .drill:
             try await clusterMember.catchUp()

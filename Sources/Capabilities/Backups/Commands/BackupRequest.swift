@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import FoundationEssentials
+internal import Node
 internal import Operator
 internal import State
 
@@ -7,9 +8,9 @@ internal import State
 enum BackupRequest: AdminRequest {
     /// The answer's body is a ``BackupStatus``.
     case status
-    /// Sets the schedule. An interval of 0 turns scheduled snapshots off.
-    case schedule(intervalSeconds: UInt32, keptCount: UInt32)
-    /// Test-restores the newest scheduled snapshot. The answer's body is a ``SharedSnapshots/Proof``.
+    /// Sets the schedule. An interval of 0 turns scheduled snapshots off. Without `isContinuous`, that stays as it is.
+    case schedule(intervalSeconds: UInt32, keptCount: UInt32, isContinuous: Bool? = nil)
+    /// Test-restores the newest scheduled snapshot. The answer's body is a ``SharedSnapshots/TestRestoreResult``.
     case drill
     /// Gets the root key as wrapped by each node's seals. The answer's body is a list of `RootSeal`.
     case seals
@@ -23,9 +24,10 @@ enum BackupRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .status, .seals: nil
-        case .schedule(let seconds, let count):
+        case .schedule(let seconds, let count, let isContinuous):
             AuditFields(
-                .write, BackupsAuditAction.scheduleSnapshots, ["intervalSeconds": "\(seconds)", "keep": "\(count)"])
+                .write, BackupsAuditAction.scheduleSnapshots,
+                ["intervalSeconds": "\(seconds)", "keep": "\(count)", "continuous": isContinuous.map { "\($0)" }])
         case .drill: AuditFields(.write, BackupsAuditAction.drillSnapshot)
         }
     }
@@ -47,6 +49,10 @@ struct BackupStatus: Codable, Sendable {
     /// Nil if there is no schedule.
     var intervalSeconds: UInt32?
     var keptCount: UInt32?
+    /// Whether the schedule asks for every change to be shipped. Releases before 0.10.0 do not send it.
+    var continuous: Bool?
+    /// Nil if no changes are shipped, or no leader answers.
+    var lag: BackupLag?
     var savedAt: Int64?
     /// When the last successful drill (test restore) started.
     var provedAt: Int64?
@@ -59,10 +65,12 @@ struct BackupStatus: Codable, Sendable {
     /// Why the answering node could not save a snapshot if it were the leader.
     var nodeProblem: String?
 
-    init(_ record: BackupRecord) {
+    init(_ record: BackupRecord, lag: BackupLag?) {
         func seconds(_ time: Timestamp?) -> Int64? { time.map { $0.millisecondsSince1970 / 1_000 } }
         intervalSeconds = record.schedule?.intervalSeconds
         keptCount = record.schedule?.keptCount
+        continuous = record.schedule?.isContinuous
+        self.lag = continuous == true ? lag : nil
         savedAt = seconds(record.saveProgress.lastSuccessAt)
         provedAt = seconds(record.drillProgress.lastSuccessAt)
         saveFailure = record.saveProgress.failure?.reason

@@ -1,5 +1,6 @@
 internal import API
 internal import CommandLine
+internal import Node
 internal import Operator
 internal import State
 
@@ -13,7 +14,7 @@ struct DescribeBackups: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> BackupStatus {
         try viewer.requireClusterAccess(
             "Snapshots hold all accounts, so only callers of the cluster's account see their schedule.")
-        return BackupStatus(try node.store.backups())
+        return BackupStatus(try node.store.backups(), lag: node.member.lastView?.backupLag)
     }
 
     func send(_ node: AdminClient) throws -> BackupStatus {

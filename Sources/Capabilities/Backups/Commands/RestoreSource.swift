@@ -9,11 +9,12 @@ internal import Seals
 internal import State
 internal import Telemetry
 
-/// The unsealed input of a restore: a snapshot or, for a salvage, also the data directory of a stopped node.
+/// The unsealed input of a restore: a snapshot with or without its changes or, for a salvage, also the data directory of a stopped node.
 struct RestoreSource {
     private enum SourceData {
         /// The ``LocalSnapshot`` keeps a downloaded file alive.
         case snapshot(Backup, LocalSnapshot)
+        case replay(BackupReplay, RestorePoint)
         case directory(DataDirectory)
     }
 
@@ -68,6 +69,39 @@ struct RestoreSource {
         sourceData = .snapshot(backup, snapshot)
     }
 
+    /// Opens the snapshot from which the shipped changes lead to `point`.
+    init(
+        _ arguments: SnapshotArguments, at point: RestorePoint, _ seal: SealOptions, sealKeyFile: String,
+        beside target: String, _ schema: Schema
+    ) async throws {
+        let (catalog, name, timeline) = try await arguments.source.findSnapshot(
+            for: point, into: Self.downloadDirectory(beside: target))
+        var sealedKeyrings: [SealedKeyring] = []
+        var givenKey: SealKey?
+        let replay: BackupReplay
+        do {
+            let progress = ProgressLine("Downloading the snapshot")
+            defer { progress.end() }
+            replay = try await BackupReplay(snapshot: name, of: timeline, in: catalog.reader) {
+                // The seal may need a prompt.
+                progress.end()
+                sealedKeyrings = $0
+                givenKey = try await seal.key(for: $0, keyFile: sealKeyFile)
+                return givenKey
+            }
+        } catch KeyringError.wrongSeal {
+            throw CommandFailure(
+                wrongSeal: seal, sealKeyFile: sealKeyFile, for: sealedKeyrings, at: catalog.reader.address(of: name))
+        }
+        guard let givenKey else { preconditionFailure("the replay has asked for the seal") }
+        let report = try replay.snapshot.verify(replay.backup, schema: schema)
+        keyring = replay.backup.keyring
+        sealKey = givenKey
+        region = report.region
+        self.report = report
+        sourceData = .replay(replay, point)
+    }
+
     /// Returns the directory for a download: the data directory if it exists, otherwise its parent.
     private static func downloadDirectory(beside directory: String) -> String {
         guard access(directory, F_OK) != 0 else { return directory }
@@ -79,12 +113,14 @@ struct RestoreSource {
     ///
     /// - Returns: The losses of a salvage; nil for a normal restore.
     func load(_ store: StateStore) throws -> [Salvage.Loss]? {
-        if report != nil, case .snapshot(let backup, _) = sourceData {
-            try store.install(backup)
-            return nil
-        }
         let salvage = Salvage(into: store)
         switch sourceData {
+        case .replay(let replay, _):
+            try store.install(replay.backup)
+            return nil
+        case .snapshot(let backup, _) where report != nil:
+            try store.install(backup)
+            return nil
         case .snapshot(let backup, _): try salvage.read(backup)
         case .directory(let directory):
             try salvage.read(stateDirectory: directory.stateDirectory)
@@ -103,5 +139,47 @@ struct RestoreSource {
         // Validate the rows now, because the new cluster's checksums will cover them as they are.
         try store.checkRows()
         return salvage.losses
+    }
+
+    /// Applies the shipped changes to the loaded state.
+    ///
+    /// - Returns: The time that the state has reached; nil if the restore is of a snapshot alone.
+    func replayChanges(in store: StateStore, progress: ProgressLine) async throws -> Timestamp? {
+        guard case .replay(let replay, let point) = sourceData else { return nil }
+        progress.update("Replaying changes")
+        do {
+            let time = try await replay.advance(store, to: point) {
+                progress.update("Replaying changes", done: $0, of: $1)
+            }
+            try replay.dropUnusedKeys(of: store)
+            return time
+        } catch let interruption as BackupReplay.Interruption {
+            let remedy =
+                interruption.wholeUntil.map { "give --at \($0.rfc3339)" } ?? "leave out --at for the snapshot alone"
+            throw CommandFailure(description: "\(interruption); if that cannot be mended, \(remedy)")
+        }
+    }
+
+    /// Returns the time up to which the store has changes that a restore of the snapshot alone leaves out.
+    func laterChangesEnd(_ arguments: SnapshotArguments, schema: Schema) async throws -> Timestamp? {
+        guard case .snapshot(_, let snapshot) = sourceData, let report,
+            let name = snapshot.address.split(separator: "/").last.map(String.init),
+            let schedule = SnapshotName(of: name)
+        else { return nil }
+        let store = try arguments.source.locate(scratchDirectory: ".").store
+        let timeline = try await Timeline(schedule, in: store) { _ in report.index + 1 }
+        for segment in timeline.segments {
+            // Every snapshot is followed by the record of its own success, which is no loss.
+            let fileName = segment.text(in: schedule)
+            let content = try? LogSegment(
+                opening: try await store.readChangeFile(fileName), named: fileName, with: keyring)
+            let isHousekeeping = content?.entries.allSatisfy { entry in
+                guard entry.index > report.index, case .sealed = entry.content else { return true }
+                let command = entry.mutation(with: keyring, schema: schema)?.command.value
+                return command is BackupCommand || command is AnchorTrailCommand
+            }
+            if isHousekeeping != true { return timeline.segments.last?.time }
+        }
+        return nil
     }
 }

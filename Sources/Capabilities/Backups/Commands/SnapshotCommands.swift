@@ -43,12 +43,7 @@ extension LocalSnapshot {
         do {
             return (try Backup(path: path, seal: key), key)
         } catch KeyringError.wrongSeal {
-            let givenSealText = seal.isKeyFileOverridden ? "that seal" : "the key in '\(sealKeyFile)'"
-            let names = Set(sealedKeyrings.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
-            let requiredSealText =
-                names == SealLabel.initial.name
-                ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
-            throw CommandFailure(description: "\(givenSealText) does not open '\(address)'; give \(requiredSealText)")
+            throw CommandFailure(wrongSeal: seal, sealKeyFile: sealKeyFile, for: sealedKeyrings, at: address)
         } catch KeyringError.notAuthentic {
             throw CommandFailure(description: "the keys in '\(address)' were altered; use another copy")
         }
@@ -59,14 +54,29 @@ extension LocalSnapshot {
         backup: Backup, key: SealKey, report: SnapshotReport
     ) {
         let (backup, key) = try await opened(by: seal, sealKeyFile: sealKeyFile)
+        return (backup, key, try verify(backup, schema: schema))
+    }
+
+    func verify(_ backup: Backup, schema: Schema) throws -> SnapshotReport {
         let progress = ProgressLine("Checking the snapshot")
         defer { progress.end() }
-        do { return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: address)) } catch {
+        do { return SnapshotReport(try backup.verify(schema: schema), file: address) } catch {
             guard file != nil else { throw error }
             // Name the downloaded object, since the operator may have given only a prefix.
             throw CommandFailure(
                 description: "'\(address)': \(error) ('conclave operator snapshot list' shows the others)")
         }
+    }
+}
+
+extension CommandFailure {
+    init(wrongSeal seal: SealOptions, sealKeyFile: String, for sealedKeyrings: [SealedKeyring], at address: String) {
+        let givenSealText = seal.isKeyFileOverridden ? "that seal" : "the key in '\(sealKeyFile)'"
+        let names = Set(sealedKeyrings.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
+        let requiredSealText =
+            names == SealLabel.initial.name
+            ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
+        self.init(description: "\(givenSealText) does not open '\(address)'; give \(requiredSealText)")
     }
 }
 

@@ -22,6 +22,8 @@ struct ListSnapshots: AdminQuery {
         /// The directory or the `s3://` address; nil if the node has neither.
         let directory: String?
         var snapshots: [Snapshot] = []
+        /// The times that `restore --at` accepts. Only on the first page, and not from releases before 0.10.0.
+        var ranges: [BackupCatalog.RestorableRange]?
         var nextToken: String?
     }
 
@@ -45,6 +47,8 @@ struct ListSnapshots: AdminQuery {
         let page = Array(remainingSnapshots.prefix(Self.snapshotsPerPage))
         return Answer(
             directory: store.address, snapshots: page,
+            ranges: nextToken == nil
+                ? try await BackupCatalog(store, cluster: node.store.keyring.clusterID).restorableRanges : nil,
             nextToken: remainingSnapshots.count > page.count ? page.last?.sortKey : nil)
     }
 
@@ -53,7 +57,7 @@ struct ListSnapshots: AdminQuery {
     /// Lists the snapshots in the store, newest first.
     ///
     /// - Parameter cluster: A cluster ID, or nil to include all clusters.
-    static func allSnapshots(in store: any SnapshotStore, of cluster: String?) async throws -> [Snapshot] {
+    static func allSnapshots(in store: any BackupReader, of cluster: String?) async throws -> [Snapshot] {
         try await store.list(SnapshotName.commonPrefix(cluster: cluster))
             .compactMap { name, byteCount in
                 SnapshotName.time(in: name).map { Snapshot(file: name, savedAt: $0, bytes: byteCount) }
@@ -65,7 +69,8 @@ struct ListSnapshots: AdminQuery {
 extension SnapshotCommands {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "list", abstract: "List the scheduled snapshots, newest first.",
+            commandName: "list",
+            abstract: "List the scheduled snapshots, newest first, and the times that can be restored.",
             discussion: """
                 The node lists this cluster's snapshots in its snapshot-directory or under its snapshot-url, also from earlier schedules. With an \
                 address, the command itself lists the snapshots of all clusters there, and needs no node.
@@ -74,7 +79,7 @@ extension SnapshotCommands {
                   conclave operator snapshot list --data-dir /var/lib/conclave
                   conclave operator snapshot list s3://backups/conclave --s3-credentials-file credentials
                 """)
-        @Argument(help: "s3://BUCKET/PREFIX. (default: ask the node)")
+        @Argument(help: "A directory, or s3://BUCKET/PREFIX. (default: ask the node)")
         var address: String?
         @OptionGroup var options: AdminQueryOptions
         @OptionGroup(title: S3Options.title) var s3: S3Options
@@ -85,11 +90,10 @@ extension SnapshotCommands {
         }
 
         private func list(_ address: String) async throws -> ListSnapshots.Answer {
-            let folder = S3Folder(
-                try RawSetting(text: address, origin: "the address").parse(S3Address.parse), try s3.makeSettings())
-            let store = S3Store(folder: folder, scratchDirectory: ".", reserveFreeByteCount: 0)
+            let store = try SnapshotSource(text: address, s3: s3).store(scratchDirectory: ".")
             return ListSnapshots.Answer(
-                directory: store.address, snapshots: try await ListSnapshots.allSnapshots(in: store, of: nil))
+                directory: store.address, snapshots: try await ListSnapshots.allSnapshots(in: store, of: nil),
+                ranges: try await BackupCatalog(store, cluster: nil).restorableRanges)
         }
 
         private func listFromNode() async throws -> ListSnapshots.Answer {
@@ -111,7 +115,9 @@ extension SnapshotCommands {
                 return "'\(directory)' has no scheduled snapshot\(address == nil ? " of this cluster" : "").\n"
             }
             let rows = listing.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)".asOneLine] }
+            let ranges = (listing.ranges ?? []).reversed().map { [$0.from, $0.to, $0.timeline.asOneLine] }
             return TextTable.text(["SAVED", "BYTES", "FILE"], rows)
+                + (ranges.isEmpty ? "" : "\n" + TextTable.text(["RESTORABLE FROM", "TO", "TIMELINE"], ranges))
         }
     }
 }

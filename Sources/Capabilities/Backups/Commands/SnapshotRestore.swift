@@ -31,17 +31,17 @@ extension SnapshotCommands {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "restore",
-                abstract: "Make the first node of a new cluster from a snapshot, on any machine.",
+                abstract: "Make the first node of a new cluster from a backup, on any machine.",
                 discussion: """
-                    Secrets, access keys and the certificate authority are as they were when the snapshot was taken; what changed later is lost, \
-                    and what was deleted later is back. Nodes of the old cluster do not belong to the new one: let new ones join. The new node \
-                    goes on with the seal that has opened the snapshot, and with those that all nodes shared. Sessions of the old cluster do not \
-                    work in the new one. Rotations are paused until you run 'conclave rotation resume'. With --salvage, <file> may also be the \
-                    data directory of a stopped node.
-
+                    With --at, the changes that a schedule has shipped are replayed onto its snapshot. Secrets, access keys and the certificate \
+                    authority are as they were then; what changed later is lost, and what was deleted later is back. Nodes of the old cluster do \
+                    not belong to the new one: let new ones join. The new node goes on with the seal that has opened the backup, and with those \
+                    that all nodes shared. Sessions of the old cluster do not work in the new one. Rotations are paused until you run 'conclave \
+                    rotation resume'. With --salvage, <file> may also be the data directory of a stopped node.
                     Example:
+                      conclave operator snapshot restore s3://backups/conclave/ --at latest --s3-credentials-file credentials --data-dir /var/lib/conclave
+                      conclave operator snapshot restore /mnt/backups/ --at 2026-01-31T12:00:00Z --seal-key-file seal.key --data-dir /var/lib/conclave
                       conclave operator snapshot restore conclave.snapshot --seal-key-file seal.key --data-dir /var/lib/conclave
-                      conclave operator snapshot restore s3://backups/conclave/ --s3-credentials-file credentials --data-dir /var/lib/conclave
                     """)
         }
 
@@ -51,6 +51,13 @@ extension SnapshotCommands {
                 "Directory for everything the node stores; it is created, or empty but for the seal key. (or CONCLAVE_DATA_DIR)"
         )
         var dataDir: String?
+        @Option(
+            name: .customLong("at"),
+            help: ArgumentHelp(
+                "The moment to restore: latest, a time like 2026-01-31T12:00:00Z, or a duration like 10m before now. "
+                    + "(default: the snapshot alone)", valueName: "time"))
+        var moment: String?
+
         @Flag(
             name: .customLong("salvage"),
             help:
@@ -62,6 +69,10 @@ extension SnapshotCommands {
         @OptionGroup var firstNode: FirstNodeOptions
 
         func run() async throws {
+            let point = try moment.map { try RestorePoint($0, option: "--at") }
+            guard point == nil || !isSalvage else {
+                throw CommandFailure(description: "--salvage reads one file, and cannot be combined with --at")
+            }
             let directory = try DataDirectory(flag: dataDir)
             // A data directory that is being salvaged may contain its own seal key.
             let sourceDirectory = DataDirectory(path: arguments.file)
@@ -76,8 +87,16 @@ extension SnapshotCommands {
                     description:
                         "'\(directory.path)' is not empty (it has '\(existingEntry)'); restore into a new directory")
             }
-            let source = try await RestoreSource(
-                arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path, Main.schema)
+            let source =
+                if let point {
+                    try await RestoreSource(
+                        arguments, at: point, seal, sealKeyFile: sealPath, beside: directory.path, Main.schema)
+                } else {
+                    try await RestoreSource(
+                        arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path,
+                        Main.schema)
+                }
+            await warnOfLaterChanges(source)
             let directorySetup = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
             let (restored, regions): (RestoreResult, [String])
             do {
@@ -103,9 +122,24 @@ extension SnapshotCommands {
             let notices =
                 openHint + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
                 + Self.pausedRegionsNotice(on: regions)
-            let summary = source.report.map { "Restored \($0.summaryText)\n" } ?? restored.salvageText
+                + (restored.scheduleCommand.map {
+                    "Nothing is backed up until you run: \($0) --data-dir '\(directory.path)'\n"
+                } ?? "")
+            let summary = source.report.map { restored.text(from: $0) } ?? restored.salvageText
             FileHandles.print(
                 summary + "This is node \(restored.node), and the only one. Start it with: \(startCommand)\n" + notices)
+        }
+
+        private func warnOfLaterChanges(_ source: RestoreSource) async {
+            do {
+                guard let end = try await source.laterChangesEnd(arguments, schema: Main.schema) else { return }
+                FileHandles.printToStandardError(
+                    "Warning: the backup has later changes, up to \(end.rfc3339), which this restore leaves out. "
+                        + "To have them, restore with --at latest.")
+            } catch {
+                FileHandles.printToStandardError(
+                    "Warning: it is not known whether the backup has later changes: \(error)")
+            }
         }
 
         /// Explains that replication is paused: the original cluster may still be running and replicating to the other
@@ -130,6 +164,8 @@ extension SnapshotCommands {
             let region = source.region
             let store = try directory.openStore(keyring: keyring, region: region, schema: Main.schema)
             let losses = try source.load(store)
+            let time = try await source.replayChanges(in: store, progress: progress)
+            let index = try store.committedIndex()
             progress.update("Making the first node")
             try store.separateFromOriginal()
             guard let id = try store.clusterRecord()?.nextNodeID else {
@@ -148,7 +184,8 @@ extension SnapshotCommands {
             try CertificateNames.write(node.certificateNames, to: directory)
             let restored = RestoreResult(
                 clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secretCount()),
-                caFile: directory.caFile, lost: losses)
+                caFile: directory.caFile, index: index, restoredTo: time?.rfc3339,
+                scheduleCommand: try store.scheduleBeforeRestore()?.command, lost: losses)
             return (restored, try store.regions().map(\.region.name))
         }
 
@@ -159,8 +196,21 @@ extension SnapshotCommands {
             let secrets: UInt64
             let caFile: String
             let rotationsPaused = true
+            /// The last log entry of the original cluster that the state has.
+            let index: UInt64
+            /// The time that the state has reached; nil without `--at`.
+            let restoredTo: String?
+            /// The command that sets the original's schedule again; nil if it had none.
+            let scheduleCommand: String?
             /// What the salvage could not recover; nil without `--salvage`.
             let lost: [Salvage.Loss]?
+
+            func text(from snapshot: SnapshotReport) -> String {
+                guard let restoredTo else { return "Restored \(snapshot.summaryText)\n" }
+                return
+                    "Restored the state of \(restoredTo): \(secrets) \(secrets == 1 ? "secret" : "secrets") of cluster "
+                    + "\(clusterId), region \(region), from '\(snapshot.file)' and \(index - snapshot.index) later log entries.\n"
+            }
 
             var salvageText: String {
                 let list = (lost ?? []).map { "  \($0.subject.asOneLine): \($0.text.asOneLine)\n" }.joined()

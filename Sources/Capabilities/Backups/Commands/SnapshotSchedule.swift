@@ -4,16 +4,19 @@ internal import Crypto
 internal import Encodings
 internal import FoundationEssentials
 internal import Keyring
+internal import Node
 internal import Operator
+internal import Requests
+internal import State
 
 extension SnapshotCommands {
     struct Schedule: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "schedule", abstract: "Schedule snapshots, or show the schedule and its results.",
+            commandName: "schedule", abstract: "Schedule backups, or show the schedule and its results.",
             discussion: """
                 The leader saves snapshots to its snapshot-directory or snapshot-url, settings of 'conclave serve': name the same place on every \
-                node. Each snapshot is read back, and once a day the newest is restored as a test. Without an option the command shows the results.
-
+                node. Between snapshots it ships every change there within ten seconds. Each snapshot is read back, and once a day the newest is \
+                restored with its changes as a test. Without an option the command shows the results.
                 Example:
                   conclave operator snapshot schedule --every 6h --keep 14 --data-dir /var/lib/conclave
                 """)
@@ -24,11 +27,16 @@ extension SnapshotCommands {
             name: .customLong("keep"),
             help: "How many snapshots to keep; older ones are deleted. (default: unchanged, or 14)")
         var keptCount: UInt32?
-        @Flag(name: .customLong("disable"), help: "Stop saving snapshots. Existing snapshots stay.")
+        @Flag(
+            name: .customLong("continuous"), inversion: .prefixedNo,
+            help: "Ship every change between snapshots. (default: unchanged, or on)")
+        var isContinuous: Bool?
+
+        @Flag(name: .customLong("disable"), help: "Stop saving snapshots and changes. Existing files stay.")
         var isOff = false
 
         func run() async throws {
-            guard !isOff || (interval == nil && keptCount == nil) else {
+            guard !isOff || (interval == nil && keptCount == nil && isContinuous == nil) else {
                 throw CommandFailure(description: "--disable cannot be combined with other options")
             }
             guard keptCount == nil || interval != nil else { throw CommandFailure(description: "--keep needs --every") }
@@ -39,27 +47,40 @@ extension SnapshotCommands {
                 _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: 0, keptCount: 0))
                 return node.printSuccess("No snapshot is saved any more.")
             }
-            if let interval {
-                let seconds = try DurationText.seconds(interval)
-                guard seconds <= 366 * 86_400 else {
-                    throw CommandFailure(description: "'\(interval)' (--every) is longer than a year")
-                }
-                let keptCount =
-                    try keptCount ?? node.sendRequest(BackupRequest.status).decoded(BackupStatus.self).keptCount ?? 14
-                _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: UInt32(seconds), keptCount: keptCount))
-            }
+            if interval != nil || isContinuous != nil { try changeSchedule() }
             let answer = try node.sendRequest(BackupRequest.status)
             FileHandles.print(node.format == .json ? answer.text + "\n" : try answer.decoded(BackupStatus.self).text)
+        }
+
+        private func changeSchedule() throws {
+            let seconds = try interval.map(DurationText.seconds)
+            guard seconds ?? 0 <= 366 * 86_400 else {
+                throw CommandFailure(description: "'\(interval ?? "")' (--every) is longer than a year")
+            }
+            // A node of an earlier release would ignore the option.
+            if isContinuous != nil, try node.status().status.level ?? 0 < FeatureLevel.v0_10.rawValue {
+                throw CommandFailure(description: "\(ProposalFailure.needsUpgrade)")
+            }
+            let current =
+                seconds != nil && keptCount != nil
+                ? nil : try node.sendRequest(BackupRequest.status).decoded(BackupStatus.self)
+            guard let intervalSeconds = seconds.map(UInt32.init) ?? current?.intervalSeconds else {
+                throw CommandFailure(description: "there is no schedule yet; give --every too")
+            }
+            _ = try node.sendRequest(
+                BackupRequest.schedule(
+                    intervalSeconds: intervalSeconds, keptCount: keptCount ?? current?.keptCount ?? 14,
+                    isContinuous: isContinuous))
         }
     }
 
     struct Drill: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "drill", abstract: "Prove that the newest scheduled snapshot can be restored.",
+            commandName: "drill",
+            abstract: "Prove that the newest scheduled snapshot and the changes after it can be restored.",
             discussion: """
-                The node restores it beside its data, compares every row with the file, opens every value, and deletes the copy. The cluster serves \
-                meanwhile, and records the time of the drill.
-
+                The node restores the snapshot beside its data, compares every row with the file, and opens every value. Then it replays the shipped \
+                changes, compares the result with its own state, and deletes the copy. The cluster serves meanwhile, and records the time of the drill.
                 Example:
                   conclave operator snapshot drill --data-dir /var/lib/conclave
                 """)
@@ -75,6 +96,8 @@ extension SnapshotCommands {
                 node.format == .json
                     ? answer.text + "\n"
                     : "Proved: '\(proof.file)' can be restored. Secrets: \(proof.secrets), values opened: \(proof.values).\n"
+                        + (proof.entries.map { "With the \($0) log entries after it, it equals the cluster's state.\n" }
+                            ?? "")
             )
         }
     }
@@ -97,6 +120,13 @@ extension SecretBytes {
 }
 
 extension BackupStatus {
+    private var changesText: String {
+        guard continuous != false else { return "not shipped; to ship them, give --continuous" }
+        guard let lag else { return "not shipped yet; that needs a leader, and release 0.10.0 on all nodes" }
+        return (lag.seconds == 0 ? "all shipped" : "those of the last \(lag.seconds) s are not shipped")
+            + (lag.failure.map { "\n    The last upload failed: \($0)" } ?? "")
+    }
+
     fileprivate var text: String {
         guard let intervalSeconds, let keptCount else {
             return "No snapshots are scheduled. To schedule them, give --every.\n"
@@ -116,6 +146,7 @@ extension BackupStatus {
             ?? "A snapshot is saved every \(interval), and the newest \(keptCount) are kept."
         return """
             \(headline)
+            Changes:        \(changesText)
             Last saved:     \(time(savedAt))\(failure("one", saveFailure, at: saveFailedAt))
             Last restored:  \(time(provedAt))\(failure("proof", proofFailure, at: proofFailedAt))
             \(nodeProblem.map { "This node could not save a snapshot as the leader: \($0)\n" } ?? "")

@@ -2,11 +2,11 @@ internal import CommandLine
 internal import Glibc
 internal import S3
 
-/// The snapshot that an operator gives a command to read: a file, an S3 object, or an S3 prefix, which selects its
-/// newest snapshot.
+/// The snapshot that an operator gives a command to read: a file or an S3 object, or else a directory or an S3 prefix,
+/// which selects its newest snapshot.
 struct SnapshotSource {
     static let help =
-        "The snapshot: a file, s3://BUCKET/KEY, or s3://BUCKET/PREFIX/ for the newest scheduled one there."
+        "The snapshot: a file or s3://BUCKET/KEY; or a directory or s3://BUCKET/PREFIX/, for the newest scheduled one there."
 
     let text: String
     let s3: S3Options
@@ -18,19 +18,13 @@ struct SnapshotSource {
     func fetch(of cluster: String? = nil, into directory: String, keepingFree reserveByteCount: Int = 0) async throws
         -> LocalSnapshot
     {
-        guard S3Address.hasScheme(by: text) else {
+        guard S3Address.hasScheme(by: text) || isDirectory else {
             return LocalSnapshot(address: text, path: try Self.regularFilePath(text))
         }
-        let address = try RawSetting(text: text, origin: "the snapshot").parse(S3Address.parse)
-        let object = text.hasSuffix("/") ? nil : address.object
-        let store = S3Store(
-            folder: S3Folder(object?.folder ?? address, try s3.makeSettings()), scratchDirectory: directory,
-            reserveFreeByteCount: reserveByteCount)
+        let (store, name) = try locate(scratchDirectory: directory, keepingFree: reserveByteCount)
         let progress = ProgressLine("Downloading the snapshot")
         defer { progress.end() }
-        guard let name = object?.name else {
-            return try await store.fetch(try await newestSnapshotName(in: store, of: cluster))
-        }
+        guard let name else { return try await store.fetch(try await newestSnapshotName(in: store, of: cluster)) }
         guard try await store.contains(name) else {
             throw CommandFailure(
                 description: "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
@@ -38,7 +32,74 @@ struct SnapshotSource {
         return try await store.fetch(name)
     }
 
-    private func newestSnapshotName(in store: S3Store, of cluster: String?) async throws -> String {
+    /// Finds the snapshot from which the shipped changes lead to `point`.
+    func findSnapshot(
+        for point: RestorePoint, of cluster: String? = nil, into directory: String,
+        keepingFree reserveByteCount: Int = 0
+    ) async throws -> (catalog: BackupCatalog, name: String, timeline: Timeline) {
+        var (store, name) = try locate(scratchDirectory: directory, keepingFree: reserveByteCount)
+        if let fileName = name, SnapshotName.time(in: fileName) == nil {
+            guard S3Address.hasScheme(by: text) else {
+                _ = try Self.regularFilePath(text)
+                throw CommandFailure(
+                    description:
+                        "'\(text)' is not a scheduled snapshot, so no changes follow it; with a time, give the "
+                        + "schedule's directory or s3://BUCKET/PREFIX/")
+            }
+            (store, name) = (try self.store(scratchDirectory: directory, keepingFree: reserveByteCount), nil)
+        }
+        let progress = ProgressLine("Listing the backup")
+        defer { progress.end() }
+        let catalog = try await BackupCatalog(store, cluster: cluster)
+        let snapshot = try catalog.snapshot(for: point, named: name)
+        guard catalog.snapshots.contains(snapshot), let schedule = SnapshotName(of: snapshot) else {
+            throw CommandFailure(
+                description: "there is no '\(text)'; 'conclave operator snapshot list' shows the snapshots")
+        }
+        return (catalog, snapshot, catalog.timeline(of: schedule))
+    }
+
+    /// Returns the store that has the snapshot, and the snapshot's name unless the text names only the store.
+    func locate(scratchDirectory: String, keepingFree reserveByteCount: Int = 0) throws -> (
+        store: any SnapshotStore, name: String?
+    ) {
+        let slash = text.lastIndex(of: "/")
+        let isBucket = S3Address.hasScheme(by: text) && text.count { $0 == "/" } == 2
+        guard !isBucket, !text.hasSuffix("/"), !isDirectory else {
+            return (try store(scratchDirectory: scratchDirectory, keepingFree: reserveByteCount), nil)
+        }
+        if S3Address.hasScheme(by: text) { _ = try s3Address() }
+        let folder = SnapshotSource(text: slash.map { String(text[...$0]) } ?? ".", s3: s3)
+        return (
+            try folder.store(scratchDirectory: scratchDirectory, keepingFree: reserveByteCount),
+            slash.map { String(text[$0...].dropFirst()) } ?? text
+        )
+    }
+
+    /// Takes the whole text as a directory or a prefix.
+    func store(scratchDirectory: String, keepingFree reserveByteCount: Int = 0) throws -> any SnapshotStore {
+        guard S3Address.hasScheme(by: text) else {
+            guard isDirectory else {
+                throw CommandFailure(
+                    description: "'\(text)' is neither a directory nor an address like s3://BUCKET/PREFIX/")
+            }
+            return DirectoryStore(address: text.count > 1 && text.hasSuffix("/") ? String(text.dropLast()) : text)
+        }
+        return S3Store(
+            folder: S3Folder(try s3Address(), try s3.makeSettings()), scratchDirectory: scratchDirectory,
+            reserveFreeByteCount: reserveByteCount)
+    }
+
+    private func s3Address() throws -> S3Address {
+        try RawSetting(text: text, origin: "the address").parse(S3Address.parse)
+    }
+
+    private var isDirectory: Bool {
+        var status = stat()
+        return stat(text, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
+    }
+
+    private func newestSnapshotName(in store: any SnapshotStore, of cluster: String?) async throws -> String {
         let snapshots = try await ListSnapshots.allSnapshots(in: store, of: cluster)
         guard let newest = snapshots.first else {
             throw CommandFailure(

@@ -24,7 +24,9 @@ extension Backup {
     /// - Parameter directory: Where the scratch state is created.
     /// - Parameter reserveByteCount: The disk space that the scratch state must leave free there.
     /// - Throws: ``DrillFailure``, or any error of a restore.
-    func drill(in directory: String, keepingFree reserveByteCount: Int, schema: Schema) throws -> DrillResult {
+    func drill(in directory: String, keepingFree reserveByteCount: Int, schema: Schema) throws -> (
+        result: DrillResult, store: StateStore
+    ) {
         let (store, savedSummary) = try StateStore.scratch(
             self, in: directory, keepingFree: reserveByteCount, schema: schema)
         var fileHasher = RowsHasher()
@@ -55,7 +57,7 @@ extension Backup {
                     "'\(path)' has \(counts[0]) secrets with \(counts[1]) values, and a restore \(result.secretCount) with \(result.valueCount)"
             )
         }
-        return result
+        return (result, store)
     }
 }
 

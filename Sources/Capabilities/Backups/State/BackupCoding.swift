@@ -5,10 +5,12 @@ import State
 
 extension BackupRecord {
     private static let format: UInt8 = 1
+    /// The same fields, for a schedule that ships no changes.
+    private static let snapshotsOnlyFormat: UInt8 = 2
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 512)
-        writer.write(Self.format)
+        writer.write(schedule?.isContinuous == false ? Self.snapshotsOnlyFormat : Self.format)
         writer.write(optional: schedule) { $0.write($1) }
         writer.write(optional: scheduledAt) { $0.write($1) }
         writer.write(saveProgress)
@@ -22,9 +24,13 @@ extension BackupRecord {
 
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            let format = try reader.number(UInt8.self)
             var record = BackupRecord()
             record.schedule = try reader.optional { reader throws(DecodingFailure) in try reader.backupSchedule() }
+            guard format == Self.format || format == Self.snapshotsOnlyFormat && record.schedule != nil else {
+                throw .unknownValue
+            }
+            record.schedule?.isContinuous = format == Self.format
             record.scheduledAt = try reader.optional { reader throws(DecodingFailure) in try reader.timestamp() }
             record.saveProgress = try reader.backupProgress()
             record.drillProgress = try reader.backupProgress()
@@ -42,11 +48,17 @@ private enum BackupCommandTag: UInt8 {
     case succeeded = 2
     case failed = 3
     case registerSeal = 4
+    case setSnapshotsOnlySchedule = 5
+    case startTimeline = 6
 }
 
 extension ByteWriter {
     mutating func write(_ command: BackupCommand) {
         switch command {
+        case .setSchedule(let schedule?) where !schedule.isContinuous:
+            write(BackupCommandTag.setSnapshotsOnlySchedule.rawValue)
+            write(schedule)
+        case .startTimeline: write(BackupCommandTag.startTimeline.rawValue)
         case .setSchedule(let schedule):
             write(BackupCommandTag.setSchedule.rawValue)
             write(optional: schedule) { $0.write($1) }
@@ -89,6 +101,11 @@ extension ByteReader {
         switch tag {
         case .setSchedule:
             return .setSchedule(try optional { reader throws(DecodingFailure) in try reader.backupSchedule() })
+        case .setSnapshotsOnlySchedule:
+            var schedule = try backupSchedule()
+            schedule.isContinuous = false
+            return .setSchedule(schedule)
+        case .startTimeline: return .startTimeline
         case .succeeded: return .succeeded(try backupWork())
         case .failed: return .failed(try backupWork(), try text(max: StateLimits.backupFailureBytesMax))
         case .registerSeal: return .registerSeal(NodeID(try number()), try rootSeal())

@@ -23,7 +23,9 @@ extension BackupCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .setSchedule, .succeeded, .failed, .registerSeal: .v0_5
+        case .setSchedule(let schedule): schedule?.isContinuous == false ? .v0_10 : .v0_5
+        case .startTimeline: .v0_10
+        case .succeeded, .failed, .registerSeal: .v0_5
         }
     }
 
@@ -42,6 +44,7 @@ extension BackupCommand: StateCommand {
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
         case .setSchedule: break
+        case .startTimeline: transition.recordSystemEvent(BackupsAuditAction.backupTimelineStarted)
         case .succeeded(let work): transition.recordSystemEvent(work.action)
         case .failed(let work, let reason): transition.recordSystemEvent(work.action, error: reason)
         case .registerSeal(let node, _):

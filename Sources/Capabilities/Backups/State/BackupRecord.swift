@@ -6,10 +6,13 @@ package import State
 package struct BackupSchedule: Equatable, Sendable {
     package var intervalSeconds: UInt32
     package var keptCount: UInt32
+    /// Whether the leader also ships every committed change.
+    package var isContinuous: Bool
 
-    package init(intervalSeconds: UInt32, keptCount: UInt32) {
+    package init(intervalSeconds: UInt32, keptCount: UInt32, isContinuous: Bool = true) {
         self.intervalSeconds = intervalSeconds
         self.keptCount = keptCount
+        self.isContinuous = isContinuous
     }
 }
 
@@ -31,6 +34,8 @@ package enum BackupCommand: Equatable, Sendable {
     /// Registers the root key as wrapped by this node's seal. Snapshots include it, so that any node's seal can open
     /// them.
     case registerSeal(NodeID, RootSeal)
+    /// Continues the schedule under new file names, because the store has changes that this cluster lacks.
+    case startTimeline
 
     static func failed(_ job: BackupJob, on node: NodeID, _ error: any Error) -> Self {
         .failed(
@@ -79,24 +84,28 @@ package struct BackupRecord: Equatable, Sendable {
     package mutating func apply(by command: BackupCommand, at time: Timestamp) {
         switch command {
         case .setSchedule(let schedule):
-            if self.schedule == nil, schedule != nil {
-                // Snapshots are named after their schedule's start, so those of earlier schedules are kept but no
-                // longer counted.
-                scheduledAt = time
-                saveProgress = Progress()
-                drillProgress = Progress()
-            }
+            if self.schedule == nil, schedule != nil { startTimeline(at: time) }
             self.schedule = schedule
             // Clear failures to retry immediately: an operator who sets the schedule again has fixed the cause and is
             // waiting.
             saveProgress.failure = nil
             drillProgress.failure = nil
+        case .startTimeline:
+            // File names have the start in seconds.
+            startTimeline(at: max(time, scheduledAt?.adding(milliseconds: 1_000) ?? time))
         case .succeeded(let work): self[work] = Progress(lastSuccessAt: time)
         case .failed(let work, let reason): self[work].failure = .init(at: time, reason: reason)
         case .registerSeal(let node, let seal):
             seals.removeAll { $0.node == node }
             seals.insert(NodeSeal(node: node, seal: seal), at: seals.firstIndex { $0.node > node } ?? seals.endIndex)
         }
+    }
+
+    /// Files are named after their schedule's start, so those of earlier schedules are kept but no longer counted.
+    private mutating func startTimeline(at time: Timestamp) {
+        scheduledAt = time
+        saveProgress = Progress()
+        drillProgress = Progress()
     }
 
     package subscript(job: BackupJob) -> Progress {

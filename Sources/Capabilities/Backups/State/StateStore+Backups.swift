@@ -21,8 +21,15 @@ extension StateStore {
             ? nodeSeals : nodeSeals + [keyring.rootSeal(under: clusterSeals)]
     }
 
-    fileprivate func backups(in txn: borrowing some Transaction & ~Copyable) throws -> BackupRecord {
-        guard let plaintext = try open(tables.cluster, key: StateKeys.backups.span.bytes, in: txn) else {
+    /// Returns the schedule that a restore has dropped, until the operator sets or disables one.
+    func scheduleBeforeRestore() throws -> BackupSchedule? {
+        try environment.read { txn in try backups(key: StateKeys.backupsBeforeRestore, in: txn).schedule }
+    }
+
+    func backups(key: ShortBytes = StateKeys.backups, in txn: borrowing some Transaction & ~Copyable) throws
+        -> BackupRecord
+    {
+        guard let plaintext = try open(tables.cluster, key: key.span.bytes, in: txn) else {
             return BackupRecord()
         }
         return try decode(tables.cluster) { try BackupRecord(decoding: plaintext.span.bytes) }
@@ -38,10 +45,12 @@ extension StateStore {
     /// - Parameter seal: The seal key with which to open the backup when verifying it; nil to use the cluster's keys.
     /// - Parameter reserveFreeByteCount: The disk space that must stay free in `directory`, since a node refuses writes when
     ///   its disk is nearly full.
+    /// - Parameter didBegin: Called once the state that is saved is fixed.
     /// - Throws: ``InsufficientScratchSpace``, or any error of ``writeSnapshot(to:isCancelled:attachment:)`` and
     ///   ``BackupWriter``.
     package func saveBackup(
-        to path: String, scratchDirectory directory: String, seal: SealKey?, keepingFree spareByteCount: Int
+        to path: String, scratchDirectory directory: String, seal: SealKey?, keepingFree spareByteCount: Int,
+        didBegin: () -> Void = {}
     )
         throws -> SnapshotSummary
     {
@@ -54,7 +63,10 @@ extension StateStore {
         // Copy the keyring before writing the snapshot, since a key rotation may drop keys that the snapshot still
         // needs.
         let keyring = keyring.copy()
-        try writeSnapshot(to: scratchPath) { _ in [] }
+        try writeSnapshot(to: scratchPath) { _ in
+            didBegin()
+            return []
+        }
         let snapshot = try SnapshotInput(path: scratchPath)
         let writer = try BackupWriter(path: path, keyring: keyring, seals: try rootSeals(of: keyring))
         while case let chunk = try snapshot.read(1 << 20), !chunk.isEmpty { try writer.write(chunk) }
@@ -70,6 +82,9 @@ extension Transition {
     mutating func execute(_ command: BackupCommand, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try store.backups(in: txn)
         record.apply(by: command, at: mutation.at)
+        if case .setSchedule = command, mutation.level >= .v0_10 {
+            try delete(tables.cluster, key: StateKeys.backupsBeforeRestore.span.bytes, in: &txn)
+        }
         record.seals = record.seals(of: try store.activeNodes(in: txn))
         try seal(tables.cluster, key: StateKeys.backups.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
         return .done

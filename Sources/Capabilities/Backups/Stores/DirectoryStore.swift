@@ -7,6 +7,8 @@ internal import State
 /// Stores snapshots in a directory that the nodes share.
 struct DirectoryStore: SnapshotStore {
     let address: String
+    /// The node's data directory, and the space that shipped changes must leave free if they share its file system.
+    var reserve: (directory: String, byteCount: Int)?
     let missingSnapshotHint = "is its directory the same on every node, and mounted?"
     let probeInterval = Swift.Duration.seconds(4)
 
@@ -59,6 +61,60 @@ struct DirectoryStore: SnapshotStore {
 
     func delete(_ name: String) async throws {
         try await SharedDirectory.runSerially { try DurableFile.remove(address(of: name)) }
+    }
+
+    func listChangeFiles(_ prefix: String, after start: String) async throws -> [String] {
+        let folder = address(of: Self.changesFolder)
+        return try await SharedDirectory.runForChanges {
+            guard access(folder, F_OK) == 0 || errno != ENOENT || access(address, F_OK) != 0 else { return [] }
+            guard let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
+                throw CommandFailure(
+                    description: "cannot read '\(folder)'; mount its file system, and let this user read it")
+            }
+            return names.filter { $0.hasPrefix(prefix) && $0 > start }
+        }
+    }
+
+    func readChangeFile(_ name: String) async throws -> [UInt8] {
+        try await SharedDirectory.runForChanges {
+            let input = try SnapshotInput(path: address(ofChangeFile: name))
+            var content: [UInt8] = []
+            while case let chunk = try input.read(256 << 10), !chunk.isEmpty {
+                content += chunk
+                guard content.count <= LogSegment.byteCountMax else { throw oversizeFailure(name) }
+            }
+            return content
+        }
+    }
+
+    func putChangeFile(_ name: String, _ content: [UInt8]) async throws {
+        try await SharedDirectory.runForChanges {
+            try requireSpace()
+            try DurableFile.makeDirectory(address(of: Self.changesFolder))
+            try DurableFile.writeOnce(content.span.bytes, to: address(ofChangeFile: name))
+        }
+    }
+
+    /// Stops at twice the reserve, so that the node still takes writes when its backup has no room.
+    private func requireSpace() throws(CommandFailure) {
+        var storeStatus = stat()
+        var dataStatus = stat()
+        guard let reserve, stat(address, &storeStatus) == 0, stat(reserve.directory, &dataStatus) == 0,
+            storeStatus.st_dev == dataStatus.st_dev,
+            DiskSpace(path: address, reserveByteCount: 2 * reserve.byteCount).isLow
+        else { return }
+        throw CommandFailure(
+            description:
+                "the snapshot-directory '\(address)' is on the disk of the node's data, which is nearly full; "
+                + "free some space, or move the directory")
+    }
+
+    func deleteChangeFile(_ name: String) async throws {
+        try await SharedDirectory.runForChanges {
+            // Not synced: a file that returns after a crash is deleted with the next ones.
+            guard unlink(address(ofChangeFile: name)) != 0, errno != ENOENT else { return }
+            throw FileFailure(operation: .remove, path: address(ofChangeFile: name), errno: errno)
+        }
     }
 
     /// Does nothing: a partial file left by a crash is listed like any other, and is pruned with the snapshots of the

@@ -13,6 +13,10 @@ final class S3Store: SnapshotStore {
 
     /// How long a probe waits before it reports that the store does not answer.
     private static let probeTimeout = Swift.Duration.seconds(10)
+    private static let bytesPerSecondMin = 70_000
+    private static var timeoutFailure: ClientFailure {
+        ClientFailure("the store does not answer in time; check the store")
+    }
 
     private let folder: S3Folder
     private let scratchDirectory: String
@@ -116,6 +120,39 @@ final class S3Store: SnapshotStore {
         try await withErrorContext("delete '\(address(of: name))'") { try await folder.delete(name) }
     }
 
+    func listChangeFiles(_ prefix: String, after start: String) async throws -> [String] {
+        try await checkReachable()
+        let folderPrefix = Self.changesFolder + "/"
+        return try await withErrorContext("list '\(address(of: Self.changesFolder))'") {
+            try await folder.list(folderPrefix + prefix, after: start.isEmpty ? nil : folderPrefix + start).map {
+                String($0.name.dropFirst(folderPrefix.count))
+            }
+        }
+    }
+
+    func readChangeFile(_ name: String) async throws -> [UInt8] {
+        var content: [UInt8] = []
+        try await withErrorContext("download '\(address(ofChangeFile: name))'") {
+            try await folder.download("\(Self.changesFolder)/\(name)") { part, byteCount in
+                guard byteCount <= LogSegment.byteCountMax else { throw oversizeFailure(name) }
+                part.withUnsafeBytes { content.append(contentsOf: $0) }
+            }
+        }
+        return content
+    }
+
+    func putChangeFile(_ name: String, _ content: [UInt8]) async throws {
+        // Shorter than the client's own timeout, so that one hung connection does not hold up later changes for minutes.
+        let timeout = Self.probeTimeout + .seconds(content.count / Self.bytesPerSecondMin)
+        try await withErrorContext("upload to '\(address(of: Self.changesFolder))'") {
+            try await withDeadline(.now + timeout, orThrow: Self.timeoutFailure) {
+                try await self.folder.put("\(Self.changesFolder)/\(name)", content, type: "application/octet-stream")
+            }
+        }
+    }
+
+    func deleteChangeFile(_ name: String) async throws { try await delete("\(Self.changesFolder)/\(name)") }
+
     func discardUnfinished(_ prefix: String, where isAbandoned: (String) -> Bool) async throws {
         try await deleteCorruptObjects()
         try await withErrorContext("abort the unfinished uploads in '\(address)'") {
@@ -125,9 +162,7 @@ final class S3Store: SnapshotStore {
 
     private func probe<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws -> Result {
         try await withErrorContext("use '\(address)'") {
-            try await withDeadline(
-                .now + Self.probeTimeout, orThrow: ClientFailure("the store does not answer in time; check the store"),
-                body)
+            try await withDeadline(.now + Self.probeTimeout, orThrow: Self.timeoutFailure, body)
         }
     }
 

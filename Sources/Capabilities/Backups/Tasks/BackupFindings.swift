@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Node
 internal import Operator
 internal import State
 
@@ -12,10 +13,21 @@ extension BackupRecord {
     /// Returns the findings about scheduled snapshots.
     ///
     /// - Parameter hasSnapshotStore: Whether this node has the setting `snapshot-directory` or `snapshot-url`.
-    func findings(at now: Timestamp, hasSnapshotStore: Bool) -> [Finding] {
+    /// - Parameter lostSchedule: The schedule that a restore has dropped.
+    func findings(at now: Timestamp, hasSnapshotStore: Bool, lostSchedule: BackupSchedule? = nil) -> [Finding] {
         let isDirectoryMissing =
             !hasSnapshotStore || saveProgress.failure?.reason.contains(SharedSnapshots.noDirectoryMessage) == true
         let setupAdvice = isDirectoryMissing ? SharedSnapshots.directoryAdvice : ""
+        if schedule == nil, let lostSchedule {
+            return [
+                Finding(
+                    "backup-unscheduled", .warning,
+                    text:
+                        "The restore has dropped the backup schedule, so nothing is saved. On a copy that needs none, "
+                        + "confirm that with 'snapshot schedule --disable'.",
+                    advice: setupAdvice + lostSchedule.command + " --data-dir DIRECTORY")
+            ]
+        }
         guard let schedule, let scheduledAt else {
             return [
                 Finding(
@@ -66,5 +78,32 @@ extension BackupRecord {
                     gracePeriod: .seconds(10)))
         }
         return findings
+    }
+}
+
+extension BackupSchedule {
+    /// The command that sets this schedule.
+    var command: String {
+        "conclave operator snapshot schedule --every \(DurationText.text(Int64(intervalSeconds))) --keep \(keptCount)"
+            + (isContinuous ? "" : " --no-continuous")
+    }
+}
+
+extension BackupLag {
+    /// Twice the time within which changes are promised to be shipped.
+    private static let secondsMax: Int64 = 20
+
+    var findings: [Finding] {
+        guard seconds > Self.secondsMax else { return [] }
+        let cause =
+            failure.map { "The leader cannot ship them: \($0)." }
+            ?? "The store is slow, or a new snapshot is being saved."
+        return [
+            Finding(
+                "backup-lagging", .warning,
+                text:
+                    "Losing all nodes would lose the latest changes. \(cause) The backup catches up by itself once the store works.",
+                advice: "conclave operator snapshot schedule --data-dir DIRECTORY")
+        ]
     }
 }

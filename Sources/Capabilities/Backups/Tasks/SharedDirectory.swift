@@ -8,6 +8,7 @@ enum SharedDirectory {
     private static let timeout = TimeAmount.seconds(10)
     private static let shortOperationThread = makeThread()
     private static let longOperationThread = makeThread()
+    private static let changesThread = makeThread()
 
     private static func makeThread() -> NIOThreadPool {
         let pool = NIOThreadPool(numberOfThreads: 1)
@@ -33,6 +34,12 @@ enum SharedDirectory {
     /// Runs long operations one at a time. If the task is cancelled, this returns early while the operation continues.
     static func runSerially<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
         try await run(on: longOperationThread, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
+    }
+
+    /// Like ``runSerially(_:)``, for the files of changes, which must not wait for a snapshot.
+    static func runForChanges<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result
+    {
+        try await run(on: changesThread, MultiThreadedEventLoopGroup.singleton.next().makePromise(), body)
     }
 
     private static func run<Result: Sendable>(

@@ -3,19 +3,12 @@ internal import Keyring
 internal import Logging
 internal import Node
 internal import Operator
-internal import Seals
 internal import State
 internal import Synchronization
+internal import Telemetry
 
 /// Manages the scheduled snapshots in the store that the nodes of a cluster share. Thread-safe.
 final class SharedSnapshots: Sendable {
-    /// The result of a test restore.
-    struct TestRestoreResult: Codable, Sendable {
-        var file: String
-        var secrets: Int
-        var values: Int
-    }
-
     /// Part of the error text of a node without a snapshot store. The cluster records a failure only as text, so other
     /// nodes recognize this cause by these words.
     static let noDirectoryMessage = "this node has no snapshot-directory"
@@ -24,29 +17,32 @@ final class SharedSnapshots: Sendable {
         "Set snapshot-directory or snapshot-url to the same place on every node, and restart each node "
         + "(with the Helm chart, only set backups.s3.url or backups.existingClaim). Then: "
 
+    let member: ClusterMember
     let store: StateStore
+    let shippingStatus = ShippingStatus()
     let settings: BackupSettings
     private let logger: Logger
     /// Why cleanup failed during this node's last save, and the time of that snapshot.
     private let pruningFailure = Mutex<(at: Timestamp, reason: String)?>(nil)
 
-    init(store: StateStore, settings: BackupSettings, logger: Logger) {
+    init(member: ClusterMember, store: StateStore, settings: BackupSettings, logger: Logger) {
+        self.member = member
         self.store = store
         self.settings = settings
         self.logger = logger
     }
 
     /// Returns the naming scheme of the current or most recent schedule; nil if there has never been one.
-    private func namingScheme(_ backups: BackupRecord) -> SnapshotName? {
+    func namingScheme(_ backups: BackupRecord) -> SnapshotName? {
         backups.scheduledAt.map { SnapshotName(cluster: store.keyring.clusterID, scheduledAt: $0) }
     }
 
     /// The name of the snapshot that the cluster saved last; nil before the first.
-    private func newestSnapshotName(_ backups: BackupRecord) -> String? {
+    func newestSnapshotName(_ backups: BackupRecord) -> String? {
         backups.saveProgress.lastSuccessAt.flatMap { namingScheme(backups)?.fileName(at: $0) }
     }
 
-    private func requireSnapshotStore() throws -> any SnapshotStore {
+    func requireSnapshotStore() throws -> any SnapshotStore {
         guard let snapshotStore = settings.store else {
             throw CommandFailure(
                 description:
@@ -85,7 +81,6 @@ final class SharedSnapshots: Sendable {
         }
         let snapshotStore = try requireSnapshotStore()
         let name = names.fileName(at: time)
-        let retentionCount = Int(schedule.keptCount)
         // Discard only older uploads: a node that has lost the leadership must not abort the next leader's upload.
         let discardFailure = await cleanUp {
             try await snapshotStore.discardUnfinished(names.prefix) { names.isInSchedule($0) && $0 < name }
@@ -95,21 +90,36 @@ final class SharedSnapshots: Sendable {
         if let previousName = newestSnapshotName(backups) {
             _ = await cleanUp {
                 try await deleteOldSnapshots(
-                    names, in: snapshotStore, keeping: retentionCount, upTo: min(previousName, name))
+                    names, in: snapshotStore, by: schedule, upTo: min(previousName, name))
             }
         }
         try Task.checkCancellation()
+        let keys = try keyringVersion()
+        let beganAt = Mutex(time)
         let summary = try await snapshotStore.save(name) { [store, settings] path in
             try store.saveBackup(
                 to: path, scratchDirectory: DataDirectory(path: settings.dataDirectory).snapshotDirectory,
                 seal: store.keyring.seals.map(\.label) == [.initial] ? try SealKey(keyFile: settings.sealKeyFile) : nil,
-                keepingFree: settings.reserveFreeByteCount)
+                keepingFree: settings.reserveFreeByteCount
+            ) { beganAt.withLock { $0 = max($0, WallClock.now) } }
+        }
+        if try store.isShipping(backups) {
+            let position = summary.head.header.position
+            let base = BaseName(index: position.appliedIndex, time: beganAt.withLock { $0 }, savedAt: time, keys: keys)
+            let content = LogSegment(lastIndex: base.index, entries: [], stateHash: position.stateHash)
+            try await snapshotStore.putChangeFile(
+                base.text(in: names), content.sealed(as: base.text(in: names), with: store.keyring))
+            shippingStatus.recordBase(base, of: names)
         }
         let pruneFailure = await cleanUp {
-            try await deleteOldSnapshots(names, in: snapshotStore, keeping: retentionCount, upTo: name)
+            try await deleteOldSnapshots(names, in: snapshotStore, by: schedule, upTo: name)
         }
         pruningFailure.withLock { $0 = (pruneFailure ?? discardFailure).map { (time, $0) } }
         return SnapshotReport(summary, file: snapshotStore.address(of: name))
+    }
+
+    func keyringVersion() throws -> KeyringVersion {
+        KeyringVersion(store.keyring, seals: try store.backupSeals(on: member))
     }
 
     /// Throws if the store does not answer. Only warns if the newest snapshot is missing or unreadable.
@@ -125,12 +135,13 @@ final class SharedSnapshots: Sendable {
     }
 
     private func deleteOldSnapshots(
-        _ scheme: SnapshotName, in snapshotStore: any SnapshotStore, keeping count: Int, upTo newest: String
+        _ scheme: SnapshotName, in snapshotStore: any SnapshotStore, by schedule: BackupSchedule, upTo newest: String
     ) async throws {
         var failures: [CommandFailure] = []
         let deadline = ContinuousClock.now + .seconds(10)
         for name in scheme.obsoleteFiles(
-            of: try await snapshotStore.list(scheme.prefix).map(\.name), keeping: count, upTo: newest)
+            of: try await snapshotStore.list(scheme.prefix).map(\.name), keeping: Int(schedule.keptCount), upTo: newest,
+            intervalSeconds: schedule.intervalSeconds)
         {
             do {
                 try await snapshotStore.delete(name)
@@ -156,6 +167,10 @@ final class SharedSnapshots: Sendable {
         }
     }
 
+    func recordPruningFailure(_ reason: String, afterSnapshotAt time: Timestamp) {
+        pruningFailure.withLock { if $0?.at != time { $0 = (time, reason) } }
+    }
+
     /// Reports a failed cleanup, but only on the node that saved the newest snapshot.
     func pruningFindings(_ backups: BackupRecord) -> [Finding] {
         guard let schedule = backups.schedule, let (time, reason) = pruningFailure.withLock({ $0 }),
@@ -168,37 +183,5 @@ final class SharedSnapshots: Sendable {
                     "Fix the cause. The leader retries with each snapshot, every \(DurationText.text(Int64(schedule.intervalSeconds)))."
             )
         ]
-    }
-
-    /// Restores the newest snapshot into scratch space in this node's data directory, and checks that it is complete.
-    func testRestore(_ backups: BackupRecord) async throws -> TestRestoreResult {
-        try await check(backups)
-        guard let name = newestSnapshotName(backups) else {
-            let cause =
-                switch (backups.schedule, backups.saveProgress.failure) {
-                case (nil, _): "schedule snapshots with 'conclave operator snapshot schedule --every 6h'"
-                case (_, let failure?): "the last try failed: \(failure.reason)"
-                case (_, nil): "try again when the first one is saved"
-                }
-            throw CommandFailure(description: "the cluster has saved no snapshot yet; \(cause)")
-        }
-        let snapshot = try await requireSnapshotStore().fetch(name)
-        do {
-            let sealedKeyrings = try await SharedDirectory.runSerially { try Backup.keyrings(path: snapshot.path) }
-            let key = await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: store.keyring.clusterID).key(
-                among: store.keyring.seals, opening: sealedKeyrings)
-            return try await SharedDirectory.runSerially { [store, settings] in
-                // Open it with a seal, as a real restore does. A node that joined later, or has only shares, falls back
-                // to the cluster's keys.
-                let backup = try Backup(path: snapshot.path, seal: key, fallback: store.keyring)
-                let result = try backup.drill(
-                    in: settings.dataDirectory, keepingFree: settings.reserveFreeByteCount, schema: store.schema)
-                return TestRestoreResult(file: snapshot.address, secrets: result.secretCount, values: result.valueCount)
-            }
-        } catch let error as SnapshotError {
-            throw CommandFailure(description: "'\(snapshot.address)' cannot be restored: \(error)")
-        } catch let error as DrillFailure {
-            throw DrillFailure(description: error.description.replacing(snapshot.path, with: snapshot.address))
-        }
     }
 }

@@ -8,7 +8,7 @@ internal import State
 ///
 /// The schedule's start distinguishes a cluster's snapshots from those of a restored copy, which has the same ID. Other
 /// files in the directory are left alone.
-struct SnapshotName {
+struct SnapshotName: Hashable, Sendable {
     /// The name prefix of one schedule's snapshots.
     let prefix: String
     private static let suffix = ".snapshot"
@@ -18,6 +18,22 @@ struct SnapshotName {
             Self.commonPrefix(cluster: cluster) + String(scheduledAt.millisecondsSince1970 / 1_000, radix: 16) + "-"
     }
 
+    /// Returns the scheme that a snapshot or a file of changes is named by; nil for other files.
+    init?(of name: String) {
+        let parts = name.split(separator: "-", maxSplits: 3)
+        guard parts.count == 4, name.hasPrefix(Self.commonPrefix(cluster: nil)), UInt32(parts[2], radix: 16) != nil
+        else { return nil }
+        prefix = String(name.dropLast(parts[3].count))
+    }
+
+    /// The first digits of the cluster's ID.
+    var cluster: String { String(prefix.split(separator: "-")[1]) }
+
+    /// The schedule's start, in whole seconds.
+    var start: Timestamp {
+        Timestamp(millisecondsSince1970: (Int64(prefix.split(separator: "-")[2], radix: 16) ?? 0) * 1_000)
+    }
+
     /// Returns the name prefix for all schedules of a cluster, or for all clusters if `cluster` is nil.
     static func commonPrefix(cluster: String?) -> String { "conclave-" + (cluster.map { "\($0.prefix(8))-" } ?? "") }
 
@@ -25,18 +41,13 @@ struct SnapshotName {
     /// after the schedule of `newest` started. If not, `newest` may come from a restored copy that ran alongside the
     /// original.
     static func isSuccessor(_ newest: String, of names: [String]) -> Bool {
-        func parseSchedule(_ name: String) -> (cluster: Substring?, scheduledAt: Int64) {
-            let parts = name.split(separator: "-").dropFirst()
-            return (
-                parts.first, parts.dropFirst().first.flatMap { UInt32($0, radix: 16) }.map { Int64($0) * 1_000 } ?? 0
-            )
-        }
-        let newestSchedule = parseSchedule(newest)
-        let scheduleStart = UTCTime(millisecondsSince1970: newestSchedule.scheduledAt).text.prefix(19) + "Z"
+        guard let newestSchedule = SnapshotName(of: newest) else { return names == [newest] }
         return names.allSatisfy { name in
-            parseSchedule(name).cluster == newestSchedule.cluster
-                && (parseSchedule(name).scheduledAt >= newestSchedule.scheduledAt
-                    || time(in: name) ?? "" <= scheduleStart)
+            guard let schedule = SnapshotName(of: name), schedule.cluster == newestSchedule.cluster else {
+                return false
+            }
+            return schedule.start >= newestSchedule.start
+                || savedAt(name) ?? newestSchedule.start <= newestSchedule.start
         }
     }
 
@@ -50,14 +61,31 @@ struct SnapshotName {
     /// - Parameter names: All file names in the directory.
     /// - Parameter newest: The newest snapshot that counts. A later name comes from a wrong clock, and must not
     ///   displace a good snapshot.
-    func obsoleteFiles(of names: [String], keeping count: Int, upTo newest: String) -> [String] {
-        let kept = names.filter { isInSchedule($0) && $0 <= newest }.sorted().suffix(count)
-        guard let oldest = kept.first else { return [] }
+    /// - Parameter intervalSeconds: The schedule's interval. Snapshots that were saved ahead of the schedule go first,
+    ///   so that a series of them does not shorten the time that the backup reaches back.
+    func obsoleteFiles(of names: [String], keeping count: Int, upTo newest: String, intervalSeconds: UInt32 = 0)
+        -> [String]
+    {
+        var kept = names.filter { isInSchedule($0) && $0 <= newest }.sorted()
+        var redundant: Set<String> = []
+        var position = 1
+        while kept.count > count, position < kept.count - 1 {
+            if let previous = Self.savedAt(kept[position - 1]), let next = Self.savedAt(kept[position + 1]),
+                next <= previous.adding(milliseconds: Int64(intervalSeconds) * 1_000)
+            {
+                redundant.insert(kept.remove(at: position))
+            } else {
+                position += 1
+            }
+        }
+        guard let oldest = kept.suffix(count).first else { return [] }
         return names.filter { name in
             let file = DurableFile.targetName(ofTemporary: name) ?? name
-            return isInSchedule(file) && file < oldest
+            return isInSchedule(file) && file < oldest || redundant.contains(file)
         }
     }
+
+    static func savedAt(_ name: String) -> Timestamp? { time(in: name).flatMap(Timestamp.init(rfc3339:)) }
 
     /// Returns the save time in the name of a snapshot of any schedule and cluster, as RFC 3339; nil for other files.
     static func time(in name: String) -> String? {

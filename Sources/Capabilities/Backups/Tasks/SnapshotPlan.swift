@@ -12,14 +12,19 @@ enum SnapshotPlan {
 
     /// - Parameter leadingSince: When this node became the leader. Earlier failures are retried immediately, since this
     ///   node or its settings may not have the fault.
+    /// - Parameter needsSnapshot: Whether the continuous backup needs a snapshot ahead of the schedule.
     /// - Returns: Nil if no job is due.
-    static func nextJob(_ backups: BackupRecord, at now: Timestamp, leadingSince: Timestamp) -> BackupJob? {
+    static func nextJob(
+        _ backups: BackupRecord, at now: Timestamp, leadingSince: Timestamp, needsSnapshot: Bool = false
+    ) -> BackupJob? {
         guard let schedule = backups.schedule else { return nil }
-        func isDue(_ work: BackupJob, every seconds: Int64) -> Bool {
+        func isDue(_ work: BackupJob, every seconds: Int64, retryingAfter retrySeconds: Int64? = nil) -> Bool {
             let failedAt = backups[work].failure.flatMap { $0.at >= leadingSince ? $0.at : nil }
             return hasElapsed(seconds, since: backups[work].lastSuccessAt, at: now)
-                && hasElapsed(retryDelaySeconds(for: work), since: failedAt, at: now)
+                && hasElapsed(retrySeconds ?? retryDelaySeconds(for: work), since: failedAt, at: now)
         }
+        // A snapshot's name has its time in seconds. Changes are at risk meanwhile, so a failure is retried early.
+        if needsSnapshot, isDue(.save, every: 1, retryingAfter: 30) { return .save }
         // The test restore has priority: if a snapshot takes as long as its interval, the next save is always due.
         if backups.saveProgress.lastSuccessAt != nil, isDue(.drill, every: testRestoreIntervalSeconds) { return .drill }
         return isDue(.save, every: Int64(schedule.intervalSeconds)) ? .save : nil

@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Node
 internal import Operator
 internal import Raft
 internal import State
@@ -29,7 +30,10 @@ final class SnapshotStoreMonitor: Sendable {
         repeat {
             delay = Self.defaultInterval
             var probeError: String?
-            if let backups = try? snapshots.store.backups(), backups.schedule != nil {
+            let backups = try? snapshots.store.backups()
+            // On every node, since the next leader ships what its predecessor has not.
+            snapshots.member.node.retainLogForBackup(backups?.schedule?.isContinuous == true)
+            if let backups, backups.schedule != nil {
                 do {
                     try await snapshots.check(backups)
                     delay = snapshots.settings.store?.probeInterval ?? delay

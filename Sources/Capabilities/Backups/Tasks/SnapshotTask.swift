@@ -18,18 +18,24 @@ struct SnapshotTask: LeaderTask {
 
     func run(with state: StateHandle) async {
         var leadingSince = WallClock.now
+        var nextEarlySnapshotAt = ContinuousClock.now
         while !Task.isCancelled {
             let now = WallClock.now
             // The clock may have been set back.
             leadingSince = min(leadingSince, now)
             // Require a confirmed clock, because a snapshot is named by its time and displaces an older one.
             guard clock.verdict(on: now) == .confirmed, let backups = try? snapshots.store.backups(),
-                let work = SnapshotPlan.nextJob(backups, at: now, leadingSince: leadingSince)
+                let work = SnapshotPlan.nextJob(
+                    backups, at: now, leadingSince: leadingSince,
+                    needsSnapshot: .now >= nextEarlySnapshotAt && needsSnapshot(backups))
             else {
                 await state.sleep(Self.pollInterval)
                 continue
             }
+            let startedAt = ContinuousClock.now
             guard let resultCommand = await perform(work, backups, at: now) else { return }
+            // If the store is slower than the writes, gaps recur. Snapshots then take at most a quarter of the time.
+            if work == .save { nextEarlySnapshotAt = .now + (.now - startedAt) * 3 }
             // Retry until the result is committed. Otherwise the job would still look due, and repeated saves would
             // push out all older snapshots.
             while (try? await state.propose(.backups(resultCommand), at: now)) == nil, !Task.isCancelled {
@@ -37,6 +43,10 @@ struct SnapshotTask: LeaderTask {
             }
             await state.waitUntilVisibleOrStalled()
         }
+    }
+
+    private func needsSnapshot(_ backups: BackupRecord) -> Bool {
+        (try? snapshots.keyringVersion()).map { snapshots.shippingStatus.needsSnapshot(backups, keys: $0) } ?? false
     }
 
     /// - Returns: The command that records the result; nil if this node is no longer the leader.

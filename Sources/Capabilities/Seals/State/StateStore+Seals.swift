@@ -1,4 +1,5 @@
 import ByteCodec
+package import Keyring
 import LMDB
 import Raft
 import State
@@ -31,5 +32,17 @@ extension Transition {
             try observer.sealsWereReported(by: node, in: &self, &txn)
         }
         return .done
+    }
+}
+
+extension StateStore {
+    /// Replaces the shared seals of a state that is being restored, before its log begins.
+    package func replaceSharedSeals(afterRestore sharedSeals: [Seal]) throws {
+        try environment.write { txn in
+            var record = try seals(in: txn)
+            guard record.sharedSeals != sharedSeals else { return }
+            record.sharedSeals = sharedSeals
+            try sealOutsideLog(record.encode(), in: tables.cluster, key: StateKeys.seals, &txn)
+        }
     }
 }

@@ -1,3 +1,4 @@
+internal import Encodings
 internal import State
 
 /// The parsed value of the `conclave:expires` tag.
@@ -16,25 +17,8 @@ enum ExpiryTag: Equatable {
         }
         let seconds =
             DateFields(text.utf8, pattern: "####-##-##")?.secondsSince1970()
-            ?? Self.seconds(ofTime: text.uppercased().utf8)
+            ?? UTCTime(rfc3339: text).map { $0.millisecondsSince1970 / 1_000 }
         self = seconds.map { .date(Timestamp(millisecondsSince1970: $0 * 1_000)) } ?? .invalid
-    }
-
-    private static func seconds(ofTime text: String.UTF8View) -> Int64? {
-        let pattern = "####-##-##T##:##:##"
-        guard let localSeconds = DateFields(text.prefix(pattern.utf8.count), pattern: pattern)?.secondsSince1970()
-        else { return nil }
-        var zone = text.dropFirst(pattern.utf8.count)
-        if zone.first == UInt8(ascii: ".") {
-            zone = zone.dropFirst().drop { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
-        }
-        if zone.elementsEqual("Z".utf8) { return localSeconds }
-        guard let offset = (DateFields(zone, pattern: "+##:##") ?? DateFields(zone, pattern: "-##:##"))?.numbers,
-            offset[0] < 24, offset[1] < 60
-        else {
-            return nil
-        }
-        return localSeconds + Int64(offset[0] * 3_600 + offset[1] * 60) * (zone.first == UInt8(ascii: "+") ? -1 : 1)
     }
 }
 

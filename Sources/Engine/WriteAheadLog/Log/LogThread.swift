@@ -20,20 +20,28 @@ package enum LogEvent: Hashable, Sendable {
 ///
 /// Sendable: `log` is touched by the thread alone from the end of `init` on; everything else is behind `changed`'s lock.
 package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
+    private struct BackupRead {
+        let range: ClosedRange<LogIndex>
+        let byteCountMax: Int
+        let completion: @Sendable ([Entry]) -> Void
+    }
+
     private struct Work {
         var writes: [LogWrite] = []
         var byteCount = 0
         var compactBefore: LogIndex?
         var prefetchFrom: LogIndex?
+        var backupReads: [BackupRead] = []
         var isClosed = false
 
-        var isEmpty: Bool { writes.isEmpty && compactBefore == nil && prefetchFrom == nil }
+        var isEmpty: Bool { writes.isEmpty && compactBefore == nil && prefetchFrom == nil && backupReads.isEmpty }
     }
 
     /// The newest entries, for the core.
     package let tail: LogTail
     /// How long each sync took that somebody waited for.
     package let syncs = LatencyHistogram()
+    private let extraSegmentCount = Atomic(0)
     /// When the thread began what it is doing, by ``Telemetry/MonotonicClock``; 0 while it waits for something to do.
     private let busySince = Atomic<UInt64>(0)
     /// Nil when the thread has ended: the files, and the lock on their directory, are free again.
@@ -81,12 +89,27 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
         }
     }
 
+    /// Has later compactions keep that many segments more than the core needs.
+    package func keepExtraSegments(_ count: Int) { extraSegmentCount.store(count, ordering: .relaxed) }
+
     /// Entries from `index` on shall be in memory; answered by ``LogEvent/fetched``.
     package func prefetch(from index: LogIndex) {
         _ = change { work in
             work.prefetchFrom = index
             return true
         }
+    }
+
+    /// Reads the first entries of a committed range, from memory or else from the disk.
+    ///
+    /// - Parameter completion: Called once, on any thread. Gets no entries if the log no longer has the first one, or has ended.
+    package func readForBackup(_ range: ClosedRange<LogIndex>, byteCountMax: Int, completion: @escaping @Sendable ([Entry]) -> Void) {
+        if let entries = tail.entries(from: range.lowerBound, through: range.upperBound, byteCountMax: byteCountMax) { return completion(entries) }
+        let isQueued = change { work in
+            if !work.isClosed { work.backupReads.append(BackupRead(range: range, byteCountMax: byteCountMax, completion: completion)) }
+            return !work.isClosed
+        }
+        if !isQueued { completion([]) }
     }
 
     /// Makes everything queued durable, ends the thread and waits for that. Call it once, from another thread.
@@ -97,7 +120,10 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
 
     private func close(discarding: Bool) {
         _ = change { work in
-            if discarding { work = Work() }
+            if discarding {
+                for read in work.backupReads { read.completion([]) }
+                work = Work()
+            }
             work.isClosed = true
             return true
         }
@@ -165,6 +191,12 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
     }
 
     private func perform(_ work: Work, on log: WriteAheadLog<Directory>) throws(LogFault) {
+        // After the writes, which clients wait for.
+        defer {
+            for read in work.backupReads {
+                read.completion(log.readForBackup(from: read.range.lowerBound, through: read.range.upperBound, byteCountMax: read.byteCountMax))
+            }
+        }
         try log.append(work.writes)
         let began = MonotonicClock.nanoseconds
         if let sequence = try log.sync() {
@@ -175,7 +207,7 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
             try log.prefetch(from: index)
             report(.fetched)
         }
-        if let index = work.compactBefore { try log.compact(before: index) }
+        if let index = work.compactBefore { try log.compact(before: index, keeping: extraSegmentCount.load(ordering: .relaxed)) }
         // Behind everything that somebody waits for, and in good time: half a segment before it is needed.
         if !log.hasRoom { try log.prepare() }
     }

@@ -153,6 +153,19 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
         }
     }
 
+    /// Reads entries from the disk for a backup. Returns none if `first` is no longer kept, or is unreadable; the log lives on.
+    func readForBackup(from first: LogIndex, through last: LogIndex, byteCountMax: Int) -> [Entry] {
+        var entries: [Entry] = []
+        var byteCount = 0
+        var index = first
+        while index > state.base.index, index <= min(last, state.lastID.index), byteCount < byteCountMax, let entry = try? read(index) {
+            entries.append(entry)
+            byteCount += entry.byteCount
+            index = index.next
+        }
+        return entries
+    }
+
     private func read(_ index: LogIndex) throws(LogFault) -> Entry {
         let place = places[Int(index.distance(from: state.base.index)) - 1]
         guard let segment = segments.first(where: { $0.sequence == place.segment }) else {
@@ -170,13 +183,15 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
     // MARK: Compaction
 
     /// Drops whole segments whose entries all lie before `index`. The last segment stays.
-    package func compact(before index: LogIndex) throws(LogFault) {
+    ///
+    /// - Parameter extraSegmentCount: That many of the newest of those segments stay too.
+    package func compact(before index: LogIndex, keeping extraSegmentCount: Int = 0) throws(LogFault) {
         if let fault { throw fault }
         let index = settings.isPlanted(.compactsOneTooFar) ? index.next : index
         // Of an entry at or behind the end nothing is known but that it comes into the last segment or a later one.
         let offset = index > state.base.index ? Int(index.distance(from: state.base.index)) - 1 : 0
         let needed = offset < places.count ? places[offset].segment : segments[segments.count - 1].sequence
-        var count = segments.prefix { $0.sequence < needed }.count
+        var count = max(0, segments.prefix { $0.sequence < needed }.count - extraSegmentCount)
         // The header of the segment that becomes the oldest must not end with an entry that was truncated afterwards.
         while count > 0, segments[count].lastBefore > lastIndex(before: segments[count]) { count -= 1 }
         let dropped = segments.prefix(count)

@@ -200,9 +200,3 @@ package struct ClockReport: Sendable {
     /// How far that clock is ahead of this node's.
     package var millisecondsAhead: Int64
 }
-
-extension Mutation {
-    /// The mutation's time, which a majority of the clocks must confirm. Nil for a command that concludes long-running
-    /// work and carries its start time.
-    var timeToConfirm: Timestamp? { command.value.requiresConfirmedTime ? at : nil }
-}

@@ -70,6 +70,8 @@ package struct NodeStatus: Codable, Sendable {
     package var integrity: Integrity?
     /// Queries see the entries up to here.
     package var visible: UInt64?
+    /// Only from a leader that ships the log to a backup.
+    package var backup: BackupProgress?
 
     /// False for a node that answers questions, but neither votes nor stores entries.
     var isInConsensus: Bool { conflictIndex == nil && integrity?.damage == nil }

@@ -25,6 +25,7 @@ extension PeerDesk {
         status.conflictIndex = conflict?.index
         status.integrity = integrity
         status.visible = node.applier.visibleIndex
+        status.backup = node.board.backupProgress
         status.levelMax = configuration.node.raft.featureLevelMax
         status.upgradeHold = hold.latest
         status.rekeyedThrough = completedRekeyPhaseIndex

@@ -49,6 +49,10 @@ final class StateHashes: Sendable {
     /// The hashes over all changes.
     var all: [Mark] { marks.withLock { $0.changes } }
 
+    var lastCommit: (index: UInt64, checksum: UInt64)? {
+        marks.withLock { $0.commits.last }.flatMap { mark in UInt64(mark.hash, radix: 16).map { (mark.index, $0) } }
+    }
+
     var recentChecksums: [Mark] { marks.withLock { $0.periodic.suffix(Self.sentCountMax) + $0.commits.suffix(Self.sentCountMax) } }
 
     private var checksums: [Mark] { marks.withLock { $0.periodic + $0.commits } }

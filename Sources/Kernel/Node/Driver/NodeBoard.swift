@@ -17,6 +17,7 @@ package final class NodeBoard: Sendable {
     }
 
     private let state = Mutex(Facts())
+    private let shipping = Mutex<BackupProgress?>(nil)
     private let readable = Atomic<Bool>(false)
     private let currentAsOfNanoseconds = Atomic<UInt64>(0)
     private let level = Atomic<UInt16>(FeatureLevel.v0_1.rawValue)
@@ -36,6 +37,12 @@ package final class NodeBoard: Sendable {
     }
     /// What every member knows, as far as it is committed here. It never falls.
     package var featureLevel: FeatureLevel { FeatureLevel(rawValue: level.load(ordering: .relaxed)) }
+    /// Set while this node ships the log to a backup. Peers get it with the node's status.
+    package var backupProgress: BackupProgress? {
+        get { shipping.withLock { $0 } }
+        set { shipping.withLock { $0 = newValue } }
+    }
+
     package var facts: Facts { state.withLock { $0 } }
 
     func update(from core: RaftCore) {

@@ -76,7 +76,7 @@ extension NodeContext {
         }
         let status = try status(by: view)
         return (
-            StatusReport.Summary(status), reportedFindings,
+            StatusReport.Summary(status, backupLag: view.backupLag), reportedFindings,
             incompleteReasons + ClusterFindings(status).immediateFindings
         )
     }

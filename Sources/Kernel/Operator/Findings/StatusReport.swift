@@ -1,5 +1,6 @@
 internal import CommandLine
 internal import Encodings
+internal import Node
 internal import State
 
 /// The answer to `conclave status`.
@@ -15,8 +16,11 @@ package struct StatusReport: Codable, Sendable {
         let nodesAnswering: Int
         /// Nil if the node runs a release before 0.10.0.
         let verification: ClusterVerification?
+        /// Nil if the cluster does not ship its changes to a backup.
+        let backupLag: BackupLag?
 
-        init(_ status: ClusterStatus) {
+        init(_ status: ClusterStatus, backupLag: BackupLag? = nil) {
+            self.backupLag = backupLag
             id = status.clusterID
             region = status.region
             node = status.node
@@ -78,6 +82,7 @@ package struct StatusReport: Codable, Sendable {
             ? "\(attentionCountText).\n"
             : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
         if let verification = cluster?.verification { text += "\(verification.summaryLine)\n" }
+        if let lag = cluster?.backupLag { text += "\(lag.text)\n" }
         for finding in findings {
             let since =
                 finding.since.map {

@@ -56,4 +56,8 @@ package struct Mutation: Equatable, Sendable {
         self.permit = permit
         self.command = command
     }
+
+    /// The mutation's time, which a majority of the clocks must confirm. Nil for a command that concludes long-running
+    /// work and carries its start time.
+    package var timeToConfirm: Timestamp? { command.value.requiresConfirmedTime ? at : nil }
 }

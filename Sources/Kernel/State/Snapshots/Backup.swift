@@ -89,6 +89,11 @@ package struct Backup: Sendable {
         return keys
     }
 
+    /// Reads the snapshot's authenticated header.
+    package func header() throws(SnapshotError) -> SnapshotHeader {
+        try SnapshotReader(path: path, offset: snapshotOffset, keyring: keyring).head.header
+    }
+
     /// Reads and verifies the whole file, as a restore does.
     ///
     /// - Parameter decryptsRows: Whether to decrypt every sealed row. Pass false if only some rows will be read, so
@@ -127,16 +132,6 @@ package struct Backup: Sendable {
         guard !otherSeals.isEmpty else { return magic + field(keyring.encoded) }
         return multiKeyringMagic + field(keyring.encoded) + otherSeals.flatMap { field(keyring.encoded(under: $0)) }
             + field([])
-    }
-}
-
-extension StateStore {
-    /// Replaces the whole state with that of a backup; see ``install(snapshot:)``.
-    ///
-    /// - Throws: Also ``StateDamage``, after the installation, if an earlier release saved a damaged state.
-    @discardableResult
-    package func install(_ backup: Backup) throws -> SnapshotSummary {
-        try checkRows(installedFrom: try install(snapshot: backup.path, offset: backup.snapshotOffset))
     }
 }
 

@@ -50,6 +50,16 @@ extension StateStore {
         try environment.synchronize()
     }
 
+    /// Like ``fill(fromSnapshot:)``, from a backup.
+    ///
+    /// - Throws: Also ``StateDamage``, if an earlier release saved a damaged state.
+    package func install(_ backup: Backup) throws {
+        let reader = try SnapshotReader(path: backup.path, offset: backup.snapshotOffset, keyring: backup.keyring)
+        try checkScope(reader.head.header.scope)
+        _ = try checkRows(installedFrom: try fill(from: reader))
+        try environment.synchronize()
+    }
+
     private func fill(from reader: SnapshotReader) throws -> SnapshotSummary {
         try schema.checkTables(ofSnapshot: reader.tables)
         let targetTables = reader.tables.compactMap(schema.table(named:))

@@ -105,14 +105,8 @@ extension StateStore {
     ///   shows which state is on disk.
     @discardableResult
     package func install(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
-        try install(snapshot: path, offset: 0, willShow: willShow)
-    }
-
-    /// - Parameter offset: The snapshot's offset in the file.
-    @discardableResult
-    func install(snapshot path: String, offset: Int, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
         let summary = try environment.write { txn in
-            let reader = try SnapshotReader(path: path, offset: offset, keyring: keyring)
+            let reader = try SnapshotReader(path: path, keyring: keyring)
             try schema.checkTables(ofSnapshot: reader.tables)
             try checkScope(reader.head.header.scope)
             for table in tables.all { try table.raw.deleteAll(in: &txn) }
@@ -157,7 +151,7 @@ extension StateStore {
         try SnapshotFile.verify(path, keyring: keyring, schema: schema)
     }
 
-    private func checkScope(_ snapshotScope: ARNScope) throws(SnapshotError) {
+    func checkScope(_ snapshotScope: ARNScope) throws(SnapshotError) {
         guard snapshotScope.partition == scope.partition else {
             throw .foreign(what: "partition", found: snapshotScope.partition, expected: scope.partition)
         }

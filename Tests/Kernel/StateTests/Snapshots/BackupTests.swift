@@ -78,7 +78,7 @@ struct BackupTests {
         _ = try source.apply(.deleteSecret(.of("s"), .immediately))
         _ = try save()
         let names = try directory.names
-        #expect(try Backup(path: directory.image, seal: seal).drill(in: directory.path, keepingFree: 0, schema: .tested) == DrillResult(secretCount: 1, valueCount: 2))
+        #expect(try Backup(path: directory.image, seal: seal).drill(in: directory.path, keepingFree: 0, schema: .tested).result == DrillResult(secretCount: 1, valueCount: 2))
         #expect(try directory.names == names)
     }
 

@@ -1,0 +1,240 @@
+internal import CommandLine
+internal import Keyring
+internal import Node
+internal import Processes
+internal import Seals
+internal import State
+
+/// A scheduled snapshot and the changes that follow it, with the keys that open them.
+struct BackupReplay: Sendable {
+    /// A segment is missing or unusable. The state has all changes before it.
+    struct Interruption: Error, CustomStringConvertible {
+        let cause: String
+        /// The backup is whole up to this time; nil if only the snapshot is.
+        let wholeUntil: Timestamp?
+
+        var description: String {
+            wholeUntil.map { "\(cause). The backup is whole up to \($0.rfc3339)" } ?? cause
+        }
+    }
+
+    private static let concurrentDownloadsMax = 8
+    /// Segments are applied together until they have this size, since each transaction costs a sync.
+    private static let batchByteCount = 8 << 20
+
+    /// The snapshot. Its keyring has the keys of all terms that the seal opens.
+    let backup: Backup
+    /// Keeps a downloaded file alive.
+    let snapshot: LocalSnapshot
+    /// The seal that was used; nil if the cluster's keys were.
+    let sealKey: SealKey?
+    /// Segments that are listed later can be put here.
+    var timeline: Timeline
+    private let reader: any BackupReader
+    private let base: BaseName?
+    private let savedAt: Timestamp
+    /// The snapshot's keyring first, then the shipped ones in order.
+    private let keyrings: [Keyring]
+    /// The seals of the last keyring that was shipped after the snapshot and opens.
+    private let laterSeals: [Seal]?
+
+    /// Downloads the snapshot and the keyrings, and opens them.
+    ///
+    /// - Parameter clusterKeys: Used if the seal does not open the snapshot.
+    /// - Parameter unseal: Returns a key for the given keyrings, which come newest first.
+    /// - Throws: `KeyringError.wrongSeal` if nothing opens the snapshot.
+    init(
+        snapshot name: String, of timeline: Timeline, in reader: any BackupReader, clusterKeys: Keyring? = nil,
+        unseal: ([SealedKeyring]) async throws -> SealKey?
+    ) async throws {
+        let snapshot = try await reader.fetch(name)
+        let ownKeyrings = try await SharedDirectory.runSerially { try Backup.keyrings(path: snapshot.path) }
+        var shippedKeyrings: [(index: UInt64, file: SealedKeyring)] = []
+        for keyring in timeline.keyrings {
+            // An unusable keyring is reported when a segment needs its keys.
+            guard let bytes = try? await reader.readChangeFile(keyring.text(in: timeline.schedule)),
+                let file = try? SealedKeyring(bytes, from: name), file.clusterID == ownKeyrings.first?.clusterID
+            else { continue }
+            shippedKeyrings.append((keyring.index, file))
+        }
+        let sealKey = try await unseal(shippedKeyrings.map(\.file).reversed() + ownKeyrings)
+        let open = { (file: SealedKeyring) in sealKey.flatMap { try? file.open(with: $0) } }
+        let openedShipped = shippedKeyrings.compactMap { index, file in open(file).map { (index: index, keyring: $0) } }
+        let opened = ownKeyrings.compactMap(open).prefix(1) + openedShipped.map(\.keyring)
+        (backup, keyrings) = try await SharedDirectory.runSerially {
+            try Self.open(snapshot.path, with: Array(opened), fallback: clusterKeys)
+        }
+        let position = try await SharedDirectory.runSerially { [backup] in try backup.header().position }
+        self.snapshot = snapshot
+        self.sealKey = sealKey
+        self.timeline = timeline
+        self.reader = reader
+        savedAt = SnapshotName.savedAt(name) ?? timeline.schedule.start
+        laterSeals = openedShipped.last { $0.index > position.appliedIndex }?.keyring.seals
+        base = timeline.bases.last { timeline.schedule.fileName(at: $0.savedAt) == name }
+        if let base, base.index != position.appliedIndex {
+            throw CommandFailure(description: "'\(snapshot.address)' has the content of another snapshot")
+        }
+    }
+
+    private static func open(_ path: String, with keyrings: [Keyring], fallback: Keyring?) throws -> (Backup, [Keyring])
+    {
+        for candidates in [keyrings] + (fallback.map { [keyrings + [$0]] } ?? []) {
+            guard let newest = candidates.max(by: { $0.terms.upperBound < $1.terms.upperBound }) else { continue }
+            do {
+                return (try Backup(path: path, keyring: try newest.merging(candidates)), candidates)
+            } catch SnapshotError.unknownKey {
+                continue
+            }
+        }
+        throw KeyringError.wrongSeal
+    }
+
+    // MARK: Replaying
+
+    /// Applies the changes up to `point` to a state that was restored from ``backup``. Call it again to go further.
+    ///
+    /// - Parameter point: ``BackupCatalog`` must have found a time to be within a range.
+    /// - Parameter progress: Gets the numbers of applied entries and of all entries.
+    /// - Returns: The time that the state has reached.
+    /// - Throws: ``Interruption``, or an error of the disk or the observer.
+    @discardableResult
+    func advance(
+        _ store: StateStore, to point: RestorePoint, observer: (any ReplayObserver)? = nil,
+        keepingFree reserve: (directory: String, byteCount: Int)? = nil, progress: (Int, Int) -> Void = { _, _ in }
+    ) async throws -> Timestamp {
+        let startIndex = try store.committedIndex()
+        let chain = timeline.chain(after: startIndex)
+        if case .time(let time) = point {
+            try await authenticateBase()
+            // Later segments are not read, so their damage does not matter.
+            let count = base?.time == time ? 0 : chain.firstIndex { $0.time >= time }.map { $0 + 1 } ?? chain.count
+            try await apply(chain.prefix(count), to: store, until: .time(time), observer, reserve, progress)
+            return time
+        }
+        let lastIndex = chain.last?.lastIndex ?? startIndex
+        try await apply(chain[...], to: store, until: .index(lastIndex), observer, reserve, progress)
+        try requireNoGap(after: lastIndex)
+        return wholeUntil(lastIndex) ?? savedAt
+    }
+
+    /// Like ``advance(_:to:observer:keepingFree:progress:)``, up to a log entry.
+    func advance(_ store: StateStore, toIndex index: UInt64, keepingFree reserve: (directory: String, byteCount: Int))
+        async throws
+    {
+        let chain = timeline.chain(after: try store.committedIndex())
+        try await apply(chain.prefix { $0.firstIndex <= index }, to: store, until: .index(index), nil, reserve) {
+            _, _ in
+        }
+        let lastIndex = try store.committedIndex()
+        guard lastIndex < index else { return }
+        try requireNoGap(after: lastIndex)
+        throw Interruption(
+            cause: "the changes after log entry \(lastIndex) are not in '\(reader.address)'",
+            wholeUntil: wholeUntil(lastIndex))
+    }
+
+    private func requireNoGap(after lastIndex: UInt64) throws(Interruption) {
+        guard
+            let next = timeline.segments.filter({ $0.lastIndex > lastIndex }).min(by: { $0.firstIndex < $1.firstIndex })
+        else { return }
+        throw Interruption(
+            cause:
+                "log entries \(lastIndex + 1) to \(next.firstIndex - 1) are missing, before '\(address(of: next))'",
+            wholeUntil: wholeUntil(lastIndex))
+    }
+
+    /// The base's name decides which moments the snapshot precedes, so it must come from the cluster.
+    private func authenticateBase() async throws {
+        guard let name = base?.text(in: timeline.schedule) else { return }
+        let stateHash = try await download(name).get().stateHash
+        guard try await SharedDirectory.runSerially({ [backup] in try backup.header() }).position.stateHash == stateHash
+        else { throw CommandFailure(description: "'\(snapshot.address)' has the content of another snapshot") }
+    }
+
+    private func apply(
+        _ names: ArraySlice<SegmentName>, to store: StateStore, until limit: ReplayLimit,
+        _ observer: (any ReplayObserver)?, _ reserve: (directory: String, byteCount: Int)?,
+        _ progress: (Int, Int) -> Void
+    ) async throws {
+        let startIndex = try store.committedIndex()
+        let total = Int(clamping: (names.last?.lastIndex ?? startIndex) - startIndex)
+        var remaining = names
+        while !remaining.isEmpty {
+            let (segments, downloadFailure) = try await downloadBatch(remaining)
+            if let reserve {
+                try InsufficientScratchSpace.check(
+                    reserve.directory, for: 4 * Self.batchByteCount, keepingFree: reserve.byteCount)
+            }
+            do {
+                if try await runBlocking({ try store.replay(segments, until: limit, observer: observer) }) { return }
+            } catch let failure as ReplayFailure {
+                let name = remaining[remaining.startIndex + failure.segmentNumber]
+                throw Interruption(
+                    cause: "'\(address(of: name))' \(failure.reason)", wholeUntil: wholeUntil(name.firstIndex - 1))
+            }
+            let appliedIndex = try store.committedIndex()
+            if let downloadFailure {
+                throw Interruption(cause: downloadFailure.description, wholeUntil: wholeUntil(appliedIndex))
+            }
+            progress(Int(clamping: appliedIndex - startIndex), total)
+            remaining = remaining.dropFirst(segments.count)
+        }
+    }
+
+    /// Downloads the first segments, up to one that fails.
+    private func downloadBatch(_ names: ArraySlice<SegmentName>) async throws -> ([LogSegment], CommandFailure?) {
+        var segments: [LogSegment] = []
+        var byteCount = 0
+        while byteCount < Self.batchByteCount, segments.count < names.count {
+            try Task.checkCancellation()
+            // Segments with many entries are large, and are fetched two at a time to bound the memory.
+            let next = names.dropFirst(segments.count).prefix(Self.concurrentDownloadsMax)
+            let group = next.contains { $0.lastIndex - $0.firstIndex > 500 } ? next.prefix(2) : next
+            let downloads = group.map { name in Task { await download(name.text(in: timeline.schedule)) } }
+            defer { for download in downloads { download.cancel() } }
+            for download in downloads {
+                switch await download.value {
+                case .failure(let failure): return (segments, failure)
+                case .success(let segment):
+                    segments.append(segment)
+                    byteCount += segment.byteCount
+                }
+            }
+        }
+        return (segments, nil)
+    }
+
+    private func download(_ name: String) async -> Result<LogSegment, CommandFailure> {
+        do {
+            let file = try await reader.readChangeFile(name)
+            return .success(try await runBlocking { try LogSegment(opening: file, named: name, with: backup.keyring) })
+        } catch let failure as LogSegment.Failure {
+            return .failure(CommandFailure(description: "'\(reader.address(ofChangeFile: name))' \(failure)"))
+        } catch {
+            return .failure(CommandFailure(description: "\(error)"))
+        }
+    }
+
+    /// Returns the latest time that needs no entry after `index`.
+    private func wholeUntil(_ index: UInt64) -> Timestamp? {
+        (timeline.segments.filter { $0.lastIndex <= index }.map(\.time) + [base?.time].compactMap { $0 }).max()
+    }
+
+    private func address(of segment: SegmentName) -> String {
+        reader.address(ofChangeFile: segment.text(in: timeline.schedule))
+    }
+
+    // MARK: Founding a cluster
+
+    /// Leaves a replayed state with only the keys that it needs, so that the new cluster cannot read the original's
+    /// later backups. Its seals are not set back: the operator may no longer have the earlier ones.
+    func dropUnusedKeys(of store: StateStore) throws {
+        let keyTerm = store.keyring.currentTerm
+        let sufficient = keyrings.filter { $0.terms.upperBound >= keyTerm }
+        guard let earliest = sufficient.min(by: { $0.terms.upperBound < $1.terms.upperBound }) else { return }
+        let oldestTerm = try store.rekeying().oldestTerm
+        store.keyring.replaceKeys(with: try earliest.merging(keyrings, from: oldestTerm, seals: laterSeals))
+        if let laterSeals { try store.replaceSharedSeals(afterRestore: laterSeals.filter(\.label.isShared)) }
+    }
+}
