@@ -31,7 +31,9 @@ package struct RotationCapability: SimpleCapability {
     package func makeComponents() -> [any Component] {
         let runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }
         node.member.handleWorkerQueries { [weak runners] in runners?.handlePeerRequest($0) ?? ByteBuffer() }
-        let findings = ResourceFindings<Self>(codes: ["rotation-failing", "rotation-overdue"]) { [rotationFindings] in
+        let findings = ResourceFindings<Self>(codes: [
+            "rotation-failing", "rotation-overdue", "rotation-login-refused", "rotation-login-unchecked",
+        ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }
         return [FunctionSessions(), runners, findings]

@@ -96,7 +96,8 @@ struct RotationStatus: OutputStructure {
             json.member("Failures", Int64(run.failureCount))
             if let runner = report.invocation?.claim?.runnerName { json.member("Runner", runner) }
         }
-        if rotation.check != nil { json.member("Checking", true) }
+        if rotation.check?.isLoginCheck == false { json.member("Checking", true) }
+        if let login = rotation.login { json.member("Login", login.verdict == .refused ? "refused" : "unchecked") }
         if let since = rotation.failingSince { json.member("FailingSince", since) }
         guard hasDetails else { return }
         json.array("Events", rotation.events) { json, event in

@@ -16,50 +16,156 @@ extension RotationCommands {
             abstract: "Let a restored cluster rotate secrets, run functions and carry out scheduled deletions again.",
             discussion: """
                 A restored cluster begins with its rotations paused, because they would change the passwords that the original cluster serves. Run \
-                this on the machine of any node, when the restored cluster has taken the place of the original for good. Rotations that are \
-                due begin at once. Secrets, parameters and KMS keys that are overdue for deletion are listed, and get seven more days.
+                this on the machine of any node, when the restored cluster has taken the place of the original for good. Secrets, \
+                parameters and KMS keys that are overdue for deletion are listed, and get seven more days.
+
+                Runners then check the login of each rotated database secret, and its rotation waits until the login works. The checks continue \
+                if you interrupt the command. Run it again to repeat those that have not succeeded.
 
                 Example:
                   conclave rotation resume --data-dir /var/lib/conclave
                 """)
+        /// How long to wait for login checks while no runner works on them.
+        private static let idleTimeout = Swift.Duration.seconds(20)
+
+        @Flag(help: "Exit with status 1 if a login is refused or not checked.")
+        var strict = false
+        @Flag(help: "Do not wait for the login checks. 'conclave status' shows their results.")
+        var noWait = false
         @OptionGroup var node: LocalNodeOptions
 
+        /// The output of `--format json`.
+        private struct Output: Encodable {
+            let done = true
+            var overdue: [OverdueDeletion]?
+            var deletedAt: String?
+            var loginProblems: [LoginChecks.Problem]?
+        }
+
         func run() async throws {
-            let json = try node.sendRequest(RotationRequest.resumeRotations)
             // A node of release 0.9.0 answers without a body.
-            guard let resumed = try? JSONText.value(RotationRequest.ResumeResponse.self, from: json),
-                let deletionTime = resumed.deletedAt
-            else {
-                return node.printSuccess("Rotations are resumed.")
+            let json = try node.sendRequest(RotationRequest.resumeRotations)
+            let resumed = try? JSONText.value(RotationRequest.ResumeResponse.self, from: json)
+            var output = Output()
+            if let resumed, resumed.deletedAt != nil {
+                output.overdue = resumed.overdue
+                output.deletedAt = resumed.deletedAt
             }
-            if node.format == .json { return FileHandles.print(JSONText.line(resumed)) }
-            FileHandles.print(
-                """
+            if node.format == .text { FileHandles.print(Self.resumedText(output)) }
+            if let count = resumed?.loginCheckCount, count > 0 {
+                if !noWait { try await waitForChecks(total: count) }
+                let problems = try query([LoginChecks.Problem].self, .loginProblems)
+                output.loginProblems = problems
+                if node.format == .text { FileHandles.print(Self.loginText(problems, total: count)) }
+            }
+            if node.format == .json { FileHandles.print(JSONText.line(output)) }
+            if resumed?.loginCheckCount == nil {
+                try warn(
+                    "no login was checked, because the cluster's upgrade is not finished; run 'conclave rotation check SECRET' for each rotated secret"
+                )
+            } else if output.loginProblems?.isEmpty == false {
+                try warn("not every login is known to work; 'conclave status' shows the fix for each")
+            }
+        }
+
+        private func warn(_ message: String) throws {
+            FileHandles.printToStandardError("Warning: \(message).")
+            if strict { throw ExitCode.failure }
+        }
+
+        private func query<Value: Decodable>(_ type: Value.Type, _ request: RotationRequest) throws -> Value {
+            try JSONText.value(type, from: try node.sendRequest(request))
+        }
+
+        /// Returns when no check is pending, or when no runner has worked on one for ``idleTimeout``.
+        private func waitForChecks(total: Int) async throws {
+            let line = ProgressLine("Checking logins")
+            defer { line.end() }
+            var fewestPending = Int.max
+            var lastActivity = ContinuousClock.now
+            while .now - lastActivity < Self.idleTimeout {
+                let progress = try query(LoginChecks.Progress.self, .loginCheckProgress)
+                guard progress.pendingCount > 0 else { return }
+                if progress.isRunning || progress.pendingCount < fewestPending { lastActivity = .now }
+                fewestPending = min(fewestPending, progress.pendingCount)
+                line.update("Checking logins", done: max(0, total - progress.pendingCount), of: total)
+                try await Task.sleep(for: .milliseconds(250))
+            }
+        }
+
+        private static func resumedText(_ output: Output) -> String {
+            guard let overdue = output.overdue, let deletionTime = output.deletedAt else {
+                return "Rotations are resumed.\n"
+            }
+            return """
                 Rotations are resumed. These are overdue for deletion, and will be deleted at \(deletionTime):
-                \(TextTable.text(["KIND", "ARN"], resumed.overdue.map { [$0.kind.rawValue, $0.arn] }))\
+                \(TextTable.text(["KIND", "ARN"], overdue.map { [$0.kind.rawValue, $0.arn] }))\
                 To keep one, use RestoreSecret for a secret, CancelKeyDeletion for a key, or PutParameter with other policies for a parameter.
 
-                """)
+                """
+        }
+
+        private static func loginText(_ problems: [LoginChecks.Problem], total: Int) -> String {
+            let refusedCount = problems.count { $0.status == .refused }
+            let summary =
+                "Logins to check: \(total). Refused: \(refusedCount). Unchecked: \(problems.count - refusedCount).\n"
+            guard !problems.isEmpty else { return summary }
+            return summary
+                + TextTable.text(
+                    ["LOGIN", "SECRET", "CAUSE"], problems.map { [$0.status.rawValue, $0.arn, $0.detail] })
         }
     }
 }
 
-/// The request that `conclave rotation resume` sends to a running node.
+/// The requests that `conclave rotation resume` sends to a running node.
 enum RotationRequest: AdminRequest {
     case resumeRotations
+    case loginCheckProgress
+    case loginProblems
 
     struct ResumeResponse: Codable {
         var done = true
         let overdue: [OverdueDeletion]
         /// When the overdue resources will be deleted; nil if nothing is overdue.
         let deletedAt: String?
+        /// How many login checks were requested; nil if the cluster's level does not allow them.
+        let loginCheckCount: Int?
     }
 
     static var jsonWrapperKey: String? { nil }
     var timeoutSeconds: Int { 60 }
-    var auditFields: AuditFields? { AuditFields(.write, RotationAuditAction.resumeRotations) }
+    var auditFields: AuditFields? {
+        self == .resumeRotations ? AuditFields(.write, RotationAuditAction.resumeRotations) : nil
+    }
 
     func answer(on node: NodeContext) async throws -> AdminHandler.Response {
+        let store = node.store
+        switch self {
+        case .resumeRotations: return try await resume(on: node)
+        case .loginCheckProgress:
+            return AdminHandler.Response(json: try await runBlocking { try store.loginCheckProgress() })
+        case .loginProblems:
+            return AdminHandler.Response(json: try await runBlocking { try store.unverifiedLogins().map(\.problem) })
+        }
+    }
+
+    /// Requests a check of every login while the cluster is paused, and afterwards of those that are still in doubt.
+    ///
+    /// - Returns: The number of checks; nil if the cluster's level does not allow them.
+    private func requestLoginChecks(on node: NodeContext) async throws -> Int? {
+        let store = node.store
+        guard try store.level() >= .v0_10 else { return nil }
+        let secrets = try await runBlocking {
+            try store.areRotationsPaused() ? store.secretsWithRotatedLogins() : store.unverifiedLogins().map(\.arn)
+        }
+        guard await LoginChecks.request(for: secrets, with: node.member.stateHandle) else {
+            throw OperatorError(
+                "the cluster did not accept every login check; see 'conclave status', and run this command again")
+        }
+        return secrets.count
+    }
+
+    private func resume(on node: NodeContext) async throws -> AdminHandler.Response {
         let store = node.store
         let member = node.member
         try await member.catchUp()
@@ -69,6 +175,8 @@ enum RotationRequest: AdminRequest {
             throw OperatorError(
                 "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
+        // Requests the checks before the pause ends, so that no rotation starts ahead of its check.
+        let loginCheckCount = try await requestLoginChecks(on: node)
         let outcome = try await member.proposeAndWait(.function(.resumeAllRotations))
         guard outcome == .done else { return AdminHandler.Response(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
@@ -77,6 +185,8 @@ enum RotationRequest: AdminRequest {
         let deletionTime =
             overdue.isEmpty
             ? nil : hold?.endsAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
-        return AdminHandler.Response(json: ResumeResponse(overdue: overdue, deletedAt: deletionTime.map { String($0) }))
+        return AdminHandler.Response(
+            json: ResumeResponse(
+                overdue: overdue, deletedAt: deletionTime.map { String($0) }, loginCheckCount: loginCheckCount))
     }
 }

@@ -58,6 +58,8 @@ struct RotationView: Encodable {
     let clusterPaused: Bool?
     /// Nil unless a check is pending or running alongside a failed rotation.
     let checking: Bool?
+    /// `refused` or `unchecked`; nil unless the current value's login is in doubt.
+    let login: String?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -72,6 +74,7 @@ struct RotationView: Encodable {
         runner = json["Runner"]?.text
         clusterPaused = json["ClusterPaused"] == nil ? nil : true
         checking = json["Checking"] == nil ? nil : true
+        login = json["Login"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
         events = json.list("Events").map { event in
             func text(_ name: String) -> String { event[name]?.text ?? "" }
@@ -100,11 +103,14 @@ struct RotationView: Encodable {
         }
     }
 
+    private var stateWithLogin: String { state.rawValue + (login.map { ", login \($0)" } ?? "") }
+
     private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice())\n" }
 
     var text: String {
         let fields = [
-            ("state", stateDescription), ("function", function), ("schedule", schedule), ("last rotated", lastRotated),
+            ("state", stateDescription), ("login", login), ("function", function), ("schedule", schedule),
+            ("last rotated", lastRotated),
             ("next try", nextTry),
             ("version", versionId), ("last error", lastError),
         ]
@@ -120,6 +126,7 @@ struct RotationView: Encodable {
     private var colour: ColouredText.Colour? {
         // Check `failures`, not the state: a failing rotation is `waiting` or `running` during each retry.
         if failures > 0, state != .paused { return .bad }
+        if let login { return login == "refused" ? .bad : .warning }
         return switch state {
         case .idle, .running: .good
         case .waiting, .paused: .warning
@@ -130,7 +137,7 @@ struct RotationView: Encodable {
     static func table(_ views: [RotationView]) -> ColouredText {
         guard !views.isEmpty else { return "No secret is rotated. 'aws secretsmanager rotate-secret' sets that up.\n" }
         let rows = views.map {
-            [$0.name, $0.state.rawValue, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"]
+            [$0.name, $0.stateWithLogin, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"]
         }
         let table = TextTable.coloured(["SECRET", "STATE", "SCHEDULE", "LAST ROTATED", "NEXT TRY"], rows) {
             $1 == 1 ? views[$0].colour : nil

@@ -1,20 +1,22 @@
 package import Secrets
 internal import State
 
-/// A test of a function while a rotation is failing or paused. It writes no version, and runs between two attempts,
-/// never during one.
+/// A test of a function while a rotation is failing or paused, or of a login that is not known to work. It writes no
+/// version, and runs between two attempts, never during one.
 package struct RotationCheck: Equatable, Sendable {
     /// How long a check waits for a runner. Short, because the check delays the rotation's next attempt.
     static let waitMilliseconds: Int64 = 20_000
 
     /// The function's ARN.
     package var function: String
-    /// The rotation's token, which the check's events also carry.
+    /// The token that the check's events carry: the rotation's, unless this is a login check.
     package var token: VersionID
     /// The version passed to `testSecret`: the one whose password the database should have.
     package var version: VersionID
     /// Nil while the check waits for an attempt in progress to end.
     package var invocation: InvocationKey?
+    /// Whether the cluster started the check for a ``LoginStatus``. No caller waits for such a check.
+    package var isLoginCheck = false
 }
 
 extension SecretRotation {
@@ -55,7 +57,9 @@ extension SecretRotation {
 
     /// Starts a check. If one is already pending for the same function, the caller shares it.
     mutating func beginCheck(of version: VersionID, by function: String, at now: Timestamp) throws(StoreFailure) {
-        guard let run = stalledRun, check == nil || check?.function == function else { throw .rotation(.unfinished) }
+        guard let run = stalledRun, check == nil || (check?.function == function && check?.isLoginCheck == false) else {
+            throw .rotation(.unfinished)
+        }
         guard check == nil else { return }
         check = RotationCheck(function: function, token: run.token, version: version)
         appendEvent(.testStarted, of: run.token, .testSecret, at: now)

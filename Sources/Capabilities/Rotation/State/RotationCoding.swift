@@ -5,6 +5,9 @@ import State
 private let rowFormat: UInt8 = 1
 /// The row format while a check exists. The check is encoded after the events.
 private let rowFormatWithCheck: UInt8 = 2
+/// The row format while a login status or a login check exists. An optional check and an optional status follow the
+/// events.
+private let rowFormatWithLogin: UInt8 = 3
 
 /// Binary encoding of rotations. Members are written in declaration order, and an enum case's values follow its tag
 /// number.
@@ -37,11 +40,13 @@ extension ByteWriter {
             write(UInt8(7))
             write(function)
             write(version)
+        case .checkLogin: write(UInt8(8))
         }
     }
 
     mutating func write(_ rotation: SecretRotation) {
-        write(rotation.check == nil ? rowFormat : rowFormatWithCheck)
+        let hasLogin = rotation.login != nil || rotation.check?.isLoginCheck == true
+        write(hasLogin ? rowFormatWithLogin : rotation.check == nil ? rowFormat : rowFormatWithCheck)
         write(optional: rotation.settings) { $0.write($1) }
         write(optional: rotation.lastRotatedAt) { $0.write($1) }
         write(optional: rotation.window) {
@@ -58,7 +63,26 @@ extension ByteWriter {
             $0.write($1.step.rawValue)
             $0.write($1.detail)
         }
-        guard let check = rotation.check else { return }
+        if hasLogin {
+            write(optional: rotation.check) {
+                $0.write($1)
+                $0.write($1.isLoginCheck)
+            }
+            write(optional: rotation.login) { $0.write($1) }
+        } else if let check = rotation.check {
+            write(check)
+        }
+    }
+
+    private mutating func write(_ login: LoginStatus) {
+        write(login.secret)
+        write(login.since)
+        write(login.verdict.rawValue)
+        write(login.isCheckPending)
+        write(optional: login.retryAt) { $0.write($1) }
+    }
+
+    private mutating func write(_ check: RotationCheck) {
         write(check.function)
         write(check.token)
         write(check.version)
@@ -114,14 +138,15 @@ extension ByteReader {
         case 5: .abandon
         case 6: .startIfDue(token: try versionID())
         case 7: .beginCheck(function: try functionNameOrARN(), version: try versionID())
+        case 8: .checkLogin
         default: throw .unknownValue
         }
     }
 
     mutating func rotation() throws(DecodingFailure) -> SecretRotation {
         let format = try number(UInt8.self)
-        guard format == rowFormat || format == rowFormatWithCheck else { throw .unknownValue }
-        return SecretRotation(
+        guard (rowFormat...rowFormatWithLogin).contains(format) else { throw .unknownValue }
+        var rotation = SecretRotation(
             settings: try flag() ? try rotationSettings() : nil, lastRotatedAt: try flag() ? try timestamp() : nil,
             window: try flag() ? try window() : nil, run: try flag() ? try run() : nil,
             invocation: try flag() ? try invocationKey() : nil,
@@ -132,6 +157,18 @@ extension ByteReader {
                     step: try reader.enumCase(),
                     detail: try reader.text())
             }, check: format == rowFormatWithCheck ? try rotationCheck() : nil)
+        guard format == rowFormatWithLogin else { return rotation }
+        if try flag() {
+            var check = try rotationCheck()
+            check.isLoginCheck = try flag()
+            rotation.check = check
+        }
+        if try flag() {
+            rotation.login = LoginStatus(
+                secret: try reference(), since: try timestamp(), verdict: try enumCase(), isCheckPending: try flag(),
+                retryAt: try flag() ? try timestamp() : nil)
+        }
+        return rotation
     }
 
     private mutating func rotationCheck() throws(DecodingFailure) -> RotationCheck {

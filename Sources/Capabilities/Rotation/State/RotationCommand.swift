@@ -19,6 +19,8 @@ package enum RotationCommand: Equatable, Sendable {
     case startIfDue(token: VersionID)
     /// Begins a ``RotationCheck``.
     case beginCheck(function: String, version: VersionID)
+    /// Holds the rotation until a check shows that the current value logs in. See ``LoginStatus``.
+    case checkLogin
 
     package enum Start: Equatable, Sendable {
         case now(token: VersionID)

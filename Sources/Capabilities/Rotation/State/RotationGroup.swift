@@ -14,6 +14,14 @@ struct RotationGroup: RowGroup {
         case inProgress
         /// The rotation has a schedule. Ordered by the end of its next window.
         case scheduled
+        /// The rotation has no schedule. Not ordered.
+        case unscheduled
+        /// The database has refused the current value. This and the next two are ordered by ``LoginStatus/since``.
+        case loginRefused
+        /// The login is not known to work or to be refused.
+        case loginUnchecked
+        /// A login check is waiting or running.
+        case loginCheckPending
     }
 
     let kind: Kind
@@ -32,6 +40,14 @@ struct RotationGroup: RowGroup {
         else { return [:] }
         var groups: [Self: Timestamp] = [:]
         groups[Self(kind: .scheduled, account: account)] = rotation.window?.upperBound
+        if rotation.window == nil {
+            groups[Self(kind: .unscheduled, account: account)] = Timestamp(millisecondsSince1970: 0)
+        }
+        if let login = rotation.login {
+            groups[Self(kind: login.verdict == .refused ? .loginRefused : .loginUnchecked, account: account)] =
+                login.since
+            if login.isCheckPending { groups[Self(kind: .loginCheckPending, account: account)] = login.since }
+        }
         if let since = rotation.failingSince {
             groups[Self(kind: .failing, account: account)] = since
         } else if rotation.run?.isTest == false {
@@ -52,17 +68,17 @@ extension SecretRotation {
 
 extension StateStore {
     /// Returns the rotation for a row of a ``RotationGroup``, with its secret's ARN. The row has only the secret's
-    /// number, so the name comes from the rotation's alarm or invocation.
+    /// number, so the name comes from the rotation's login status, alarm or invocation.
     ///
-    /// - Returns: Nil if the rotation has neither, which means that it is not in progress and has no schedule.
+    /// - Returns: Nil if the rotation has none, which means that it is not in progress and has no schedule.
     func rotationWithARN(
         row key: [UInt8], of account: AccountID, in txn: borrowing ReadTransaction
     ) throws -> (rotation: SecretRotation, arn: SecretARN)? {
         guard let secretNumber = StateKeys.number(decoding: key.span.bytes),
             let rotation = try rotation(of: secretNumber, in: txn)
         else { return nil }
-        var secret: SecretReference?
-        if let dueTime = rotation.dueAt(secret: secretNumber) {
+        var secret = rotation.login?.secret
+        if secret == nil, let dueTime = rotation.dueAt(secret: secretNumber) {
             secret = try secretOfAlarm(secretNumber, at: dueTime, in: txn)
         }
         if secret == nil, let key = rotation.invocation ?? rotation.check?.invocation {

@@ -44,6 +44,7 @@ extension SecretRotation {
     mutating func disable(at now: Timestamp) {
         settings?.isEnabled = false
         window = nil
+        login = nil
         guard let run, !run.isTest, run.phase != .paused else { return }
         self.run?.phase = .paused
         appendEvent(.paused, at: now)
@@ -60,8 +61,13 @@ extension SecretRotation {
     mutating func handleResult(_ result: InvocationResult, at now: Timestamp) {
         invocation = nil
         guard let run, run.phase == .invoked else { return }
-        if run.isTest { return endRun(result.isError ? .testFailed : .testSucceeded, result.text, at: now) }
+        if run.isTest {
+            recordManualTest(result, by: run.function, at: now)
+            return endRun(result.isError ? .testFailed : .testSucceeded, result.text, at: now)
+        }
         if result.isError { return recordFailure(result.text, at: now) }
+        // The function has logged in with the value that is about to become current.
+        if run.step == .testSecret { login = nil }
         guard let nextStep = RotationStep(rawValue: run.step.rawValue + 1) else {
             return currentVersion == run.token
                 ? recordSuccess(at: now)
@@ -77,6 +83,7 @@ extension SecretRotation {
         if record.deletion != nil { disable(at: now) }
         let previousVersionID = currentVersion
         currentVersion = record.version(labelled: .current)?.id
+        if currentVersion != previousVersionID { login?.requestCheck() }
         if let run, !run.isTest {
             let pendingVersionID = record.version(labelled: .pending)?.id
             if run.token == currentVersion || run.token == pendingVersionID {

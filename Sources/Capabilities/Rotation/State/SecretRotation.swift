@@ -77,12 +77,15 @@ package struct SecretRotation: Equatable, Sendable {
     /// The most recent events, oldest first. Holds at most ``StateLimits/rotationEventsMax``.
     package var events: [RotationEvent] = []
     package var check: RotationCheck?
+    /// Nil unless the current value's login is in doubt.
+    package var login: LoginStatus?
 
-    /// When the leader must next start a rotation or a retry for this secret.
+    /// When the leader must next start a rotation, a retry or a login check for this secret.
     ///
     /// Secrets with the same schedule are spread over the first half of their window, which leaves the second half for
     /// retries.
     package func dueAt(secret secretNumber: UInt64) -> Timestamp? {
+        if let login, login.holdsRotation { return login.retryAt }
         if let run { return if case .backingOff(let end) = run.phase { end } else { nil } }
         guard let window else { return nil }
         let halfWindowMilliseconds =

@@ -35,6 +35,7 @@ extension SecretRotationCommand: StateCommand {
         case .test(_, let copy), .rotate(_, _, .later(let copy?)): max(copy.level, .v0_5)
         case .rotate, .cancel, .retry, .abandon, .startIfDue: .v0_5
         case .beginCheck: .v0_9
+        case .checkLogin: .v0_10
         }
     }
 
@@ -43,7 +44,7 @@ extension SecretRotationCommand: StateCommand {
             switch command {
             // Policy conditions can refer to the rotation function.
             case .rotate: .resourceAttributes
-            case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck: .unchanged
+            case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin: .unchanged
             }
         return CommandEffects(
             resource: secret.name.rawValue, otherResources: [], permissions: permissionChange, commit: .batched)
@@ -56,7 +57,7 @@ extension SecretRotationCommand: StateCommand {
         switch command {
         case .test(_, let copy): WrappedKey.dataKey(of: copy.value)
         case .rotate(_, _, .later(let copy)): WrappedKey.dataKey(of: copy?.value)
-        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck: []
+        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin: []
         }
     }
 

@@ -29,7 +29,9 @@ extension Transition {
             try startTest(&update, by: function, on: copy, in: txn)
             responseVersion = copy.id
         case .beginCheck(let function, let checkedVersion):
+            try cancelLoginCheck(&update.rotation, in: &txn)
             try update.rotation.beginCheck(of: checkedVersion, by: function, at: mutation.at)
+        case .checkLogin: try requestLoginCheck(&update.rotation, of: record, in: txn)
         case .cancel: update.rotation.disable(at: mutation.at)
         case .retry:
             guard responseVersion != nil else { throw StoreFailure.rotation(.notInProgress) }
@@ -47,7 +49,9 @@ extension Transition {
             guard let dueTime = oldRotation.dueAt(secret: record.number), dueTime <= mutation.at,
                 let function = oldRotation.settings?.function
             else { return .done }
-            if oldRotation.run == nil {
+            if oldRotation.login?.holdsRotation == true {
+                update.rotation.login?.requestCheck()
+            } else if oldRotation.run == nil {
                 update.rotation.beginRotation(token, by: function, of: &update.record, at: mutation.at)
             } else {
                 update.rotation.resume()
@@ -66,6 +70,7 @@ extension Transition {
         update.abandonTest(at: mutation.at)
         update.rotation.settings = RotationSettings(
             function: function, rules: rules ?? previousSettings?.rules, isEnabled: true)
+        if function != previousSettings?.function { update.rotation.login?.requestCheck() }
         if update.rotation.settings?.rules != previousSettings?.rules || previousSettings?.isEnabled != true {
             update.rotation.scheduleNextWindow(after: mutation.at)
         }
@@ -117,8 +122,13 @@ extension Transition {
         try attachAnnexes(to: &record, in: txn)
         let oldRotation = try store.rotation(of: record, in: txn)
         var update = RotationUpdate(record: record, rotation: oldRotation)
-        if oldRotation.check?.invocation == key {
+        if let check = oldRotation.check, check.invocation == key {
             update.rotation.endCheck(with: result, at: mutation.at)
+            if !check.isLoginCheck {
+                update.rotation.recordManualTest(result, by: check.function, at: mutation.at)
+            } else if check.version == oldRotation.currentVersion, check.function == oldRotation.settings?.function {
+                update.rotation.recordLoginResult(result, at: mutation.at)
+            }
         } else {
             guard oldRotation.invocation == key else { return }
             if oldRotation.run?.phase == .invoked { update.dropTestCopy() }
@@ -185,6 +195,7 @@ extension Transition {
         }
         if mutation.level >= .v0_9 { newRotation.retainEssentialEvents(of: oldRotation) }
         try advanceCheck(&newRotation, of: record, in: &txn)
+        try advanceLoginCheck(&newRotation, of: record, in: &txn)
         auditRotationEvents(of: newRotation, since: oldRotation, record)
         if newRotation.invocation == nil, newRotation.check?.invocation == nil, let run = newRotation.run,
             run.phase == .ready
@@ -237,7 +248,7 @@ extension Transition {
     private mutating func advanceCheck(
         _ rotation: inout SecretRotation, of record: SecretRecord, in txn: inout WriteTransaction
     ) throws {
-        guard let check = rotation.check else { return }
+        guard let check = rotation.check, !check.isLoginCheck else { return }
         guard let run = rotation.run, run.token == check.token else {
             if let key = check.invocation, try !cancelIfUnclaimed(key, in: &txn) { return }
             return rotation.endCheck(

@@ -34,13 +34,13 @@ final class RotationFindings: Sendable {
         // While the cluster is paused no rotation can proceed, so other findings are irrelevant.
         guard try !store.areRotationsPaused() else { return [Self.pausedFinding] }
         let rotatingAccounts = try store.withIndex(RotationGroup.self) { index, _ in
-            Set(index.entries.keys.filter { $0.kind != .scheduled }.map(\.account))
+            Set(index.entries.keys.filter { $0.kind != .scheduled && $0.kind != .unscheduled }.map(\.account))
         }
         return try findings(in: .summary, at: now) + missingRunnerFindings(rotatingAccounts, at: instant)
             + overdueDeletionFindings(at: now)
     }
 
-    /// Returns the per-secret findings: rotations that are failing or overdue.
+    /// Returns the per-secret findings: rotations that are failing or overdue, and logins that are in doubt.
     func findings(in scope: FindingScope, at now: Timestamp) throws -> [Finding] {
         try store.withIndex(RotationGroup.self) { index, txn in
             var findings: [Finding] = []
@@ -50,7 +50,9 @@ final class RotationFindings: Sendable {
                 case .scheduled:
                     findings += try makeFindings(
                         index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
-                case .inProgress: break
+                case .loginRefused, .loginUnchecked:
+                    findings += try loginFindings(entries, of: group, limit: scope.listedMax, in: txn)
+                case .inProgress, .unscheduled, .loginCheckPending: break
                 }
             }
             return findings
@@ -125,27 +127,53 @@ final class RotationFindings: Sendable {
             )
         }
         let event = rotation.events.last { $0.kind == .stepFailed }
-        var cause = "'conclave rotation show' has the function's error."
-        if let event, try isDetailFromBuiltInFunction(event, of: run.function, in: txn) {
-            cause = event.detail + (event.detail.hasSuffix(".") ? "" : ".")
-        }
+        let cause = try store.loggableError(of: event, by: run.function, in: txn)
         return (
             "The rotation fails at \(event?.step ?? run.step): \(cause) Fix the cause, then retry.",
             "conclave rotation retry \(arn)"
         )
     }
 
-    /// Whether a built-in function wrote the event's detail. Other functions could quote any secret that they can read,
-    /// and findings are logged.
-    private func isDetailFromBuiltInFunction(
-        _ event: RotationEvent, of function: String, in txn: borrowing ReadTransaction
-    ) throws -> Bool {
-        guard let key = FunctionARN(function, in: store.scope)?.key,
-            let storedFunction = try store.function(key, in: txn)
-        else { return false }
-        let content = try LambdaFunction(storedFunction, of: key.account, in: store.scope).content
-        return content.changedAt <= event.at.millisecondsSince1970
-            && BuiltInFunction.allCases.contains { $0 != .url && $0.handler == content.handler }
+    private func loginFindings(
+        _ entries: [TableIndex<RotationGroup>.Entry], of group: RotationGroup, limit: Int,
+        in txn: borrowing ReadTransaction
+    ) throws -> [Finding] {
+        var findings: [Finding] = []
+        for entry in entries.prefix(limit) {
+            guard let (rotation, arn) = try store.rotationWithARN(row: entry.key, of: group.account, in: txn),
+                let login = rotation.login
+            else { continue }
+            let cause = try store.loginProblemCause(of: rotation, in: txn)
+            let (text, advice) = describe(login, of: arn, cause: cause)
+            findings.append(
+                Finding(
+                    login.verdict == .refused ? "rotation-login-refused" : "rotation-login-unchecked", .warning,
+                    subject: "\(arn)", owner: .secret(group.account, arn: "\(arn)"), text: text, advice: advice,
+                    since: entry.time))
+        }
+        guard entries.count > findings.count, let last = findings.last else { return findings }
+        return findings + [last.overflow(entries.count - findings.count)]
+    }
+
+    private func describe(_ login: LoginStatus, of arn: SecretARN, cause: String) -> (String, String) {
+        let check = "conclave rotation check \(arn)"
+        return switch login.verdict {
+        case .refused:
+            (
+                "The database refuses the login, so the secret is not rotated. \(cause)",
+                "As the database's administrator, set that user's password to the one in its secret. Then run: \(check)"
+            )
+        case .unknown:
+            (
+                "The login is not checked yet, so the secret is not rotated. \(cause)",
+                "Make sure that a runner is running and reaches the database. Then run: \(check)"
+            )
+        case .unsupported:
+            (
+                "The cluster cannot check the login, and the secret may hold an outdated password. \(cause)",
+                "Run the function's own test: \(check)"
+            )
+        }
     }
 
     private func describeOverdue(of rotation: SecretRotation, _ arn: SecretARN) -> (String, String) {
@@ -183,5 +211,23 @@ final class RotationFindings: Sendable {
                     + "Start a runner with a key of this account.",
                 advice: "conclave function runner --work-dir ~/conclave-runner")
         }
+    }
+}
+
+extension StateStore {
+    /// Returns an event's error as a sentence, if a built-in function wrote it. Other functions could quote any secret
+    /// that they can read, and findings are logged.
+    func loggableError(of event: RotationEvent?, by function: String, in txn: borrowing ReadTransaction) throws
+        -> String
+    {
+        let fallback = "'conclave rotation show' has the function's error."
+        guard let event, let key = FunctionARN(function, in: scope)?.key,
+            let storedFunction = try self.function(key, in: txn)
+        else { return fallback }
+        let content = try LambdaFunction(storedFunction, of: key.account, in: scope).content
+        guard content.changedAt <= event.at.millisecondsSince1970,
+            BuiltInFunction.allCases.contains(where: { $0 != .url && $0.handler == content.handler })
+        else { return fallback }
+        return event.detail + (event.detail.hasSuffix(".") ? "" : ".")
     }
 }

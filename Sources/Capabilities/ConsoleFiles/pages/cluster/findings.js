@@ -16,6 +16,8 @@ const ADVICE = /^(?:(.*?:) )??((?:conclave|aws|df|chronyc|systemctl) .*)$/s;
 const FIXES = {
   "rotation-failing": ["Fix the rotation", "rotation"],
   "rotation-overdue": ["Open the rotation", "rotation"],
+  "rotation-login-refused": ["Open the rotation", "rotation"],
+  "rotation-login-unchecked": ["Open the rotation", "rotation"],
   "secret-expired": ["Renew the secret"],
   "expiry-tag-invalid": ["Correct the tag", "tags"],
   "replica-failed": ["Fix the replica", "replication"],
