@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from support.copies import OldSnapshot, command_output, run
-from support.databases import Login, PostgreSQL, running_database
+from support.databases import Login, MariaDB, PostgreSQL, running_database
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.functions import (
     STEPS,
@@ -25,7 +25,7 @@ from support.functions import (
 )
 from support.marks import LONG
 from support.node import Node, new_name, new_value
-from support.release import LEVEL, previous_executable, state_hashes_match, status
+from support.release import previous_executable
 from support.runner import running_runner
 from support.waiting import wait_for
 
@@ -90,8 +90,6 @@ def test_refused_login_is_a_finding_until_a_new_value_passes_or_rotation_is_canc
     for _ in range(3):
         check = Invocation(copy, function)
         check.end(None if check.event["SecretId"] == good else WRONG_PASSWORD)
-    copy.stop()
-    copy.start(same_port=True)
     assert WRONG_PASSWORD in wait_for_finding(copy, REFUSED, replaced)["text"]
     assert [finding["subject"] for finding in findings_with_code(copy, UNCHECKED)] == [custom]
     assert "Login" not in rotation(copy, good) and "NextTryDate" not in rotation(copy, replaced)
@@ -126,6 +124,9 @@ def test_due_rotation_waits_until_its_login_works(make_node, save) -> None:
     answer_check(copy, function, WRONG_PASSWORD)
     call(copy, "TestRotation", SecretId=arn, FunctionName=other_function)
     answer_check(copy, other_function)
+    copy.stop()
+    copy.start(same_port=True)
+    assert wait_for(lambda: findings_with_code(copy, REFUSED, arn), 30, "the finding", every=0.5)
     assert not receive(copy, function, wait=2)
     assert "idle, login refused" in command(copy, "rotation", "list").stdout
 
@@ -180,7 +181,10 @@ def test_resume_warns_that_an_older_node_checks_no_login(make_node) -> None:
 
 
 @LONG
-def test_password_rotated_after_the_snapshot_is_found_and_repaired(own_node: Node, save, tmp_path: Path) -> None:
+@pytest.mark.parametrize("server", [PostgreSQL, MariaDB])
+def test_password_rotated_after_the_snapshot_is_found_and_repaired(
+    own_node: Node, save, tmp_path: Path, server
+) -> None:
     def current(node: Node, arn: str) -> Login:
         return Login(json.loads(node.client().get_secret_value(SecretId=arn)["SecretString"]))
 
@@ -188,9 +192,9 @@ def test_password_rotated_after_the_snapshot_is_found_and_repaired(own_node: Nod
         version = node.client().rotate_secret(SecretId=arn, RotationLambdaARN=function)["VersionId"]
         wait_for_event(node, arn, version, "succeeded")
 
-    with running_database(PostgreSQL) as database:
+    with running_database(server) as database:
         trust = ("--trust-file", database.authority.file)
-        function = register(own_node, DATABASE)
+        function = register(own_node, f"conclave.{database.kind}-single-user")
         kept, lost = (
             own_node.client().create_secret(Name=name, SecretString=json.dumps(database.new_user()))["ARN"]
             for name in ("blog/db", "shop/db")
@@ -205,9 +209,9 @@ def test_password_rotated_after_the_snapshot_is_found_and_repaired(own_node: Nod
         copy = snapshot.restore(None, *WATCHED).start()
         with running_runner(copy, tmp_path / "restored", *trust):
             assert resume(copy) == {lost: "refused"}
-            assert database.log.read_bytes().count(b"authentication failed") == 1
+            if server is PostgreSQL:
+                assert database.log.read_bytes().count(b"authentication failed") == 1
             done = run(copy, "rotation", "resume", "--strict")
-            print(done.stdout, done.stderr)
             assert done.returncode == 1 and "Refused: 1." in done.stdout and lost in done.stdout
             finding = wait_for_finding(copy, REFUSED, lost)
             assert current(copy, lost)["password"] not in json.dumps(finding) + done.stdout + copy.log.read_text()

@@ -251,6 +251,27 @@ struct RotationTests {
         #expect(with[0] == 2 && without[0] == 1 && with.dropFirst() == without.dropFirst())
     }
 
+    @Test func `a login status is encoded after its rotation`() throws {
+        var command: [UInt8] = []
+        command.write(RotationCommand.checkLogin)
+        #expect(command == [8] && Command.rotation(.of("s"), .checkLogin).level == .v0_10)
+
+        var rotation = try report().rotation
+        var expected: [UInt8] = []
+        expected.write(rotation)
+        expected[0] = 3
+        expected += [0, 1]
+        expected.write(SecretReference.of("s"))
+        expected.write(StoreFixture.start)
+        expected += [1, 0, 0]
+        rotation.login = LoginStatus(
+            secret: .of("s"), since: StoreFixture.start, verdict: .refused, isCheckPending: false)
+        var row: [UInt8] = []
+        row.write(rotation)
+        #expect(row == expected)
+        #expect(try fixture.store.decodeRotation(in: row) == rotation)
+    }
+
     @Test func `commands and rows have a stable encoding`() throws {
         let key = InvocationKey(account: StoreFixture.account, function: "f", number: 3)
         let code = CodeID(deadline: StoreFixture.start, nonce: 1, partCount: 2)

@@ -48,6 +48,8 @@ struct AdminRequestTests {
         ),
         (SealRequest.open(share: [1, 2]), #"{"seals":{"_0":{"open":{"share":[1,2]}}}}"#),
         (RotationRequest.resumeRotations, #"{"resumeRotations":{}}"#),
+        (RotationRequest.loginCheckProgress, #"{"loginCheckProgress":{}}"#),
+        (RotationRequest.loginProblems, #"{"loginProblems":{}}"#),
         (RegionRequest.list, #"{"region":{"_0":{"list":{}}}}"#),
         (RegionRequest.createToken(validSeconds: 60), #"{"region":{"_0":{"createToken":{"validSeconds":60}}}}"#),
         (
