@@ -8,6 +8,7 @@ from typing import Any
 
 from support.node import Node
 from support.operator import conclave
+from support.waiting import wait_for
 
 
 def schedule(node: Node, *options: object) -> dict[str, Any]:
@@ -24,3 +25,8 @@ def drill(node: Node) -> Any:
 
 def restore_secret(node: Node, name: str, file: Path, *options: str) -> Any:
     return conclave("operator", "snapshot", "restore-secret", name, "--from", file, "--data-dir", node.data, *options)
+
+
+def wait_until_shipped(node: Node) -> None:
+    """Waits until the backup has every change that the cluster has confirmed."""
+    wait_for(lambda: schedule(node).get("lag", {}).get("seconds") == 0, 60, "a backup without lag", every=0.2)
