@@ -1,4 +1,4 @@
-"""The audit archive in S3 receives every record, also across failures of the store."""
+"""The audit archive in S3 receives every record, also across failures of the store, and is read without a cluster."""
 
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
@@ -7,16 +7,26 @@ from __future__ import annotations
 
 import gzip
 import json
+import subprocess
+import uuid
+from collections.abc import Iterable
+from contextlib import suppress
+from datetime import datetime, timezone
 from typing import Callable
 
 import pytest
+from botocore.exceptions import ClientError
 
-from support.audit import records
+from support.admin import admin_output
+from support.audit import records, wait_for_records
 from support.findings import WATCHED, wait_for_finding
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
+from support.operator import conclave, refusal
+from support.release import previous_executable
 from support.s3 import Reply, Request, S3Proxy, Store, error
-from support.s3_backups import call_many, only_for, proxy, store  # noqa: F401
+from support.s3_backups import PREFIX, call_many, only_for, proxy, store  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups", "audit")
@@ -100,3 +110,242 @@ def test_failing_archive_raises_a_finding_and_the_backlog_is_sent_in_batches(
     node.stop()
     numbers = [event["conclave"]["record"] for event in archived_records(store, bucket)]
     assert numbers == list(range(1, len(numbers) + 1)) and 3 <= len(store.keys(bucket)) <= 6
+
+
+DAY = 86_400_000
+# 2026-01-31T00:00:00Z
+START = 20_484 * DAY
+
+
+class Archive:
+    """An archive in a new bucket, with the commands that read it."""
+
+    def __init__(self, store: Store, proxy: S3Proxy) -> None:
+        self.store = store
+        self.proxy = proxy
+        self.bucket = store.new_bucket()
+        self.url = f"s3://{self.bucket}/{PREFIX}"
+        self.node_options = ["--audit-archive-url", self.url, *proxy.flags]
+
+    def run(self, command: str, *options: object) -> subprocess.CompletedProcess:
+        return conclave("audit", command, self.url, *self.proxy.flags, *options)
+
+    def records(self, command: str, *options: object) -> list[dict]:
+        done = self.run(command, *options, "--format", "json")
+        assert done.returncode == 0, done.stderr
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def verify(self, status: int) -> dict:
+        done = self.run("verify", "--format", "json")
+        assert done.returncode == status, done.stdout + done.stderr
+        return json.loads(done.stdout)
+
+    def write(self, name: str, content: bytes) -> str:
+        self.store.client.put_object(Bucket=self.bucket, Key=f"{PREFIX}/{name}", Body=content)
+        return name
+
+    def add(self, events: list[dict], content: bytes | None = None, suffix: str = "") -> str:
+        """Stores the events, or `content` in their place, under the name that a node would use."""
+        first = events[0]["conclave"]
+        last = events[-1]
+        day = datetime.fromtimestamp(first["timeMillis"] / 1000, timezone.utc)
+        name = (
+            f"{last['awsRegion']}/{day:%Y/%m/%d}/node-{first['node']}-{first['record']:016}-"
+            f"{last['conclave']['record']:016}-{last['eventID'][:8]}{suffix}.jsonl.gz"
+        )
+        return self.write(name, compressed(events) if content is None else content)
+
+
+@pytest.fixture
+def archive(store: Store, proxy: S3Proxy) -> Archive:
+    return Archive(store, proxy)
+
+
+def compressed(events: list[dict]) -> bytes:
+    return gzip.compress("".join(json.dumps(event) + "\n" for event in events).encode())
+
+
+def make_events(
+    numbers: Iterable[int], node: int = 1, start: int = START, cluster: str = "a", region: str = "eu-west-1"
+) -> list[dict]:
+    """Returns records that are one second apart."""
+    return [
+        {
+            "eventName": "GetSecretValue",
+            "awsRegion": region,
+            "requestID": str(uuid.UUID(int=number)),
+            "eventID": str(uuid.uuid5(uuid.NAMESPACE_OID, f"{cluster} {region} {node} {number}")),
+            "conclave": {"node": node, "record": number, "outcome": "ok", "timeMillis": start + number * 1000},
+        }
+        for number in numbers
+    ]
+
+
+def trail_ranges(report: dict) -> list[tuple[int, int]]:
+    return [(trail["first_record"], trail["last_record"]) for trail in report["trails"]]
+
+
+def make_calls(node: Node) -> None:
+    """Makes calls that succeed, fail and are denied, as root, a user and a session."""
+    client = node.client()
+    for name in ("app/db", "app/db-backup"):
+        client.create_secret(Name=name, SecretString=new_value())
+        client.get_secret_value(SecretId=name)
+    iam = node.client(service="iam")
+    user = iam.create_user(UserName="alice")["User"]
+    trust = document("sts:AssumeRole", Principal={"AWS": user["Arn"]})
+    role = iam.create_role(RoleName="reader", AssumeRolePolicyDocument=trust)["Role"]
+    alice = iam.create_access_key(UserName="alice")["AccessKey"]
+    sts = client_with_credentials(node, alice, "sts")
+    session = sts.assume_role(RoleArn=role["Arn"], RoleSessionName="job")["Credentials"]
+    node.client(service="ssm").put_parameter(Name="/app/url", Value="x", Type="String")
+    for caller in (client, client_with_credentials(node, alice), client_with_credentials(node, session)):
+        for call in (
+            lambda caller: caller.get_secret_value(SecretId="app/db-backup"),
+            lambda caller: caller.get_secret_value(SecretId="app/db-absent"),
+            lambda caller: caller.create_secret(Name="app/db", SecretString="x"),
+            lambda caller: caller.batch_get_secret_value(SecretIdList=["app/db", "app/db-absent"]),
+        ):
+            with suppress(ClientError):
+                call(caller)
+
+
+FILTERS = [
+    [],
+    ["--secret", "app/db"],
+    ["--principal", "reader/job", "--outcome", "denied"],
+]
+MORE_FILTERS = [
+    *(
+        ["--secret", name]
+        for name in ("app/db-backup", "app/db-absent", "app/*", "ssm:/app/url", "arn:*:secret:app/db")
+    ),
+    *(["--principal", name] for name in ("root", "ALICE", "user/alice", "role/reader", "job", "AKIA*")),
+    *(["--action", name] for name in ("get-secret-value", "iam:CreateUser", "Create*", "LeaderChanged")),
+    *(["--outcome", name] for name in ("ok", "denied", "failed")),
+]
+
+
+@pytest.mark.parametrize(
+    "is_last_release, filters",
+    [
+        pytest.param(False, FILTERS, id="some filters"),
+        pytest.param(False, MORE_FILTERS, id="more filters", marks=LONG),
+        pytest.param(True, FILTERS, id="last release", marks=LONG),
+    ],
+)
+def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
+    make_node: Callable[..., Node], archive: Archive, is_last_release: bool, filters: list[list[str]]
+) -> None:
+    node = make_node(binary=previous_executable("--last") if is_last_release else None)
+    make_calls(node.start(options=archive.node_options))
+    # System events reach the trail up to a second after their time.
+    wait_for_records(node, "SealRegistered")
+    last = records(node)[-1]
+    until = ["--until", datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")]
+    filters = [*filters, ["--request-id", last["requestID"], "--since", "1h"]]
+    tables = [admin_output(node, "audit", "search", *options, *until) for options in filters]
+    exported = records(node, *until)
+    node.stop()
+
+    for options, table in zip(filters, tables):
+        done = archive.run("search", *options, *until)
+        assert done.returncode == 0 and table.startswith("TIME"), (options, done.stderr)
+        assert sorted(done.stdout.splitlines()) == sorted(table.splitlines()), options
+    assert archive.records("export", *until) == exported
+    [report] = archive.verify(0)["nodes"]
+    stored = archived_records(archive.store, archive.bucket)
+    assert report["state"] == "consistent" and trail_ranges(report) == [(1, len(stored))]
+    assert report["trails"][0]["last_time"] == stored[-1]["eventTime"]
+
+
+def test_duplicates_are_dropped_and_clusters_are_kept_apart(archive: Archive) -> None:
+    first = make_events(range(1, 21))
+    for events in (first[:10], first[:5], first[5:15], first[15:]):
+        archive.add(events)
+    archive.add(first[:10], suffix="-retry-7")
+    second_node = make_events(range(1, 6), node=2, start=START + 500)
+    restored = make_events(range(1, 4), start=START + 60_000, cluster="b")
+    other_region = make_events(range(7, 9), start=START + 700, region="us-east-2")
+    for events in (second_node, restored, other_region):
+        archive.add(events)
+
+    expected = sorted(first + second_node + restored + other_region, key=lambda event: event["conclave"]["timeMillis"])
+    assert archive.records("search") == expected
+    newest = archive.run("search", "--limit", 4)
+    assert [line.split()[1] for line in newest.stdout.splitlines()[1:]] == [f"eu-west-1/1/{n}" for n in (20, 1, 2, 3)]
+    assert "Older records match too" in newest.stderr
+    assert [trail_ranges(report) for report in archive.verify(0)["nodes"]] == [[(1, 20), (1, 3)], [(1, 5)], [(7, 8)]]
+
+
+def test_search_reads_only_the_days_that_it_needs(archive: Archive, proxy: S3Proxy) -> None:
+    # Record 4 began before midnight, and ended after record 3.
+    days = [([1, 2], 0), ([3], 1), ([4], 0), ([5, 6], 1), ([7, 8], 2)]
+    for numbers, day in days:
+        archive.add(make_events(numbers, start=START + day * DAY))
+
+    def search(*options: object) -> tuple[list[int], set[str]]:
+        proxy.seen.clear()
+        numbers = [event["conclave"]["record"] for event in archive.records("search", *options)]
+        return numbers, {request.target.split("/")[-2] for request in proxy.seen if request.operation == "GetObject"}
+
+    assert search("--since", "2026-02-01", "--until", "2026-02-02") == ([3, 5, 6], {"01"})
+    assert search("--limit", 1) == ([8], {"02"})
+    done = archive.run("verify")
+    assert done.returncode == 0 and "Records 1 to 8, from 2026-01-31T00:00:01Z to 2026-02-02T00:00:08Z." in done.stdout
+    assert "cannot see whether later records or whole nodes are missing" in done.stdout
+
+
+def test_missing_altered_and_foreign_objects_are_named(archive: Archive) -> None:
+    expected = {}
+
+    def add_node(node: int, kind: str, problem: str, content: Callable[[list[dict]], bytes]) -> None:
+        events = make_events(range(1, 7), node)
+        archive.add(events[:2])
+        expected[node] = (kind, archive.add(events[2:], content(events[2:])), problem)
+
+    add_node(1, "damaged", "cut off", lambda events: compressed(events)[:-9])
+    add_node(2, "damaged", "cut off", lambda _: b"")
+    add_node(3, "damaged", "cut off", lambda events: compressed(events) * 2)
+    add_node(4, "damaged", "line 2 is not an audit record", lambda events: compressed([events[0], {}, *events[1:]]))
+    add_node(5, "damaged", "another node", lambda _: compressed(make_events(range(3, 7), 99)))
+    add_node(6, "damaged", "hash", lambda _: compressed(make_events(range(3, 7), 6, cluster="b")))
+    add_node(7, "damaged", "lacks the first or the last", lambda events: compressed(events[:-1]))
+    add_node(8, "missing", "missing before record 5", lambda events: compressed([events[0], *events[2:]]))
+    archive.add(make_events([1, 2], 9))
+    expected[9] = ("missing", archive.add(make_events([8, 9], 9, START + DAY)), "missing before record 8")
+    original = make_events([1, 2], 10)
+    edited = [{**original[0], "eventName": "Edited"}, original[1]]
+    problem = f"record 1 differs from its copy in {archive.add(original, suffix='-retry-1')}"
+    expected[10] = ("damaged", archive.add(edited), problem)
+    archive.add(make_events(range(1, 7), 11))
+    expected[11] = ("conflicting", archive.add(make_events([3, 4], 11, cluster="b")), "continue no trail")
+    archive.write("eu-west-1/2026/01/31/notes.txt", b"x")
+    archive.write("other/file", b"x")
+
+    verdict = archive.verify(1)
+    assert verdict["foreign_objects"] == ["eu-west-1/2026/01/31/notes.txt", "other/"]
+    assert [report["node"] for report in verdict["nodes"]] == list(expected)
+    for report in verdict["nodes"]:
+        [finding] = report["findings"]
+        kind, name, problem = expected[report["node"]]
+        assert (report["state"], finding["kind"], finding["object"]) == ("damaged", kind, name)
+        assert problem in finding["problem"]
+    done = archive.run("search")
+    assert done.returncode == 2 and "Edited" in done.stdout and "notes.txt" in done.stderr
+    assert all(name in done.stderr for kind, name, _ in expected.values() if kind != "conflicting")
+
+
+def test_unreadable_objects_and_wrong_arguments_are_reported(archive: Archive, proxy: S3Proxy) -> None:
+    assert "holds no audit archive" in refusal(archive.run("verify"))
+    assert "only one of them" in refusal(archive.run("search", "--data-dir", "unused"))
+    assert "give its address too" in refusal(conclave("audit", "search", *proxy.flags))
+    names = [archive.add(make_events([number])) for number in (1, 2, 3)]
+    proxy.responder = lambda request: (
+        error(403, "InvalidObjectState") if names[1] in request.target else request.forward()
+    )
+    [report] = archive.verify(2)["nodes"]
+    assert report["state"] == "unchecked" and [finding["object"] for finding in report["findings"]] == [names[1]]
+    proxy.responder = lambda _: error(403, "AccessDenied")
+    done = archive.run("verify")
+    assert done.returncode == 2 and "NOT CHECKED" in refusal(done)

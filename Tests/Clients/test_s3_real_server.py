@@ -1,4 +1,4 @@
-"""Snapshots in SeaweedFS without the proxy: pagination, a change of leader, and a very large state."""
+"""SeaweedFS without the proxy: pagination, a change of leader, a very large state, and the audit archive."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from support.cluster import Cluster
 from support.findings import WATCHED, wait_for_finding
 from support.marks import IS_LONG
 from support.node import Node, new_token, new_value
+from support.operator import conclave
 from support.s3 import SeaweedFS
 from support.s3_backups import call_many, snapshot
 from support.snapshots import drill, schedule
@@ -78,6 +79,30 @@ def test_new_leader_continues_backups_and_a_store_outage_raises_a_finding(seawee
         assert "Connection refused" in wait_for_finding(others[0], "backup-missing", seen_by=others)["text"]
     finally:
         cluster.end()
+
+
+@pytest.mark.real
+def test_audit_archive_of_three_nodes_is_read_without_them(seaweed: SeaweedFS, tmp_path: Path) -> None:
+    bucket = seaweed.new_bucket()
+    archive = [f"s3://{bucket}/trail", *direct_flags(seaweed)]
+    cluster = Cluster(tmp_path, options=["--audit-archive-url", *archive])
+    try:
+        leader, others = cluster.start(3).leader_and_others()
+        for node in (*others, leader):
+            call_many(node, "GetRandomPassword", 6_000, lambda _: {})
+        for node in (*others, leader):
+            node.stop()
+    finally:
+        cluster.end()
+    exported = conclave("audit", "export", *archive, "--action", "GetRandomPassword")
+    assert exported.returncode == 0, exported.stderr
+    lines = exported.stdout.splitlines()
+    assert len(lines) == len(set(lines)) == 18_000
+    verified = conclave("audit", "verify", *archive)
+    assert verified.returncode == 0 and verified.stdout.count("no gaps") == 3, verified.stdout + verified.stderr
+
+    seaweed.client.delete_object(Bucket=bucket, Key=seaweed.keys(bucket)[0])
+    assert "Earlier records are not in the archive" in conclave("audit", "verify", *archive).stdout
 
 
 @pytest.mark.skipif(not IS_LONG, reason="./Tests/run --real --long has it")

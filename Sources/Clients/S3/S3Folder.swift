@@ -81,6 +81,25 @@ package struct S3Folder: Sendable {
         return key.utf8.starts(with: prefix) ? String(decoding: key.utf8.dropFirst(prefix.count), as: UTF8.self) : nil
     }
 
+    /// Lists the folders directly under `parent`, which is empty or ends with a slash. Each result starts with `parent`
+    /// and ends with a slash.
+    package func listFolders(in parent: String) async throws -> [String] {
+        var folders: [String] = []
+        var continuationToken: String? = nil
+        while true {
+            let page = try await listPage(of: parent, continuationToken.map { [("continuation-token", $0)] } ?? [])
+            // The response also repeats the requested prefix in an element of this name.
+            folders += page.texts("Prefix").compactMap(name(of:)).filter {
+                $0.utf8.count > parent.utf8.count && $0.utf8.starts(with: parent.utf8)
+            }
+            guard page.text("IsTruncated") == "true" else { return folders }
+            guard let next = page.text("NextContinuationToken"), next != continuationToken else {
+                throw client.notS3Failure
+            }
+            continuationToken = next
+        }
+    }
+
     /// Passes the object to `consume` part by part, in order, along with the object's total size.
     package func download(_ name: String, consume: (_ part: SecretBytes, _ byteCount: Int) async throws -> Void)
         async throws

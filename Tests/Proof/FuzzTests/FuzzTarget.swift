@@ -6,7 +6,7 @@ import Testing
 struct FuzzTarget: Sendable, CustomTestStringConvertible {
     static let all: [FuzzTarget] = [
         http, json, query, sigv4, policies, jwt, keySets, schedules, environment, peerFrames, regionFrames, snapshots,
-        auditFiles, profiles, templates, properties, yamlSecrets, kubernetesSecrets, importGuards,
+        auditFiles, auditArchive, profiles, templates, properties, yamlSecrets, kubernetesSecrets, importGuards,
     ]
 
     let name: String

@@ -190,7 +190,7 @@ package struct CloudTrailEvent: Sendable {
     }
 
     /// Formats a time like `2026-01-31T23:59:59Z`.
-    private static func timestampText(ofSecond second: Int64) -> String {
+    static func timestampText(ofSecond second: Int64) -> String {
         func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
         let date = CivilDate(daysSince1970: second / 86_400)
         let secondOfDay = Int(second % 86_400)

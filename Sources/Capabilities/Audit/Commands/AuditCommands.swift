@@ -7,7 +7,8 @@ struct AuditCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "Find out who did what, and check that nobody has changed the record of it.",
         discussion:
-            "Each command asks all nodes. If a node does not answer, the command says so and exits with status 2.",
+            "Each command asks all nodes. If a node does not answer, the command says so and exits with status 2. "
+            + "With an s3:// address, search, export and verify read the archive there instead, and need no node.",
         subcommands: [
             Search.self, Tail.self, Export.self, Verify.self, Repair.self, Cost.self, Enable.self, Disable.self,
         ])
@@ -15,9 +16,11 @@ struct AuditCommands: AsyncParsableCommand {
     struct Search: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "search", abstract: "Show the newest records that match.",
-            discussion:
-                "Example:\n  conclave audit search --secret 'prod/payments/*' --action GetSecretValue --since yesterday"
-        )
+            discussion: """
+                Example:
+                  conclave audit search --secret 'prod/payments/*' --action GetSecretValue --since yesterday
+                  conclave audit search s3://backups/conclave-audit --s3-credentials-file credentials --since 2h
+                """)
 
         @OptionGroup var options: AdminQueryOptions
         @OptionGroup var filter: AuditFilter
@@ -25,12 +28,23 @@ struct AuditCommands: AsyncParsableCommand {
         @Option(help: "The largest number of records to show.")
         var limit = "100"
 
+        @OptionGroup var archiveOptions: ArchiveOptions
+
         func run() async throws {
             let search = try filter.makeSearch(.newest)
             let recordLimit = try RawSetting(text: limit, origin: "--limit").parse(
                 SettingParser.number(in: 1...100_000))
+            if let archive = try await archiveOptions.open(options) {
+                var reader = ArchiveSearch(archive, try search.makeQuery(knownActions: []))
+                show(try await reader.newestRecords(recordLimit + 1), limit: recordLimit)
+                return try await reader.throwIfIncomplete()
+            }
             var reader = try await TrailReader(try options.connect(), command: "search")
-            let matchingRecords = try await reader.newestRecords(recordLimit + 1, of: search)
+            show(try await reader.newestRecords(recordLimit + 1, of: search), limit: recordLimit)
+            try reader.throwIfIncomplete()
+        }
+
+        private func show(_ matchingRecords: [FoundRecord], limit recordLimit: Int) {
             let records = matchingRecords.prefix(recordLimit).reversed()
             if options.format == .json {
                 FileHandles.print(records.map { $0.cloudTrailEvent + "\n" }.joined())
@@ -43,7 +57,6 @@ struct AuditCommands: AsyncParsableCommand {
                 FileHandles.printToStandardError(
                     "Older records match too; raise --limit, or use 'conclave audit export'.")
             }
-            try reader.throwIfIncomplete()
         }
     }
 
@@ -89,9 +102,15 @@ struct AuditCommands: AsyncParsableCommand {
 
         @OptionGroup var options: AdminQueryOptions
         @OptionGroup var filter: AuditFilter
+        @OptionGroup var archiveOptions: ArchiveOptions
 
         func run() async throws {
             var search = try filter.makeSearch(.oldest)
+            if let archive = try await archiveOptions.open(options) {
+                var reader = ArchiveSearch(archive, try search.makeQuery(knownActions: []))
+                try await reader.forEachRecord { FileHandles.print($0.line + "\n") }
+                return try await reader.throwIfIncomplete()
+            }
             search.limit = SearchAuditRecords.limitMax
             var reader = try await TrailReader(try options.connect(), command: "export")
             repeat {

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import AuditRecords
 internal import AuditTrail
 internal import CommandLine
+internal import HTTPClient
 internal import Operator
 internal import State
 
@@ -14,18 +15,35 @@ extension AuditCommands {
             discussion: """
                 Exit status 0: all is as it was written. 1: something is not. 2: not everything could be checked.
 
+                With an address, the command checks the archive there for gaps and damaged objects. It cannot check \
+                the keyed hashes, or tell whether the newest records are missing.
+
                 Example:
                   conclave audit verify --data-dir /var/lib/conclave
+                  conclave audit verify s3://backups/conclave-audit --s3-credentials-file credentials
                 """)
 
         @OptionGroup var options: AdminQueryOptions
+        @OptionGroup var archiveOptions: ArchiveOptions
 
         func run() async throws {
+            if let verdict = try await verifyArchive() { return try verdict.show(as: options.format) }
             let progress = ProgressLine("Verifying the audit trail")
             defer { progress.end() }
             let verdict = try await VerifyAuditTrail.verdict(options)
             progress.end()
             try verdict.show(as: options.format)
+        }
+
+        /// Returns nil if the command has no address. A failing store exits with status 2, since 1 means damage.
+        private func verifyArchive() async throws -> ArchiveVerdict? {
+            do {
+                guard let archive = try await archiveOptions.open(options) else { return nil }
+                return try await ArchiveVerdict(archive)
+            } catch let failure as ClientFailure {
+                FileHandles.printToStandardError("The archive is NOT CHECKED: \(failure).")
+                throw AuditClient.incompleteExitCode
+            }
         }
     }
 }

@@ -1,6 +1,5 @@
 internal import AuditRecords
 internal import AuditTrail
-internal import CZlib
 internal import CommandLine
 internal import Crypto
 internal import HTTPClient
@@ -31,7 +30,7 @@ struct ArchiveSink: AuditSink {
                 .joined(separator: "-")
                 let file = "node-\(firstEvent.entry.node)-\(numbers)-\(lastHead.link.description.prefix(8))"
                 let name = "\(region)/\(day.replacing("-", with: "/"))/\(file)"
-                return (name, try Self.gzip(events.flatMap { ($0.json.asOneLine + "\n").utf8 }), events.count)
+                return (name, try Gzip.compress(events.flatMap { ($0.json.asOneLine + "\n").utf8 }), events.count)
             }
             do {
                 try await folder.put(name + ".jsonl.gz", content, type: "application/gzip")
@@ -42,32 +41,6 @@ struct ArchiveSink: AuditSink {
                 do { try await folder.put(retryName, content, type: "application/gzip") } catch { throw refusal }
             }
             remainingEvents = remainingEvents.dropFirst(count)
-        }
-    }
-
-    private static func gzip(_ uncompressed: [UInt8]) throws -> [UInt8] {
-        let outOfMemoryError = CommandFailure(description: "there is no memory to compress the records")
-        // Allocated on the heap because zlib keeps a pointer to the stream.
-        let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
-        defer { stream.deallocate() }
-        stream.initialize(to: z_stream())
-        // Adding 16 to the window bits selects the gzip header (zlib.h, deflateInit2).
-        guard
-            deflateInit2_(
-                stream, Z_BEST_SPEED, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION,
-                CInt(MemoryLayout<z_stream>.size)) == Z_OK
-        else { throw outOfMemoryError }
-        defer { deflateEnd(stream) }
-        let capacity = Int(deflateBound(stream, uLong(uncompressed.count)))
-        return try [UInt8](unsafeUninitializedCapacity: capacity) { output, count in
-            try uncompressed.withUnsafeBufferPointer { input in
-                stream.pointee.next_in = UnsafeMutablePointer(mutating: input.baseAddress)
-                stream.pointee.avail_in = uInt(input.count)
-                stream.pointee.next_out = output.baseAddress
-                stream.pointee.avail_out = uInt(capacity)
-                guard deflate(stream, Z_FINISH) == Z_STREAM_END else { throw outOfMemoryError }
-            }
-            count = Int(stream.pointee.total_out)
         }
     }
 }

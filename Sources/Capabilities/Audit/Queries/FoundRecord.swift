@@ -10,7 +10,7 @@ package struct FoundRecord: Codable, Sendable {
     package let time: String
     /// `NODE/RECORD`. Record numbers reveal the activity of all accounts, so only viewers of the whole cluster get
     /// them.
-    let place: String?
+    var place: String?
     /// The caller, for display: an ARN, a type and name, another account's ID, or `(service)`.
     let who: String
     package let address: String?
@@ -23,13 +23,14 @@ package struct FoundRecord: Codable, Sendable {
     /// The event as JSON, in the format of LookupEvents.
     package let cloudTrailEvent: String
 
-    init(_ event: CloudTrailEvent) {
+    /// - Parameter json: The event's original JSON, if it was read from the archive.
+    init(_ event: CloudTrailEvent, json: String? = nil) {
         let fields = event.visibleFields
         let caller = fields[.caller] ?? fields[.callerType].map { "\($0) \(fields[.callerName] ?? "")".trimmed }
         eventId = event.entry.head.link.description
         time = event.time
         action = event.name
-        cloudTrailEvent = event.json
+        cloudTrailEvent = json ?? event.json
         place = event.viewerAccount == nil ? "\(event.entry.node)/\(event.entry.head.count)" : nil
         who = event.isCrossAccount ? "account \(fields[.account] ?? "")" : caller ?? "(service)"
         address = fields[.address]

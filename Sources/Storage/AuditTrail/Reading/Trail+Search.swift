@@ -8,6 +8,12 @@ package struct AuditEntry: Sendable {
     /// The record's number and chain hash.
     package let head: ChainHead
     package let record: AuditRecord
+
+    package init(node: UInt64, head: ChainHead, record: AuditRecord) {
+        self.node = node
+        self.head = head
+        self.record = record
+    }
 }
 
 /// One page of search results from one node.

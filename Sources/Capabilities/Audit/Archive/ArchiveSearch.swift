@@ -1,0 +1,82 @@
+internal import AuditRecords
+internal import AuditTrail
+internal import CommandLine
+
+/// Searches an archive one day at a time, skipping the days outside the query's period.
+struct ArchiveSearch {
+    private let archive: AuditArchive
+    private let query: AuditQuery
+    /// The days of the period that have a folder, oldest first.
+    private let days: [Int64]
+    private var scannedDays = Set<Int64>()
+    private var coverage: [ArchiveNode: ArchiveCoverage] = [:]
+    private var foreignNames: [String] = []
+
+    init(_ archive: AuditArchive, _ query: AuditQuery) {
+        self.archive = archive
+        self.query = query
+        days = archive.foldersByDay.keys.sorted().filter {
+            query.since < ($0 + 1) * ArchiveFolder.millisecondsPerDay
+                && $0 * ArchiveFolder.millisecondsPerDay <= query.until
+        }
+    }
+
+    /// Visits all matching records, oldest first.
+    mutating func forEachRecord(_ visit: (ArchivedRecord) -> Void) async throws {
+        for day in days { try await scan(day, visit) }
+    }
+
+    /// Returns up to `count` matching records, newest first. Reads whole days, because object names have no time, and
+    /// numbers do not order the records of different clusters.
+    mutating func newestRecords(_ count: Int) async throws -> [FoundRecord] {
+        let progress = ProgressLine("Searching the archive")
+        defer { progress.end() }
+        var newest = [ArchivedRecord]()
+        func trim() {
+            newest.sort { ($0.time, $0.node, $0.number) > ($1.time, $1.node, $1.number) }
+            newest.removeLast(max(newest.count - count, 0))
+        }
+        for (index, day) in days.reversed().enumerated() where newest.count < count {
+            progress.update("Searching the archive, day", done: index + 1, of: days.count)
+            try await scan(day) { record in
+                newest.append(record)
+                if newest.count > count + count / 2 { trim() }
+            }
+        }
+        trim()
+        let showsRegion = archive.regionCount > 1
+        return newest.map { record in
+            var found = FoundRecord(CloudTrailEvent(record.entry, region: record.node.region), json: record.line)
+            if showsRegion { found.place = found.place.map { "\(record.node.region)/\($0)" } }
+            return found
+        }
+    }
+
+    private mutating func scan(_ day: Int64, _ visit: (ArchivedRecord) -> Void) async throws {
+        scannedDays.insert(day)
+        foreignNames += try await archive.scan(day: day, updating: &coverage) { [query] in
+            if $0.matches(query) { visit($0) }
+        }
+    }
+
+    /// Prints what the scanned days lack to standard error.
+    ///
+    /// - Throws: Exit status 2 if records may have been left out.
+    mutating func throwIfIncomplete() async throws {
+        if coverage.values.contains(where: { $0.assemble().findings.contains { $0.kind == .missing } }) {
+            // A record has the time at which its call began, so around midnight the numbers alternate between days.
+            for day in Set(scannedDays.flatMap { [$0 - 1, $0 + 1] }).subtracting(scannedDays) {
+                for object in try await archive.list(day: day).objects { coverage[object.node]?.excuse(object) }
+            }
+        }
+        var sentences = foreignNames.map { "Skipped \($0): no node writes such a name." }
+        for (node, nodeCoverage) in coverage.sorted(by: { $0.key < $1.key }) {
+            // A period may begin in the middle of any trail, so only `verify` can tell that trails conflict.
+            sentences += nodeCoverage.assemble().findings.filter { $0.kind != .conflicting }.map {
+                "Records of node \(node.id) in \(node.region) may be missing or altered. \($0.text)"
+            }
+        }
+        for sentence in sentences { FileHandles.printToStandardError(sentence.asOneLine) }
+        if !sentences.isEmpty { throw AuditClient.incompleteExitCode }
+    }
+}
