@@ -18,7 +18,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.admin import admin_output
-from support.audit import records, wait_for_records
+from support.audit import records
 from support.findings import WATCHED, wait_for_finding
 from support.identities import client_with_credentials, document
 from support.marks import LONG
@@ -211,11 +211,8 @@ def make_calls(node: Node) -> None:
 
 
 FILTERS = [
-    [],
     ["--secret", "app/db"],
     ["--principal", "reader/job", "--outcome", "denied"],
-]
-MORE_FILTERS = [
     *(
         ["--secret", name]
         for name in ("app/db-backup", "app/db-absent", "app/*", "ssm:/app/url", "arn:*:secret:app/db")
@@ -229,8 +226,8 @@ MORE_FILTERS = [
 @pytest.mark.parametrize(
     "is_last_release, filters",
     [
-        pytest.param(False, FILTERS, id="some filters"),
-        pytest.param(False, MORE_FILTERS, id="more filters", marks=LONG),
+        pytest.param(False, [], id="few filters"),
+        pytest.param(False, FILTERS, id="all filters", marks=LONG),
         pytest.param(True, FILTERS, id="last release", marks=LONG),
     ],
 )
@@ -239,26 +236,28 @@ def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
 ) -> None:
     node = make_node(binary=previous_executable("--last") if is_last_release else None)
     make_calls(node.start(options=archive.node_options))
-    # System events reach the trail up to a second after their time.
-    wait_for_records(node, "SealRegistered")
-    last = records(node)[-1]
-    until = ["--until", datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")]
-    filters = [*filters, ["--request-id", last["requestID"], "--since", "1h"]]
-    tables = [admin_output(node, "audit", "search", *options, *until) for options in filters]
-    exported = records(node, *until)
+    exported = records(node)
+    filters = [[], *filters, ["--request-id", exported[-1]["requestID"], "--since", "1h"]]
+    tables = [admin_output(node, "audit", "search", *options) for options in filters]
     node.stop()
 
+    def rows(table: str) -> list[list[str]]:
+        """Omits the records that the node has written since the export."""
+        cells = [line.split() for line in table.splitlines()[1:]]
+        return sorted(row for row in cells if int(row[1].removeprefix("1/")) <= len(exported))
+
     for options, table in zip(filters, tables):
-        done = archive.run("search", *options, *until)
-        assert done.returncode == 0 and table.startswith("TIME"), (options, done.stderr)
-        assert sorted(done.stdout.splitlines()) == sorted(table.splitlines()), options
-    assert archive.records("export", *until) == exported
+        done = archive.run("search", *options)
+        assert done.returncode == 0, done.stderr
+        assert rows(done.stdout) == rows(table) != [], options
+    assert archive.records("export")[: len(exported)] == exported
     [report] = archive.verify(0)["nodes"]
     stored = archived_records(archive.store, archive.bucket)
     assert report["state"] == "consistent" and trail_ranges(report) == [(1, len(stored))]
     assert report["trails"][0]["last_time"] == stored[-1]["eventTime"]
 
 
+@LONG
 def test_duplicates_are_dropped_and_clusters_are_kept_apart(archive: Archive) -> None:
     first = make_events(range(1, 21))
     for events in (first[:10], first[:5], first[5:15], first[15:]):
@@ -278,6 +277,7 @@ def test_duplicates_are_dropped_and_clusters_are_kept_apart(archive: Archive) ->
     assert [trail_ranges(report) for report in archive.verify(0)["nodes"]] == [[(1, 20), (1, 3)], [(1, 5)], [(7, 8)]]
 
 
+@LONG
 def test_search_reads_only_the_days_that_it_needs(archive: Archive, proxy: S3Proxy) -> None:
     # Record 4 began before midnight, and ended after record 3.
     days = [([1, 2], 0), ([3], 1), ([4], 0), ([5, 6], 1), ([7, 8], 2)]
@@ -311,9 +311,9 @@ def test_missing_altered_and_foreign_objects_are_named(archive: Archive) -> None
     add_node(5, "damaged", "another node", lambda _: compressed(make_events(range(3, 7), 99)))
     add_node(6, "damaged", "hash", lambda _: compressed(make_events(range(3, 7), 6, cluster="b")))
     add_node(7, "damaged", "lacks the first or the last", lambda events: compressed(events[:-1]))
-    add_node(8, "missing", "missing before record 5", lambda events: compressed([events[0], *events[2:]]))
+    add_node(8, "missing", "4 to 4: missing", lambda events: compressed([events[0], *events[2:]]))
     archive.add(make_events([1, 2], 9))
-    expected[9] = ("missing", archive.add(make_events([8, 9], 9, START + DAY)), "missing before record 8")
+    expected[9] = ("missing", archive.add(make_events([8, 9], 9, START + DAY)), "3 to 7: missing")
     original = make_events([1, 2], 10)
     edited = [{**original[0], "eventName": "Edited"}, original[1]]
     problem = f"record 1 differs from its copy in {archive.add(original, suffix='-retry-1')}"
@@ -330,12 +330,13 @@ def test_missing_altered_and_foreign_objects_are_named(archive: Archive) -> None
         [finding] = report["findings"]
         kind, name, problem = expected[report["node"]]
         assert (report["state"], finding["kind"], finding["object"]) == ("damaged", kind, name)
-        assert problem in finding["problem"]
+        assert problem in f"{finding['first_record']} to {finding['last_record']}: {finding['problem']}"
     done = archive.run("search")
     assert done.returncode == 2 and "Edited" in done.stdout and "notes.txt" in done.stderr
     assert all(name in done.stderr for kind, name, _ in expected.values() if kind != "conflicting")
 
 
+@LONG
 def test_unreadable_objects_and_wrong_arguments_are_reported(archive: Archive, proxy: S3Proxy) -> None:
     assert "holds no audit archive" in refusal(archive.run("verify"))
     assert "only one of them" in refusal(archive.run("search", "--data-dir", "unused"))

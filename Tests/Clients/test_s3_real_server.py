@@ -12,6 +12,7 @@ from typing import Callable
 
 import pytest
 
+from support.admin import admin_output
 from support.cluster import Cluster
 from support.findings import WATCHED, wait_for_finding
 from support.marks import IS_LONG
@@ -90,14 +91,14 @@ def test_audit_archive_of_three_nodes_is_read_without_them(seaweed: SeaweedFS, t
         leader, others = cluster.start(3).leader_and_others()
         for node in (*others, leader):
             call_many(node, "GetRandomPassword", 6_000, lambda _: {})
+        expected = admin_output(leader, "audit", "export", "--action", "GetRandomPassword").splitlines()
         for node in (*others, leader):
             node.stop()
     finally:
         cluster.end()
     exported = conclave("audit", "export", *archive, "--action", "GetRandomPassword")
     assert exported.returncode == 0, exported.stderr
-    lines = exported.stdout.splitlines()
-    assert len(lines) == len(set(lines)) == 18_000
+    assert len(expected) >= 18_000 and sorted(exported.stdout.splitlines()) == sorted(expected)
     verified = conclave("audit", "verify", *archive)
     assert verified.returncode == 0 and verified.stdout.count("no gaps") == 3, verified.stdout + verified.stderr
 

@@ -9,7 +9,10 @@ struct ArchiveFinding: Codable {
     let object: String
     let problem: String
 
-    var text: String { "Records \(firstRecord) to \(lastRecord): \(problem). The object is \(object)." }
+    var text: String {
+        "Records \(firstRecord) to \(lastRecord): \(problem). "
+            + (kind == .missing ? "The trail resumes in \(object)." : "The object is \(object).")
+    }
 }
 
 /// Tracks which records of one node number an archive holds. Its size grows with days and findings, not with records.
@@ -87,7 +90,7 @@ struct ArchiveCoverage {
             findings += RangeSet(trails[index].last + 1..<run.first).subtracting(excusedNumbers).ranges.map {
                 ArchiveFinding(
                     kind: .missing, firstRecord: $0.lowerBound, lastRecord: $0.upperBound - 1, object: run.firstObject,
-                    problem: "they are missing before record \(run.first)")
+                    problem: "missing")
             }
             trails[index].last = run.last
             trails[index].lastTime = run.lastTime

@@ -72,6 +72,7 @@ struct ArchiveVerdict: Encodable {
             progress.update("Verifying the archive, day", done: index + 1, of: archive.foldersByDay.count)
             foreignNames += try await archive.scan(day: day, updating: &coverage) { _ in }
         }
+        // Some stores keep listing a folder after its last object has expired.
         guard !coverage.isEmpty || !foreignNames.isEmpty else {
             throw CommandFailure(description: "the archive's folders are empty; check the bucket's lifecycle rules")
         }
