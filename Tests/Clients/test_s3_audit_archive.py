@@ -236,6 +236,8 @@ def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
 ) -> None:
     node = make_node(binary=previous_executable("--last") if is_last_release else None)
     make_calls(node.start(options=archive.node_options))
+    # SeaweedFS delays the first write to a bucket for longer than a stopping node waits.
+    wait_for(lambda: archive.store.keys(archive.bucket), 60, "the first upload", every=0.3)
     exported = records(node)
     filters = [[], *filters, ["--request-id", exported[-1]["requestID"], "--since", "1h"]]
     tables = [admin_output(node, "audit", "search", *options) for options in filters]

@@ -91,6 +91,7 @@ def test_audit_archive_of_three_nodes_is_read_without_them(seaweed: SeaweedFS, t
         leader, others = cluster.start(3).leader_and_others()
         for node in (*others, leader):
             call_many(node, "GetRandomPassword", 6_000, lambda _: {})
+        wait_for(lambda: seaweed.keys(bucket), 60, "the first upload", every=0.5)
         expected = admin_output(leader, "audit", "export", "--action", "GetRandomPassword").splitlines()
         for node in (*others, leader):
             node.stop()
