@@ -12,11 +12,15 @@ from pathlib import Path
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
+from support import seals
 from support.cluster import Cluster, Crashes
 from support.continuous import Backup, now, start_shipping
 from support.copies import command_output
 from support.findings import wait_for_finding, wait_for_no_finding
 from support.marks import LONG
+from support.node import Node, executable
+from support.operator import refusal
+from support.release import previous_executable
 from support.s3 import Reply, Request, S3Proxy, Store, error
 from support.s3_backups import call_many, proxy, store  # noqa: F401 - fixtures
 from support.snapshots import drill, schedule, wait_until_shipped
@@ -157,5 +161,28 @@ def test_an_idle_cluster_uploads_nothing(tmp_path: Path) -> None:
         # The audit trail anchors the drill's record a little later. Twenty seconds are six intervals between segments.
         wait_for(lambda: time.time() - changes.stat().st_mtime > 20, 60, "twenty seconds without an upload")
         assert schedule(node)["lag"] == {"seconds": 0, "entries": 0}
+    finally:
+        backup.end()
+
+
+@pytest.mark.timeout(300)
+def test_a_schedule_of_the_last_release_ships_changes_after_the_upgrade(tmp_path: Path) -> None:
+    place = tmp_path / "place"
+    place.mkdir()
+    node = Node(tmp_path / "node", binary=previous_executable("--last"), options=["--snapshot-directory", str(place)])
+    node.init()
+    backup = Backup(node.start(), str(place), tmp_path)
+    try:
+        command_output(node, "operator", "snapshot", "schedule", "--every", "1d")
+        wait_for(lambda: schedule(node).get("saved_at"), 30, "a snapshot")
+        node.client().create_secret(Name="before", SecretString="before")
+        assert "upgrade" in refusal(seals.operator(node, "snapshot", "schedule", "--no-continuous"))
+        assert backup.restored_contents("latest") == {}
+        node.stop()
+
+        node.binary = executable()
+        node.start().client().create_secret(Name="after", SecretString="after")
+        wait_until_shipped(node)
+        assert backup.restored_contents("latest") == {"before": "before", "after": "after"}
     finally:
         backup.end()

@@ -56,6 +56,20 @@ struct BackupRecordTests {
         #expect(try fixture.store.backups() == BackupRecord())
     }
 
+    @Test("a recovery continues the schedule on a new timeline")
+    func recovered() throws {
+        let fixture = try StoreFixture(schema: Schema([SealsState.description, BackupsState.description]))
+        _ = try fixture.createCluster()
+        let schedule = BackupSchedule(intervalSeconds: 60, keptCount: 2, isContinuous: false)
+        try fixture.apply(.backups(.setSchedule(schedule)))
+        try fixture.apply(.backups(.succeeded(.save)))
+        let before = try fixture.store.backups()
+        _ = try fixture.cluster(.refound(by: .survivor(NodeID(1))))
+        let after = try fixture.store.backups()
+        #expect(after.schedule == schedule && after.scheduledAt != before.scheduledAt)
+        #expect(after.saveProgress.lastSuccessAt == nil)
+    }
+
     @Test("the latest seal of each current member is kept")
     func seals() throws {
         let fixture = try StoreFixture(schema: Schema([SealsState.description, BackupsState.description]))

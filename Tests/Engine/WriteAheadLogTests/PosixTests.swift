@@ -28,6 +28,20 @@ struct PosixTests {
             commit: LogIndex(index - 1), endsRecovery: false)
     }
 
+    @Test func `extra segments keep old entries readable for a backup`() throws {
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        let (log, _) = try open()
+        for index in 1...600 as ClosedRange<UInt64> { try log.append([write(index)]) }
+        _ = try log.sync()
+        func read(from index: UInt64) -> [UInt64] {
+            log.readForBackup(from: LogIndex(index), through: LogIndex(index + 1), byteCountMax: .max).map(\.index.raw)
+        }
+        try log.compact(before: LogIndex(600), keeping: 2)
+        #expect(read(from: 400) == [400, 401] && read(from: 1).isEmpty)
+        try log.compact(before: LogIndex(600))
+        #expect(read(from: 400).isEmpty && read(from: 600) == [600])
+    }
+
     @Test func `a log is there when it is opened again`() throws {
         defer { try? FileManager.default.removeItem(atPath: path) }
         for life in 0..<4 as Range<UInt64> {

@@ -6,7 +6,8 @@ import Testing
 struct FuzzTarget: Sendable, CustomTestStringConvertible {
     static let all: [FuzzTarget] = [
         http, json, query, sigv4, policies, jwt, keySets, schedules, environment, peerFrames, regionFrames, snapshots,
-        auditFiles, auditArchive, profiles, templates, properties, yamlSecrets, kubernetesSecrets, importGuards,
+        logSegments, auditFiles, auditArchive, profiles, templates, properties, yamlSecrets, kubernetesSecrets,
+        importGuards,
     ]
 
     let name: String
