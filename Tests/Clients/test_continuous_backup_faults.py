@@ -134,10 +134,11 @@ def test_a_store_that_is_away_is_a_finding_and_a_gap_starts_a_snapshot(tmp_path:
 
         # More than the log keeps for a backup. It also keeps the last 10,000 entries, whatever their size.
         Path(backup.place).rename(away)
-        call_many(node, "CreateSecret", 4_500, lambda number: {"Name": f"l/{number}", "SecretString": incompressible()})
-        call_many(node, "DeleteSecret", 4_500, lambda n: {"SecretId": f"l/{n}", "ForceDeleteWithoutRecovery": True})
+        for _ in range(3_500):
+            client.create_secret(Name="large", SecretBinary=os.urandom(65_536))
+            client.delete_secret(SecretId="large", ForceDeleteWithoutRecovery=True)
         call_many(node, "UpdateSecret", 12_000, lambda number: {"SecretId": "a", "Description": str(number)})
-        assert sum(file.stat().st_size for file in (node.data / "log").iterdir()) <= 5 * 64 << 20
+        assert sum(file.stat().st_size for file in (node.data / "log").iterdir()) <= 5 * (64 << 20)
         away.rename(backup.place)
         wait_until_shipped(node)
         client.create_secret(Name="b", SecretString="b")
@@ -146,10 +147,6 @@ def test_a_store_that_is_away_is_a_finding_and_a_gap_starts_a_snapshot(tmp_path:
         assert backup.restored_contents("latest") == {"a": "a", "b": "b"}
     finally:
         backup.end()
-
-
-def incompressible() -> str:
-    return os.urandom(45_000).hex()[:65_000]
 
 
 def test_an_idle_cluster_uploads_nothing(tmp_path: Path) -> None:
