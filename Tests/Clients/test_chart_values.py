@@ -52,6 +52,35 @@ def test_job_creates_only_the_keys_that_are_needed() -> None:
     assert create_flags("small") == ["--create-seal-key"], "the KMS opens the snapshot, and pods join with the key"
 
 
+@pytest.mark.parametrize(
+    ("restore", "options"),
+    [
+        ({"from": "s3://bucket/prefix/"}, ["--at=latest"]),
+        ({"from": "s3://bucket"}, ["--at=latest"]),
+        ({"from": "/mnt/backups", "at": None}, ["--at=latest"]),
+        ({"from": "/mnt/backups/monday"}, []),
+        ({"from": "s3://bucket/monday"}, []),
+        ({"from": "s3://bucket/prefix", "at": "2026-01-31T12:00:00+01:00"}, ["--at=2026-01-31T12:00:00+01:00"]),
+    ],
+)
+def test_restore_replays_changes_unless_given_one_snapshot(restore: dict, options: list) -> None:
+    arguments = containers(find_resource(render({"restore": restore}), "StatefulSet"))[1]["args"]
+    assert [word for word in arguments if word.startswith("--at")] == options
+
+
+def test_shipping_is_switched_on_only_after_the_chart_switched_it_off() -> None:
+    def backup_steps(**backups: object) -> tuple:
+        found = steps(render({"backups": backups}))
+        marker = found["backups-continuous"]
+        return found["backups"]["commands"][0][3:], marker["reverts"], [words[3:] for words in marker["commands"]]
+
+    schedule = ["--every=6h", "--keep=28"]
+    assert backup_steps(existingClaim="a") == (schedule, True, [["--continuous"]])
+    assert backup_steps(existingClaim="a", continuous=None) == backup_steps(existingClaim="a"), "as with --reuse-values"
+    assert backup_steps(existingClaim="a", continuous=False) == ([*schedule, "--no-continuous"], False, [])
+    assert backup_steps(continuous=False) == (["--off"], True, [])
+
+
 def test_each_feature_opens_its_egress() -> None:
     def ports(name: str) -> dict:
         return {
@@ -147,6 +176,8 @@ def test_the_runner_is_off_or_in_its_own_namespace() -> None:
         ({"region": "a\nb"}, "region"),
         ({"backups": {"s3": {"endpoint": "http://s3"}}}, "endpoint"),
         ({"backups": {"existingClaim": "a", "s3": {"url": "s3://b"}}}, "not both"),
+        ({"restore": {"at": "latest"}}, "needs restore.from"),
+        ({"restore": {"from": "/a/", "at": "10m"}}, "a time with its zone"),
         ({"seal": {"kms": {"keyId": "a"}}}, "needs all of seal.kms"),
         ({"signIn": {"clientId": "a"}}, "needs all of signIn"),
         ({"gateway": {"host": "a"}}, "gateway.parentRefs"),

@@ -173,7 +173,7 @@ class TestLife:
         pods = release.pods()
         key = release.secret("conclave-seal")
         with release.load():
-            release.upgrade(f"--set image.tag=next --set backups.every=1m {store.install_credentials(release)}")
+            release.upgrade(f"--set image.tag=next {store.install_credentials(release)}")
             assert release.wait_for_nodes(3) == nodes
         assert set(release.pods().values()).isdisjoint(pods.values())
         is_same_key = release.secret("conclave-seal") == key
@@ -181,19 +181,24 @@ class TestLife:
         release.check_secrets()
 
     def test_restore_from_s3_needs_only_the_seal_key(self, release: Release, store: Store) -> None:
+        def schedule() -> dict:
+            return release.run_json("operator snapshot schedule")
+
+        wait_for(lambda: schedule().get("saved_at"), SECONDS, "the first snapshot", every=2)
+        snapshots = store.snapshots(release)
         password = set_password(release)
-        # Wait for two snapshots, because the next one may have started before that write.
-        earlier = len(store.snapshots(release))
-        wait_for(lambda: len(store.snapshots(release)) >= earlier + 2, SECONDS, "two scheduled snapshots", every=3)
+        wait_for(lambda: schedule().get("lag", {}).get("seconds") == 0, SECONDS, "a backup without lag", every=1)
         volumes = {claim["spec"]["volumeName"] for claim in release.find("pvc")["items"]}
         release.delete_namespace()
-        log_progress(f"the namespace is gone; {URL} has {len(store.snapshots(release))} snapshots")
+        assert store.snapshots(release) == snapshots, "only the shipped changes may have the last password"
+        log_progress(f"the namespace is gone; the last write is in no snapshot of {URL}")
 
         release.make_namespace()
         release.kubectl("create secret generic conclave-seal --from-file=seal.key")
         release.install(f"--set restore.from={URL}/ {store.install_credentials(release)}")
         nodes = release.wait_for_nodes(3)
         assert volumes.isdisjoint(claim["spec"]["volumeName"] for claim in release.find("pvc")["items"])
+        assert "Restored the state of" in release.kubectl("logs conclave-0 -c prepare")
         # Clients still use their old CA and access key, and pods their old role.
         release.check_secrets()
         start_applications(release)

@@ -66,7 +66,7 @@ def values(release: Release) -> Iterator[dict]:
             },
             "tls": {"existingSecret": "certificate"},
             "signIn": SIGN_IN,
-            "backups": {"existingClaim": "backups"},
+            "backups": {"existingClaim": "backups", "continuous": False},
         }
 
 
@@ -123,6 +123,7 @@ class TestValues:
         release.check_secrets()
         assert "oidc-provider/kubernetes" in release.shell("aws iam list-open-id-connect-providers")
         assert is_sign_in_enabled(release)
+        assert release.run_json("operator snapshot schedule")["continuous"] is False
 
     def test_second_sync_changes_nothing(self, release: Release, values: dict) -> None:
         def versions() -> tuple:
@@ -178,6 +179,11 @@ class TestValues:
             wait_for(lambda count=count: len(release.pods()) == count, SECONDS, f"{count} pods", every=1)
         release.kubectl("scale statefulset/conclave --replicas=3")
         assert release.wait_for_nodes(3) == nodes
+
+    def test_shipping_can_be_switched_on_again(self, release: Release, values: dict) -> None:
+        del values["backups"]["continuous"]
+        sync(release, values)
+        wait_for(lambda: release.run_json("operator snapshot schedule").get("continuous"), 60, "shipping", every=1)
 
     def test_invalid_value_is_a_finding_and_sign_in_can_be_disabled(self, release: Release, values: dict) -> None:
         del values["signIn"]

@@ -89,10 +89,12 @@ signIn:
   # More options of `conclave sign-in enable`, such as --groups-claim=roles.
   options: []
 
-# With s3.url or existingClaim, the leader saves snapshots there.
+# With s3.url or existingClaim, the leader saves snapshots there, and ships every change between them.
 backups:
   every: 6h
   keep: 28
+  # With false, only snapshots are saved.
+  continuous: true
   # A claim that all nodes can mount (ReadWriteMany). It appears at /mnt/backups.
   existingClaim: ""
   s3:
@@ -114,9 +116,11 @@ backups:
     audience: sts.amazonaws.com
 
 restore:
-  # If all volumes are empty, the cluster starts from this snapshot: a file, s3://BUCKET/PREFIX/NAME, or for the newest
-  # s3://BUCKET/PREFIX/ with its last slash.
+  # If all volumes are empty, the cluster starts from this backup: s3://BUCKET/PREFIX/ or a directory, each with its last slash, or
+  # one snapshot in them.
   from: ""
+  # `latest`, or a time like 2026-01-31T12:00:00Z. Default: `latest` for a prefix or a directory; a snapshot is restored alone.
+  at: ""
 
 networkPolicy:
   enabled: true

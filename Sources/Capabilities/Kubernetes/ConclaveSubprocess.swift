@@ -6,35 +6,41 @@ internal import Processes
 enum ConclaveSubprocess {
     private static let errorOutputByteCountMax = 2_048
 
-    /// Runs the command. Its standard output is discarded, since `operator init` prints a key.
+    /// Runs the command.
     ///
-    /// - Throws: ``CommandFailure`` with the tail of the command's standard error.
-    static func run(_ arguments: [String]) async throws {
+    /// - Parameter capturesOutput: If false, standard output is discarded, since `operator init` prints a key.
+    /// - Returns: The command's standard error, mixed with its standard output if that is captured.
+    /// - Throws: ``CommandFailure`` with the tail of that text.
+    @discardableResult
+    static func run(_ arguments: [String], capturesOutput: Bool = false) async throws -> String {
         try await runBlocking {
             let devNull = try OwnedDescriptor(open("/dev/null", O_WRONLY | O_CLOEXEC))
             let (process, reader) = try ChildProcess.startWithPipe { pipe in
                 try ChildProcess.startConclave(
-                    arguments, variables: Set(EnvironmentVariables.names), output: devNull.rawValue, error: pipe)
+                    arguments, variables: Set(EnvironmentVariables.names),
+                    output: capturesOutput ? pipe : devNull.rawValue, error: pipe)
             }
             defer { withExtendedLifetime((devNull, reader)) {} }
-            let errorOutput = readTail(of: reader.rawValue)
-            guard ChildProcess.wait(for: process) != .success else { return }
+            let output = readAll(from: reader.rawValue)
+            guard ChildProcess.wait(for: process) != .success else { return String(decoding: output, as: UTF8.self) }
+            let errorOutput = String(decoding: output.suffix(errorOutputByteCountMax), as: UTF8.self)
+                .split(whereSeparator: \.isWhitespace).joined(separator: " ")
             let name = arguments.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
             throw CommandFailure(
                 description: "'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))
         }
     }
 
-    private static func readTail(of descriptor: CInt) -> String {
+    private static func readAll(from descriptor: CInt) -> [UInt8] {
         var text = [UInt8]()
         var chunk = [UInt8](repeating: 0, count: errorOutputByteCountMax)
         while case let count = read(descriptor, &chunk, errorOutputByteCountMax), count != 0 {
             if count > 0 {
-                text = (text + chunk[..<count]).suffix(errorOutputByteCountMax)
+                text += chunk[..<count]
             } else if errno != EINTR {
                 break
             }
         }
-        return String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        return text
     }
 }

@@ -21,12 +21,16 @@ package struct PodVolume: Sendable {
     /// attempt leaves the volume empty.
     ///
     /// - Parameter command: `operator init` or `operator snapshot restore`, with its options.
-    func makeNode(running command: [String]) async throws {
+    /// - Returns: The output of a restore; nil for `operator init`, whose output has a key.
+    func makeNode(running command: [String]) async throws -> String? {
+        let isRestore = command.starts(with: ["operator", "snapshot", "restore"])
         let staging = directory.path + ".new"
         try Self.remove(staging)
-        try await ConclaveSubprocess.run(command + ["--data-dir=\(staging)"])
+        let output = try await ConclaveSubprocess.run(command + ["--data-dir=\(staging)"], capturesOutput: isRestore)
         // rename(2) never replaces a non-empty directory.
         try DurableFile.rename(staging, to: directory.path)
+        // The output suggests commands, which must name the final directory.
+        return isRestore ? output.replacing(staging, with: directory.path) : nil
     }
 
     /// Moves a removed node's data aside, so that the pod can join again. The most recently removed node is kept for

@@ -50,6 +50,7 @@ VALUES: dict = {
         "backups": {
             "every": "1h",
             "keep": 1000000,
+            "continuous": False,
             "s3": {
                 "url": f"s3://bucket/{ODD}",
                 "auditUrl": "s3://bucket/audit",

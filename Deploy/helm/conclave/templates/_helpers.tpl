@@ -24,6 +24,13 @@ app.kubernetes.io/name: {{ .Release.Name | quote }}
 {{ replace "$" "$$" . | toJson }}
 {{- end }}
 
+{{/* The restore's --at; empty for a snapshot alone. A bucket and /mnt/backups are known to be folders without a last slash. */}}
+{{- define "conclave.restorePoint" -}}
+{{- $from := .Values.restore.from }}
+{{- $isFolder := or (regexMatch "/$|^s3://[^/]+$" $from) (eq $from "/mnt/backups") }}
+{{- .Values.restore.at | default (ternary "latest" "" $isFolder) }}
+{{- end }}
+
 {{- define "conclave.sealSecret" -}}
 {{ .Values.seal.existingSecret | default (print .Release.Name "-seal") }}
 {{- end }}
@@ -144,6 +151,15 @@ resources:
 {{- end }}
 {{- if ne (empty $v.gateway.host) (empty $v.gateway.parentRefs) }}
 {{- fail "a route needs both gateway.host and gateway.parentRefs" }}
+{{- end }}
+{{- with $v.restore.at }}
+{{- if not $v.restore.from }}
+{{- fail "restore.at needs restore.from" }}
+{{- end }}
+{{- /* A duration would mean another moment at each attempt of the pod. */}}
+{{- if not (regexMatch `^(latest|\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[-+]\d\d:\d\d))$` .) }}
+{{- fail "restore.at must be latest, or a time with its zone like 2026-01-31T12:00:00Z" }}
+{{- end }}
 {{- end }}
 {{- if and $v.restore.from $v.account }}
 {{- fail "a restored cluster has the accounts of its snapshot: give restore.from or account, not both" }}

@@ -53,12 +53,22 @@ Sources/Capabilities/Kubernetes/ChartPlan.swift reads it. Takes the context and 
 {{- end }}
 - name: backups
 {{- with .Values.backups }}
-{{- if or .s3.url .existingClaim }}
-  commands: [[operator, snapshot, schedule, --every={{ .every }}, --keep={{ int .keep }}]]
+{{- $hasStore := or .s3.url .existingClaim }}
+{{- /* `helm upgrade --reuse-values` leaves the value unset. */}}
+{{- $isSnapshotsOnly := eq (toString .continuous) "false" }}
+{{- if $hasStore }}
+  commands: [[operator, snapshot, schedule, --every={{ .every }}, --keep={{ int .keep }}{{ if $isSnapshotsOnly }}, --no-continuous{{ end }}]]
 {{- else }}
   reverts: true
   commands: [[operator, snapshot, schedule, --off]]
 {{- end }}
+{{- /*
+A cluster refuses --continuous until its upgrade from 0.9.0 has finished. So this step records that the chart has switched shipping off,
+and only then switches it on again.
+*/}}
+- name: backups-continuous
+  reverts: {{ not (and $hasStore $isSnapshotsOnly) }}
+  commands: [{{ if and $hasStore (not $isSnapshotsOnly) }}[operator, snapshot, schedule, --continuous]{{ end }}]
 {{- end }}
 - name: sign-in
 {{- with .Values.signIn }}

@@ -59,6 +59,9 @@ spec:
             - snapshot
             - restore
             - {{ include "conclave.literal" . }}
+            {{- with include "conclave.restorePoint" $ }}
+            - --at={{ . }}
+            {{- end }}
             {{- if $.Values.seal.kms.keyId }}
             - --seal={{ include "conclave.kmsSeal" $ }}
             {{- end }}

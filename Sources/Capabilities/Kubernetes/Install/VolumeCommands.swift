@@ -61,7 +61,12 @@ struct PrepareCommand: AsyncParsableCommand {
             return false
         }
         guard createsCluster else { return FileHandles.print("A cluster exists, so this pod joins it.\n") }
-        try await volume.makeNode(running: command)
+        if let restoreOutput = try await volume.makeNode(running: command) {
+            FileHandles.print(
+                restoreOutput
+                    + "The chart starts the node, and sets the schedule if its 'backups' values name a store. "
+                    + "Run the other commands with 'kubectl exec'.\n")
+        }
         FileHandles.print("This pod has the first node of the cluster.\n")
     }
 
