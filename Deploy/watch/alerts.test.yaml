@@ -229,6 +229,21 @@ tests:
           - {labels: 'ALERTS{alertname="ConclaveSnapshotOld", alertstate="firing", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="ConclaveSnapshotUnproved", alertstate="firing", severity="warning"}', value: 1}
 
+  - name: the backup's store is away for three minutes, and later for ten
+    interval: 1m
+    input_series:
+      - {series: 'conclave_backup_lag_seconds{instance="a"}', values: 3x9 60+60x2 3x16 60+60x9 0x10}
+      # This node keeps an old report of the leader.
+      - {series: 'conclave_backup_lag_seconds{instance="b"}', values: 600+60x50}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 12m}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 29m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 38m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ConclaveBackupLagging", alertstate="firing", severity="warning"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 42m}
+
   - name: a cluster without a schedule has no age of snapshots
     interval: 1m
     input_series:

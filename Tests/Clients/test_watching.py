@@ -61,6 +61,7 @@ def test_cluster_exports_every_metric_that_alerts_and_dashboard_use(tmp_path: Pa
         wait_for(lambda: "conclave_peer_round_trip_seconds" in names(), 10, "a first look at the other node")
         assert conclave("operator", "snapshot", "schedule", "--every", "1d", "--data-dir", node.data).returncode == 0
         wait_for(lambda: "conclave_snapshot_age_seconds" in names(), 10, "a schedule for snapshots")
+        wait_for(lambda: "conclave_backup_lag_seconds" in names(), 10, "the leader's report of the backup")
         wait_for(lambda: "conclave_findings" in names(), 10, "the advice to add a node")
         wanted = {
             name

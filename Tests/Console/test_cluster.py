@@ -1,5 +1,6 @@
 """The Cluster page, including while nodes are killed."""
 
+import json
 import re
 
 from looks import check_accessibility
@@ -7,9 +8,10 @@ from playwright.sync_api import expect
 
 from support.identities import document
 from support.marks import LONG
-from support.node import ACCOUNT, new_value
+from support.node import ACCOUNT, Node, new_value
 from support.operator import conclave
 from support.regions import AWAY, Regions
+from support.snapshots import schedule
 
 MARKUP = "<img src=x onerror=alert(1)>"
 
@@ -84,6 +86,38 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
     node.kill()
     console.assert_text("As it was on")
     expect(console.page.locator("main .good")).to_have_count(0)
+
+
+@LONG
+def test_backup_lag_and_restorable_ranges(window, tmp_path, request):
+    store = tmp_path / "backups"
+    store.mkdir()
+    node = Node(tmp_path / "node", options=("--snapshot-directory", str(store)))
+    request.addfinalizer(node.end)
+    node.init()
+    node.start()
+    assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", node.data).returncode == 0
+    console = window(node).load("cluster").sign_in()
+    console.assert_text("Not scheduled", "The store has no shipped changes")
+
+    # The first snapshot makes the page list the store again.
+    schedule(node, "--every", "6h")
+    # The page's own calls move the audit trail's anchor, which is a change too.
+    small_lag = re.compile(r"Lag(None: every change is saved|\d s behind)Last snapshot")
+    console.assert_text("Saved and tested", small_lag, "Restorable from")
+    (listed,) = json.loads(conclave("operator", "snapshot", "list", store, "--format", "json").stdout)["ranges"]
+    expect(console.row(listed["timeline"])).to_contain_text(listed["from"])
+    check_accessibility(console, "cluster-backups")
+
+    store.rename(tmp_path / "unmounted")
+    node.client().create_secret(Name="late", SecretString=new_value())
+    console.assert_text(" s behind", "The last upload failed")
+    expect(console.page.get_by_text("Saved and tested")).to_have_count(0)
+    (tmp_path / "unmounted").rename(store)
+    console.assert_text(small_lag)
+
+    schedule(node, "--no-continuous")
+    console.assert_text("Only snapshots are saved")
 
 
 @LONG

@@ -207,6 +207,15 @@ groups:
           summary: The newest scheduled snapshot is {{ $value | humanizeDuration }} old.
           runbook: docs/troubleshooting.md#conclavesnapshotold
 
+      # Changes are shipped within ten seconds. Each node reports what it last heard from the leader.
+      - alert: ConclaveBackupLagging
+        expr: min by (cluster) (conclave_backup_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup lacks the changes of the last {{ $value | humanizeDuration }}.
+          runbook: docs/troubleshooting.md#conclavebackuplagging
+
       # One is restored each day.
       - alert: ConclaveSnapshotUnproved
         expr: min by (cluster) (conclave_snapshot_proof_age_seconds) > 36 * 3600

@@ -20,16 +20,21 @@ const CERTIFICATE_DAYS_MIN = 3;
  * data.
  */
 const [SELDOM, PATIENCE] = [5_000, 1_500];
+/** The polling interval for the restorable ranges, in milliseconds. Each poll lists every file of the backup. */
+const RANGES_INTERVAL = 300_000;
 const TRAILS = { on: ["On"], off: ["Off", "warn"], failing: ["Cannot be written", "bad"] };
 
 export async function clusterPage() {
   const follows = checkbox({ checked: true });
-  const [backups, seals, dial] = ["DescribeBackups", "ListSeals", "ListRegions"].map(seldom);
+  const [backups, seals, dial] = ["DescribeBackups", "ListSeals", "ListRegions"].map((action) => seldom(action));
+  const listSnapshots = seldom("ListSnapshots", RANGES_INTERVAL);
 
   async function load() {
     const described = describeCluster();
     const dialled = described.then(({ regions }) => (regions.length ? dial() : {}));
-    return Promise.all([described, loadStatus(), dialled, backups(), seals()]);
+    const schedule = backups();
+    const listing = schedule.then(({ unknown, saved_at }) => (unknown ? {} : listSnapshots(saved_at)));
+    return Promise.all([described, loadStatus(), dialled, schedule, listing, seals()]);
   }
 
   const actions = checkField("Keep up to date", follows);
@@ -40,20 +45,22 @@ export async function clusterPage() {
 
 /**
  * Returns a loader that polls `action` at the slow interval, with a timeout. An unresponsive region must neither delay
- * node updates nor keep showing its last good state.
+ * node updates nor keep showing its last good state. The loader also polls when its argument `version` changes.
  */
-function seldom(action) {
-  let [answer, dueAt] = [undefined, 0];
-  return () => {
-    if (now() >= dueAt) {
-      dueAt = Infinity;
-      answer = look(action).finally(() => (dueAt = now() + SELDOM));
+function seldom(action, interval = SELDOM) {
+  let [answer, dueAt, loadedVersion] = [undefined, 0, undefined];
+  return (version) => {
+    if (now() >= dueAt || (version !== loadedVersion && dueAt !== Infinity)) {
+      [dueAt, loadedVersion] = [Infinity, version];
+      answer = look(action)
+        .then((response) => ({ ...response, loadedAt: now() }))
+        .finally(() => (dueAt = now() + interval));
     }
     return Promise.race([answer, new Promise((resolve) => setTimeout(resolve, PATIENCE, { unknown: "The node has not answered yet." }))]);
   };
 }
 
-function draw([{ cluster, regions: paired }, status, dialled, backups, seals]) {
+function draw([{ cluster, regions: paired }, status, dialled, backups, listing, seals]) {
   const regions = paired.map((row) => ({ ...row, state: regionState(row, status, dialled) }));
   const advice = status.findings.filter((finding) => !finding.account && !isFault(finding));
   return [
@@ -61,7 +68,7 @@ function draw([{ cluster, regions: paired }, status, dialled, backups, seals]) {
     findingsCard(status),
     nodesCard(cluster),
     regionsCard(regions, dialled),
-    backupsCard(backups, status),
+    backupsCard(backups, listing, status),
     sealsCard(seals, cluster, status),
     advice.length > 0 && card("Advice", [], findingList(advice)),
   ];

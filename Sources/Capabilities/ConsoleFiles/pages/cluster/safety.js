@@ -1,4 +1,4 @@
-// The cards for disaster recovery: the cluster's snapshots, and the seals that unseal its nodes.
+// The cards for disaster recovery: the cluster's backups, and the seals that unseal its nodes.
 
 import { h } from "../ui/dom.js";
 import { ago, badge, card, count, facts, quiet, table } from "../ui/layout.js";
@@ -14,18 +14,41 @@ function every(seconds) {
   return `Every ${seconds === length ? unit : count(seconds / length, unit)}`;
 }
 
-export function backupsCard(backups, status) {
+function lagText({ continuous, lag }) {
+  if (continuous === false) return "Only snapshots are saved";
+  if (!lag) return "Not known";
+  const text = lag.seconds ? `${lag.seconds.toLocaleString("en")} s behind` : "None: every change is saved";
+  return [text, lag.failure && h("small", `The last upload failed: ${lag.failure}`)];
+}
+
+/** Renders the response of ListSnapshots. Times are shown as `snapshot restore --at` accepts them. */
+function restorableRanges({ ranges, unknown, loadedAt }) {
+  if (unknown) return quiet(`The restorable times are not known. ${unknown}`);
+  if (!ranges) return undefined;
+  const columns = {
+    "Restorable from": (range) => h("code", range.from),
+    To: (range) => h("code", range.to),
+    Timeline: (range) => range.timeline,
+  };
+  return [
+    table([...ranges].reverse(), columns, "The store has no shipped changes, so only whole snapshots can be restored."),
+    ranges.length > 0 && quiet("A range ends with its last change. The store was listed ", ago(loadedAt / 1000), "."),
+  ];
+}
+
+export function backupsCard(backups, listing, status) {
   const state = badge(...backupState(backups, status));
   if (backups.unknown) return card("Backups", state, quiet(backups.unknown));
   const result = (doneAt, failure) => [ago(doneAt) ?? "Never", failure && h("small", `The last attempt failed on ${failure}`)];
   const details = backups.interval_seconds
     ? facts({
         Schedule: `${every(backups.interval_seconds)}, keeps ${backups.kept_count.toLocaleString("en")}`,
+        Lag: lagText(backups),
         "Last snapshot": result(backups.saved_at, backups.save_failure),
         "Last test restore": result(backups.proved_at, backups.proof_failure),
       })
     : quiet("The cluster saves no snapshots by itself. Its nodes protect against a lost machine, but not against a mistake or a lost site.");
-  return card("Backups", state, details, backupGuides(backups));
+  return card("Backups", state, details, restorableRanges(listing), backupGuides(backups));
 }
 
 /**

@@ -52,6 +52,7 @@ export function backupState(backups, status) {
   if (backups.save_failure) return ["Failing", "bad"];
   if (backups.proof_failure) return ["Test restore failed", "bad"];
   if (faults.length) return ["Needs attention", toneOf(faults)];
+  if (backups.lag?.failure) return ["Needs attention", "warn"];
   if (!backups.saved_at) return ["None saved yet"];
   if (!backups.proved_at) return ["Not tested yet"];
   return isComplete(status) ? ["Saved and tested", "good"] : ["Not known"];
