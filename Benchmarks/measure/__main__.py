@@ -15,8 +15,8 @@ from typing import List, Tuple
 from support.node import REPOSITORY, executable
 
 from . import (
-    access, audit, copies, failover, fleet_rows, growth, idle, instructions, joining, kms, parameters, regions, rekeying, releases, single, sizes,
-    verification, versions,
+    access, audit, backup, copies, failover, fleet_rows, growth, idle, instructions, joining, kms, parameters, regions, rekeying, releases, single,
+    sizes, verification, versions,
 )
 from .clusters import Conclave
 from .fleet import SECRETS
@@ -29,7 +29,7 @@ EVENTS = ("handover", "kill", "versions", "growth", "idle", "join")
 
 def arguments() -> argparse.Namespace:
     """`./Benchmarks/run --help` says what they mean."""
-    names = [*(row.name for row in fleet_rows.ROWS), "million", "verify", *EVENTS, "rekey", *SINGLE_ROWS]
+    names = [*(row.name for row in fleet_rows.ROWS), "million", "verify", "shipping", "restore", *EVENTS, "rekey", *SINGLE_ROWS]
     parser = argparse.ArgumentParser(prog="./Benchmarks/run")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--fleet", action="store_true")
@@ -113,6 +113,10 @@ def measure_cluster(table: Table, place: Path, options: argparse.Namespace) -> N
         fleet_rows.measure_many(table, place / "many", counts[0], counts[-1], rounds=rounds, seconds=seconds)
     if "verify" in (options.only or []):
         verification.measure_verification(table, place, options.sizes or [100_000, 1_000_000])
+    if "shipping" in (options.only or []):
+        backup.measure_shipping(table, place / "shipping", secrets=secrets, rounds=rounds, seconds=seconds)
+    if "restore" in (options.only or []):
+        backup.measure_restore(table, place / "restore", options.sizes or [100_000, 1_000_000], secrets=secrets, seconds=seconds)
     if wanted("rekey") and not options.quick:
         rekeying.measure_rekeying(table, place, sizes_of(options)[-1], options.event_loops)
     if not any(map(wanted, EVENTS)):

@@ -47,14 +47,16 @@ class Door:
 
 
 class Conclave:
-    def __init__(self, folder: Path, stack: ExitStack, program: Path | None = None, *, has_trail: bool = False) -> None:
-        """`program`: the executable of another release."""
+    def __init__(
+        self, folder: Path, stack: ExitStack, program: Path | None = None, *, has_trail: bool = False, options: Sequence[str] = ()
+    ) -> None:
+        """`program`: the executable of another release. `options`: for each node."""
         folder.mkdir()
         network = DirectNetwork()
         stack.callback(network.remove)
         self.cluster = Cluster(
             folder, "", Program(program or Path(executable())), network, stack, images=False, throttles=False, true_clocks=True,
-            options=[] if has_trail else without_trail(program))
+            options=[*options, *([] if has_trail else without_trail(program))])
         self.cluster.start(NODES, lambda words: None)
         told = json.loads(self.cluster.clients_file.read_text())
         self._signer = Signer(told["access_key_id"], told["secret_access_key"], told["region"])

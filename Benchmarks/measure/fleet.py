@@ -57,14 +57,17 @@ class Store(Protocol):
 class Fleet:
     """Conclave as a `Store`."""
 
-    def __init__(self, name: str, place: Path, stack: ExitStack, program: Path | None, secrets: int) -> None:
+    def __init__(
+        self, name: str, place: Path, stack: ExitStack, program: Path | None, secrets: int, options: Sequence[str] = ()
+    ) -> None:
         self.name = name
-        conclave = Conclave(place, stack, program, has_trail=True)
-        self._nodes = list(conclave.cluster.nodes.values())
-        self.hosts = [node.addresses.api for node in self._nodes]
+        conclave = Conclave(place, stack, program, has_trail=True, options=options)
+        self.nodes = list(conclave.cluster.nodes.values())
+        self.hosts = [node.addresses.api for node in self.nodes]
         self.pids = conclave.pids
-        self.doors = [conclave.door_of(node) for node in self._nodes]
+        self.doors = [conclave.door_of(node) for node in self.nodes]
         self._root = conclave.door(LEADER)
+        self.leader_host = self._root.host
         self._value = value()
         self._iam = self._client("iam", self._root.signer)
         self._secrets = self._client("secretsmanager", self._root.signer)
@@ -76,7 +79,7 @@ class Fleet:
             ]
             load_all(self._root, "CreateSecret", members)
         wait_until_quiet(self.pids)
-        self.bytes_per_secret = next(self._nodes[0].data.rglob("data.mdb")).stat().st_blocks * 512 / secrets
+        self.bytes_per_secret = next(self.nodes[0].data.rglob("data.mdb")).stat().st_blocks * 512 / secrets
 
     def _client(self, service: str, signer: Signer) -> Any:
         return boto3.client(
@@ -149,7 +152,7 @@ class Fleet:
     def metric(self, name: str) -> float:
         """Returns the sum of a metric over all nodes."""
         total = 0.0
-        for node in self._nodes:
+        for node in self.nodes:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
                 f"http://{node.addresses.ops}/metrics", timeout=30
             ) as page:

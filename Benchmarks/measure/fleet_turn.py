@@ -6,6 +6,7 @@ import math
 import os
 import statistics
 import subprocess
+import time
 from collections.abc import Sequence
 from dataclasses import astuple, dataclass
 from pathlib import Path
@@ -37,8 +38,10 @@ def typical(turns: Sequence[Turn]) -> Turn:
 
 
 class LoadRunner:
-    def __init__(self, place: Path, seconds: int) -> None:
+    def __init__(self, place: Path, seconds: int, settle_seconds: float = 0) -> None:
+        """`settle_seconds` is how long after a turn the store may start work that belongs to it."""
         self.seconds = seconds
+        self._settle_seconds = settle_seconds
         self._place = place
         library = place / "without_tickets.so"
         subprocess.run(
@@ -73,6 +76,7 @@ class LoadRunner:
         memory = max(map(resident_bytes, store.pids))
         for file in files:
             file.unlink()
+        time.sleep(self._settle_seconds)
         wait_until_quiet(store.pids)
         used = [after - former for after, former in zip(self._counters(store), before)]
         results = [wrk_result(store.name, output) for output in outputs]

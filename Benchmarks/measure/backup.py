@@ -1,0 +1,131 @@
+"""Measures continuous backup to a directory: what it adds to the fleet's writes, and how fast it is restored."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+from support.node import executable, plain_environment
+from support.snapshots import schedule, wait_until_shipped
+from support.waiting import wait_for
+
+from .fleet import Fleet
+from .fleet_rows import OURS, Comparison, Row, build_requests
+from .fleet_turn import LoadRunner
+from .load import wait_until_quiet, wrk_command, wrk_environment, wrk_result
+from .table import Table, say
+
+SHIPPING_RATIO_MAX = 1.15
+SHIPPING_RATIO_GOAL = 1.03
+# The leader ships a segment every three seconds, and a turn's cost includes its last one.
+SETTLE_SECONDS = 3.5
+MEMORY_MIB = 300
+SPEEDUP_GOAL = 10
+# The time per change at the largest size, as a ratio to that at the smallest, which still counts as linear.
+LINEARITY_RATIO_MAX = 1.5
+# Writes are signed in advance, for this rate per second.
+WRITE_RATE = 10_000
+
+
+def start_fleet(name: str, place: Path, stack: ExitStack, secrets: int, *schedule_options: str) -> Fleet:
+    """Returns a fleet that has saved its first snapshot to `place`/backups, and finished its first drill."""
+    (place / "backups").mkdir(parents=True)
+    say(f"three nodes get {secrets:,} secrets and a schedule")
+    fleet = Fleet(name, place / "nodes", stack, None, secrets, ["--snapshot-directory", str(place / "backups")])
+    schedule(fleet.nodes[0], "--every", "1d", *schedule_options)
+    wait_for(lambda: schedule(fleet.nodes[0]).get("proved_at"), 600, "the first drill", every=1)
+    time.sleep(SETTLE_SECONDS)
+    wait_until_quiet(fleet.pids)
+    return fleet
+
+
+def measure_shipping(table: Table, place: Path, *, secrets: int, rounds: int, seconds: int) -> None:
+    with ExitStack() as stack:
+        fleets = [
+            start_fleet(OURS, place / "with", stack, secrets),
+            start_fleet("without", place / "without", stack, secrets, "--no-continuous"),
+        ]
+        row = Row("shipping", "the fleet writes, with shipping", write_share=1)
+        loader = LoadRunner(place, seconds, SETTLE_SECONDS)
+        comparison = Comparison(row, fleets, {fleet.name: range(secrets) for fleet in fleets}, loader, rounds)
+        wait_until_shipped(fleets[0].nodes[0])
+    if len(list((place / "with/backups").glob("*.snapshot"))) > 1:
+        raise SystemExit("shipping did not keep up with the writes, so the cluster saved another snapshot")
+    ratios = comparison.ratios("without", lambda turn: turn.microseconds)
+    ratio = comparison.ratio("without", lambda turn: turn.microseconds)
+    ours, theirs = (f"{comparison.typical(fleet.name).microseconds:,.0f}" for fleet in fleets)
+    what = f"{row.what}: processor time, us; peer without; rounds {min(ratios):.2f} to {max(ratios):.2f}"
+    goal = f"<= {SHIPPING_RATIO_MAX}, goal {SHIPPING_RATIO_GOAL}"
+    table.add(what, ours, theirs, f"{ratio:.2f}", goal, ratio <= SHIPPING_RATIO_MAX)
+    shutil.rmtree(place)
+
+
+def measure_restore(table: Table, place: Path, sizes: list[int], *, secrets: int, seconds: int) -> None:
+    """Restores the first snapshot with more and more changes, while the cluster is idle."""
+    with ExitStack() as stack:
+        fleet = start_fleet(OURS, place, stack, secrets)
+        (snapshot,) = (place / "backups").glob("*.snapshot")
+        base_seconds, base_index, _, _ = restore(fleet, snapshot, place / "restored")
+        table.add(f"restore of {secrets:,} secrets without changes, s", f"{base_seconds:.2f}")
+        written = 0
+        write_seconds = 0.0
+        costs = []
+        for size in sorted(sizes):
+            say(f"the fleet writes {size:,} changes")
+            while written < size:
+                # wrk needs a few requests for each connection.
+                count = min(max(size - written, 200), seconds * WRITE_RATE)
+                result = write(fleet, [(written + it) % secrets for it in range(count)], place, seconds)
+                written += result["count"]
+                write_seconds += result["busy_microseconds"] / 1e6
+            wait_until_shipped(fleet.nodes[0])
+            wait_until_quiet(fleet.pids)
+            elapsed, index, anonymous, resident = restore(fleet, snapshot, place / "restored")
+            assert index - base_index >= written, "the restore has left out changes"
+            speedup = write_seconds / elapsed
+            figures = (f"{elapsed:.2f}", f"{write_seconds:.2f}", f"{speedup:.1f} times as fast", f"goal {SPEEDUP_GOAL}")
+            table.add(f"restore with {written:,} changes, s; peer writing them", *figures, speedup >= SPEEDUP_GOAL)
+            table.add("… anonymous memory, MiB", f"{anonymous:.0f}", goal=f"< {MEMORY_MIB}", met=anonymous < MEMORY_MIB)
+            table.add("… resident memory with mapped pages, MiB", f"{resident:.0f}")
+            costs.append((elapsed - base_seconds) / written * 1e6)
+    if len(costs) > 1:
+        ratio = costs[-1] / costs[0]
+        figures = (f"{costs[-1]:.1f}", f"{costs[0]:.1f}", f"{ratio:.2f}", f"<= {LINEARITY_RATIO_MAX}")
+        what = "time to replay one change at the largest size, us; peer at the smallest"
+        table.add(what, *figures, 0 < ratio <= LINEARITY_RATIO_MAX)
+
+
+def write(fleet: Fleet, secrets: list[int], place: Path, seconds: int) -> dict[str, int]:
+    """Writes to the secrets through the leader, until all are written or the time is up. Returns wrk's result."""
+    url = f"https://{fleet.leader_host}"
+    requests = build_requests(fleet, "write", secrets)
+    command = wrk_command(url, requests, place / "requests", again=False, seconds=seconds, threads=1)
+    done = subprocess.run(command, capture_output=True, text=True, env=wrk_environment())
+    result: dict[str, int] = wrk_result(url, done.stdout + done.stderr)
+    return result
+
+
+def restore(fleet: Fleet, snapshot: Path, target: Path) -> tuple[float, int, float, float]:
+    """Returns the seconds, the log index reached, and the peak anonymous and resident memory in MiB."""
+    options = ["--at=latest", f"--seal-key-file={fleet.nodes[0].data}/seal.key", f"--data-dir={target}"]
+    command = [executable(), "operator", "snapshot", "restore", snapshot, *options, "--format=json"]
+    peaks = {"RssAnon": 0.0, "VmHWM": 0.0}
+    began = time.monotonic()
+    with subprocess.Popen(command, stdout=subprocess.PIPE, env=plain_environment()) as process:
+        # The kernel keeps no peak of anonymous memory, so it is sampled.
+        while process.poll() is None:
+            status = Path(f"/proc/{process.pid}/status").read_text()
+            for name, kibibytes in re.findall(r"(RssAnon|VmHWM):\s+(\d+)", status):
+                peaks[name] = max(peaks[name], int(kibibytes) / 1024)
+            time.sleep(0.005)
+        elapsed = time.monotonic() - began
+        output = process.communicate()[0]
+    if process.returncode != 0:
+        raise SystemExit("the restore has failed")
+    shutil.rmtree(target)
+    return elapsed, json.loads(output)["index"], peaks["RssAnon"], peaks["VmHWM"]
