@@ -158,6 +158,14 @@ def test_an_idle_cluster_uploads_nothing(tmp_path: Path) -> None:
         # The audit trail anchors the drill's record a little later. Twenty seconds are six intervals between segments.
         wait_for(lambda: time.time() - changes.stat().st_mtime > 20, 60, "twenty seconds without an upload")
         assert schedule(node)["lag"] == {"seconds": 0, "entries": 0}
+
+        def has_no_lag_after_a_read() -> bool:
+            node.client().list_secrets()
+            return bool(schedule(node)["lag"]["seconds"] == 0)
+
+        # Reads are audited, and the trail's anchors are shipped, but they are no lag.
+        shipped_at = changes.stat().st_mtime
+        wait_for(lambda: has_no_lag_after_a_read() and changes.stat().st_mtime > shipped_at, 60, "anchors without lag")
     finally:
         backup.end()
 

@@ -207,12 +207,20 @@ struct LogShipper: LeaderTask {
         // A gap leaves the index where it was, though the newest snapshot is older.
         if let restorableIndex, restorableIndex > progress.restorableIndex ?? 0 {
             progress.restorableIndex = restorableIndex
-            progress.pendingSince = nil
+            if restorableIndex > progress.coveredIndex ?? 0 {
+                progress.coveredIndex = restorableIndex
+                progress.pendingSince = nil
+            }
         }
-        let firstPendingIndex = (progress.restorableIndex ?? 0) + 1
-        if progress.pendingSince == nil, firstPendingIndex <= member.node.applier.appliedIndex {
-            let entries = await member.node.committedEntries(firstPendingIndex...firstPendingIndex, byteCountMax: 1)
-            progress.pendingSince = (lastTime(in: entries) ?? WallClock.now).millisecondsSince1970
+        let appliedIndex = member.node.applier.appliedIndex
+        if progress.pendingSince == nil, let covered = progress.coveredIndex, covered < appliedIndex {
+            let entries = await member.node.committedEntries(covered + 1...appliedIndex, byteCountMax: 16 << 10)
+            let bookkeeping = entries.prefix { $0.isBookkeeping(with: store.keyring, schema: store.schema) }
+            progress.coveredIndex = bookkeeping.last?.index ?? covered
+            if entries.isEmpty || bookkeeping.count < entries.count {
+                let firstChange = Array(entries.dropFirst(bookkeeping.count).prefix(1))
+                progress.pendingSince = (lastTime(in: firstChange) ?? WallClock.now).millisecondsSince1970
+            }
         }
         member.node.board.backupProgress = progress
     }
@@ -221,5 +229,16 @@ struct LogShipper: LeaderTask {
     private func lastTime(in entries: [Applier.Entry]) -> Timestamp? {
         entries.reversed().lazy.compactMap { $0.mutation(with: store.keyring, schema: store.schema)?.timeToConfirm }
             .first
+    }
+}
+
+extension Applier.Entry {
+    /// Whether the entry changes nothing that an operator would miss. Reads alone cause such entries, so the lag would
+    /// never be zero if they counted.
+    func isBookkeeping(with keyring: Keyring, schema: Schema) -> Bool {
+        guard case .sealed = content else { return true }
+        guard let command = mutation(with: keyring, schema: schema)?.command.value else { return false }
+        return command is BackupCommand || command is AnchorTrailCommand
+            || command.effects(in: schema).commit == .accessDates
     }
 }

@@ -5,7 +5,9 @@ internal import Telemetry
 package struct BackupProgress: Codable, Equatable, Sendable {
     /// A restore reaches this log entry. Nil until the leader has read the store, and while no snapshot leads there.
     package var restorableIndex: UInt64?
-    /// When the oldest entry that a restore does not reach was written, in milliseconds since 1970.
+    /// The entries from there to this one are the cluster's own bookkeeping, so a restore loses nothing without them.
+    package var coveredIndex: UInt64?
+    /// When the oldest change that a restore does not reach was written, in milliseconds since 1970.
     package var pendingSince: Int64?
     /// Why the backup does not advance.
     package var failure: String?
@@ -22,7 +24,7 @@ package struct BackupLag: Codable, Equatable, Sendable {
     package let failure: String?
 
     package init(_ progress: BackupProgress, commitIndex: UInt64, at now: Timestamp) {
-        entries = progress.restorableIndex.map { commitIndex - min($0, commitIndex) }
+        entries = progress.coveredIndex.map { commitIndex - min($0, commitIndex) }
         let milliseconds = progress.pendingSince.map { now.millisecondsSince1970 - max($0, 0) } ?? 0
         seconds = entries == 0 ? 0 : max(1, (milliseconds + 999) / 1_000)
         failure = progress.failure

@@ -30,7 +30,7 @@ package struct CommandEffects: Equatable, Sendable {
     let resource: String?
     let otherResources: [ResourceKey]
     let permissions: PermissionChange
-    let commit: CommitMode
+    package let commit: CommitMode
 
     /// - Parameters:
     ///   - resource: The name of the resource, in the mutation's account, whose readers wait until the command is
