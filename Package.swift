@@ -182,7 +182,7 @@ let package = Package(
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),
             module("Audit", on: ["S3", "Secrets"], small),
-            module("Backups", on: ["Replicas", "S3", "Seals"], unoptimized),
+            module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
             module("Explain", on: ["Audit", "SecretsManager", "SignIn"], unoptimized),
             .target(name: "ConsoleFiles", exclude: ["pages"]),

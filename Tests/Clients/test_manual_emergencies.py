@@ -120,22 +120,26 @@ def audit_copies_on(node: Machine) -> bytes:
 
 def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., ProductionCluster]) -> None:
     cluster = make_cluster()
-    cluster.nodes[0].run(
-        "conclave operator snapshot save /mnt/conclave/last --data-dir "
-        "/var/lib/conclave --seal-key-file /etc/conclave/seal.key"
-    )
-    cluster.nodes[0].power_off()
+    (lost,) = cluster.nodes
+    allow_backups, schedule, drill = blocks(PRODUCTION, "5. Schedule backups")
+    lost.run(allow_backups)
+    lost.wait_until("ok").run(schedule)
+    lost.wait_until_succeeds(drill)
+    client_for(lost).put_secret_value(SecretId="shop/token", SecretString="after the snapshot")
+    status = "conclave operator snapshot schedule --data-dir /var/lib/conclave --format json"
+    wait_for(lambda: json.loads(lost.run(status)).get("lag", {}).get("seconds") == 0, 60, "no lag", every=0.2)
+    lost.power_off()
 
     restore, open_node, resume = blocks(PAGE, "All nodes are lost")
     node = cluster.site.machine(1).with_addresses()
-    node.run(restore, typed=cluster.shares, SNAPSHOT="/mnt/conclave/last")
+    printed = node.run(restore, typed=cluster.shares)
     node.wait_until("sealed").run(open_node, typed=cluster.shares)
     node.run(resume)
-    node.run("sudo systemctl restart conclave\n")
-    assert (
-        read_token(client_for(node.wait_until("ok"), ca=cluster.nodes[0].path("/var/lib/conclave/tls/ca.pem")))
-        == "kept"
-    )
+    node.run(allow_backups)
+    client = client_for(node.wait_until("ok"), ca=lost.path("/var/lib/conclave/tls/ca.pem"))
+    assert read_token(client) == "after the snapshot"
+    node.terminal.run(re.findall(r"until you run: (conclave operator snapshot schedule .*)", printed)[0], "")
+    node.wait_until_succeeds(drill)
 
 
 def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., ProductionCluster]) -> None:

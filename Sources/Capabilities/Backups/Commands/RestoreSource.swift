@@ -23,6 +23,8 @@ struct RestoreSource {
     let region: String
     /// The result of verifying the snapshot; nil for a salvage.
     let report: SnapshotReport?
+    /// What follows the restored time; nil unless a time was given.
+    private(set) var laterHistory: LaterHistory?
     private let sourceData: SourceData
 
     /// - Parameter target: The new data directory.
@@ -100,6 +102,10 @@ struct RestoreSource {
         region = report.region
         self.report = report
         sourceData = .replay(replay, point)
+        if case .time(let time) = point {
+            laterHistory = LaterHistory(
+                catalog: catalog, timeline: timeline, restoredSnapshot: name, restoredTime: time, sealKey: givenKey)
+        }
     }
 
     /// Returns the directory for a download: the data directory if it exists, otherwise its parent.

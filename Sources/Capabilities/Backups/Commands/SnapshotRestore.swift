@@ -34,7 +34,8 @@ extension SnapshotCommands {
                 abstract: "Make the first node of a new cluster from a backup, on any machine.",
                 discussion: """
                     With --at, the changes that a schedule has shipped are replayed onto its snapshot. Secrets, access keys and the certificate \
-                    authority are as they were then; what changed later is lost, and what was deleted later is back. Nodes of the old cluster do \
+                    authority are as they were then; what changed later is lost, and what was deleted later is back. With a time, the command lists the \
+                    access keys, rights and rotations that it has undone. Nodes of the old cluster do \
                     not belong to the new one: let new ones join. The new node goes on with the seal that has opened the backup, and with those \
                     that all nodes shared. Sessions of the old cluster do not work in the new one. Rotations are paused until you run 'conclave \
                     rotation resume'. With --salvage, <file> may also be the data directory of a stopped node.
@@ -98,9 +99,12 @@ extension SnapshotCommands {
                 }
             await warnOfLaterChanges(source)
             let directorySetup = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
-            let (restored, regions): (RestoreResult, [String])
+            var restored: RestoreResult
+            let store: StateStore
+            let regions: [String]
             do {
-                (restored, regions) = try await restore(source, as: node, to: directory, undo: directorySetup.undo)
+                (restored, store) = try await restore(source, as: node, to: directory, undo: directorySetup.undo)
+                regions = try store.regions().map(\.region.name)
                 // The keyring file marks a directory as a node's, so it is written last.
                 try source.keyring.write(
                     to: directory.keyringFile, restoredWith: source.sealKey, isInitialSeal: !seal.isKeyFileOverridden)
@@ -113,7 +117,14 @@ extension SnapshotCommands {
                 throw CommandFailure(
                     description: "'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
             }
-            guard arguments.format == .text else { return FileHandles.print(JSONText.line(restored)) }
+            let isText = arguments.format == .text
+            if isText { FileHandles.print(source.report.map { restored.text(from: $0) } ?? restored.salvageText) }
+            // The node's directory is complete by now, so nothing that happens here can lose the restore.
+            restored.undone = await source.laterHistory?.undoneChanges(
+                of: store, at: restored.index, scratchDirectory: directory.path,
+                itemsMax: isText ? UndoneChanges.textItemsMax : .max)
+            if let warning = restored.undone?.warning { FileHandles.printToStandardError(warning) }
+            guard isText else { return FileHandles.print(JSONText.line(restored)) }
             let startCommand = directory.startCommand(
                 sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
             let openHint =
@@ -125,9 +136,9 @@ extension SnapshotCommands {
                 + (restored.scheduleCommand.map {
                     "Nothing is backed up until you run: \($0) --data-dir '\(directory.path)'\n"
                 } ?? "")
-            let summary = source.report.map { restored.text(from: $0) } ?? restored.salvageText
             FileHandles.print(
-                summary + "This is node \(restored.node), and the only one. Start it with: \(startCommand)\n" + notices)
+                (restored.undone?.text ?? "")
+                    + "This is node \(restored.node), and the only one. Start it with: \(startCommand)\n" + notices)
         }
 
         private func warnOfLaterChanges(_ source: RestoreSource) async {
@@ -153,11 +164,11 @@ extension SnapshotCommands {
                 """
         }
 
-        /// - Returns: The result to print, and the names of the paired regions.
+        /// - Returns: The result to print, and the new node's state.
         private func restore(
             _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory,
             undo: @escaping @Sendable () -> Void
-        ) async throws -> (RestoreResult, [String]) {
+        ) async throws -> (RestoreResult, StateStore) {
             let progress = ProgressLine(isSalvage ? "Salvaging" : "Restoring the snapshot")
             defer { progress.end() }
             let keyring = source.keyring
@@ -186,7 +197,7 @@ extension SnapshotCommands {
                 clusterId: keyring.clusterID, region: region, node: id.raw, secrets: UInt64(try store.secretCount()),
                 caFile: directory.caFile, index: index, restoredTo: time?.rfc3339,
                 scheduleCommand: try store.scheduleBeforeRestore()?.command, lost: losses)
-            return (restored, try store.regions().map(\.region.name))
+            return (restored, store)
         }
 
         private struct RestoreResult: Encodable {
@@ -204,6 +215,8 @@ extension SnapshotCommands {
             let scheduleCommand: String?
             /// What the salvage could not recover; nil without `--salvage`.
             let lost: [Salvage.Loss]?
+            /// What changed after the restored time; nil unless `--at` gives a time.
+            var undone: UndoneChanges?
 
             func text(from snapshot: SnapshotReport) -> String {
                 guard let restoredTo else { return "Restored \(snapshot.summaryText)\n" }

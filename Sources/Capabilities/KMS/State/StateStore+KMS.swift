@@ -252,6 +252,18 @@ extension StateStore {
         return try decode(keyRow: plaintext) { reader throws(DecodingFailure) in try reader.keyRecord() }
     }
 
+    /// Decodes a decrypted row of ``TableDescription/keys``, as the change that writes it.
+    package func keyChange(rowKey: [UInt8], content: [UInt8]) throws -> KeyChange {
+        try decode(keyRow: content) { reader throws(DecodingFailure) in
+            switch rowKey.first.flatMap({ KeyRowKind(rawValue: $0) }) {
+            case .key: return .key(try reader.keyRecord())
+            case .alias: return .alias(try reader.keyAlias())
+            case .grant: return .grant(try reader.keyGrant())
+            case nil: throw .unknownValue
+            }
+        }
+    }
+
     /// Returns the KMS key that an alias or grant row refers to, or nil for the row of a KMS key itself.
     func kmsKeyID(referencedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
         guard row.first != KeyRowKind.key.rawValue, let plaintext = try open(tables.keys, key: row.span.bytes, in: txn)

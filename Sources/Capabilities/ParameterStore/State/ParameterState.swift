@@ -17,7 +17,7 @@ extension StateTables {
 
 extension TableDescription {
     /// Account and name -> sealed ``ParameterRecord``.
-    static let parameters = TableDescription(
+    package static let parameters = TableDescription(
         "parameters", snapshotOrder: 28, sweep: .parameters, verify: { try $0.verifyAllParameters() })
     /// Parameter number, version -> sealed ``OlderVersion``. Verified with its parameter.
     static let parameterVersions = TableDescription(

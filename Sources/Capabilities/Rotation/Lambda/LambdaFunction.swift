@@ -3,7 +3,7 @@ internal import FoundationEssentials
 package import JSON
 package import Policies
 internal import Secrets
-internal import State
+package import State
 
 /// A registered function.
 package struct LambdaFunction: Sendable {
@@ -102,6 +102,17 @@ extension LambdaFunction: OutputStructure {
 }
 
 extension StateStore {
+    /// Returns a function's ARN and its resource policy, from a decrypted row of ``TableDescription/functions``.
+    ///
+    /// - Returns: Nil if it has no policy. The policy's bytes are only for comparing.
+    package func functionPolicy(inRow row: [UInt8], of account: AccountID) throws -> (arn: String, policy: [UInt8])? {
+        let function = try LambdaFunction(try decodeFunction(in: row), of: account, in: scope)
+        guard !function.content.permissions.isEmpty else { return nil }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .sortedKeys
+        return (function.arn.qualified, [UInt8](try encoder.encode(function.content.permissions)))
+    }
+
     package func function(_ arn: FunctionARN) throws -> LambdaFunction? {
         guard arn.qualifier ?? FunctionARN.latest == FunctionARN.latest else { return nil }
         return try function(arn.key).map { try LambdaFunction($0, of: arn.key.account, in: scope) }

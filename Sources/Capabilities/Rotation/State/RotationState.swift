@@ -22,7 +22,8 @@ extension TableDescription {
     /// Secret number -> sealed ``SecretRotation``.
     static let rotations = TableDescription("rotations", snapshotOrder: 17, sweep: .sealed(.rotations), verify: nil)
     /// Account and name -> sealed ``StoredFunction``.
-    static let functions = TableDescription("functions", snapshotOrder: 18, sweep: .sealed(.functions), verify: nil)
+    package static let functions = TableDescription(
+        "functions", snapshotOrder: 18, sweep: .sealed(.functions), verify: nil)
     /// ``CodeID`` and part index -> a sealed part of a function's zip file.
     static let code = TableDescription("code", snapshotOrder: 19, sweep: .sealed(.code), verify: nil)
     /// ``InvocationKey`` -> sealed ``Invocation``.

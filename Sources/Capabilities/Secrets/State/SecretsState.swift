@@ -34,7 +34,7 @@ extension StateTables {
 
 extension TableDescription {
     /// Account and name -> sealed ``SecretRecord``.
-    static let secrets = TableDescription(
+    package static let secrets = TableDescription(
         "secrets", snapshotOrder: 0, sweep: .secretsWithDataKeys, verify: { try $0.verifyAllValues() })
     /// Value number -> wrapped data key and ciphertext. Rows are appended, and the ciphertext never changes. Verified
     /// together with its secret.

@@ -61,7 +61,7 @@ extension StateStore {
         try open(tables.functions, key: key.rowKey.span.bytes, in: txn).map(decodeFunction(in:))
     }
 
-    private func decodeFunction(in row: [UInt8]) throws -> StoredFunction {
+    func decodeFunction(in row: [UInt8]) throws -> StoredFunction {
         try decode(tables.functions) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.function() }
         }
