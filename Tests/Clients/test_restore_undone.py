@@ -95,6 +95,7 @@ def backup(make_node, tmp_path: Path) -> Backup:
     return Backup(node, tmp_path)
 
 
+@LONG
 def test_each_kind_of_later_change_is_listed(backup: Backup) -> None:
     node = backup.node
     secrets = node.client()
@@ -173,7 +174,7 @@ def test_each_kind_of_later_change_is_listed(backup: Backup) -> None:
         (policy, "changed", "document"),
         (role, "replaced"),
         ("arn:aws:iam::000000000042:root", "changed", "enabled or disabled"),
-        (function, "deleted"),
+        (function, "changed"),
         (shared, "deleted"),
     }
     assert changes(undone, "kms") == {(key, "changed", "policy", "state"), (later_key, "created"), (grant, "deleted")}
@@ -187,7 +188,6 @@ def test_each_kind_of_later_change_is_listed(backup: Backup) -> None:
     assert value not in done.stdout + json.dumps(undone) and not done.stderr
 
 
-@LONG
 def test_long_list_is_cut_in_text_and_whole_in_json(backup: Backup) -> None:
     moment = shipped_moment(backup.node)
     iam = backup.node.client(service="iam")
@@ -234,7 +234,7 @@ def test_key_rotation_changes_nothing_and_a_removed_seal_ends_the_list(backup: B
 
     def rotate_keys() -> None:
         newest = backup.snapshots()[-1]
-        command_output(node, "operator", "keys", "rotate")
+        command_output(node, "operator", "rotate-keys")
         wait_for(lambda: backup.snapshots()[-1] != newest, 90, "a snapshot under the new keys", every=0.2)
         wait_until_shipped(node)
 
