@@ -284,6 +284,7 @@ def test_later_timeline_is_named(backup: Backup) -> None:
 
 @LONG
 @pytest.mark.real
+@pytest.mark.timeout(600)
 def test_rotated_password_and_deleted_key_survive_the_loss_of_all_nodes(tmp_path: Path, request) -> None:
     seaweed = SeaweedFS(tmp_path / "seaweed")
     request.addfinalizer(seaweed.end)
