@@ -115,7 +115,7 @@ struct BackupReplay: Sendable {
         let lastIndex = chain.last?.lastIndex ?? startIndex
         try await apply(chain[...], to: store, until: .index(lastIndex), observer, reserve, progress)
         try requireNoGap(after: lastIndex)
-        return wholeUntil(lastIndex) ?? savedAt
+        return max(wholeUntil(lastIndex) ?? savedAt, savedAt)
     }
 
     /// Like ``advance(_:to:observer:keepingFree:progress:)``, up to a log entry.

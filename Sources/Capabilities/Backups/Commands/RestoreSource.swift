@@ -153,9 +153,14 @@ struct RestoreSource {
     func replayChanges(in store: StateStore, progress: ProgressLine) async throws -> Timestamp? {
         guard case .replay(let replay, let point) = sourceData else { return nil }
         progress.update("Replaying changes")
+        var nextLineAt = ContinuousClock.now + .seconds(10)
         do {
             let time = try await replay.advance(store, to: point) {
                 progress.update("Replaying changes", done: $0, of: $1)
+                // Without a terminal, as in a pod, a long restore prints lines instead.
+                guard !progress.isEnabled, .now >= nextLineAt else { return }
+                nextLineAt = .now + .seconds(10)
+                FileHandles.printToStandardError("Replaying changes: \($0) of \($1)")
             }
             try replay.dropUnusedKeys(of: store)
             return time
@@ -175,16 +180,13 @@ struct RestoreSource {
         let store = try arguments.source.locate(scratchDirectory: ".").store
         let timeline = try await Timeline(schedule, in: store) { _ in report.index + 1 }
         for segment in timeline.segments {
-            // Every snapshot is followed by the record of its own success, which is no loss.
             let fileName = segment.text(in: schedule)
             let content = try? LogSegment(
                 opening: try await store.readChangeFile(fileName), named: fileName, with: keyring)
-            let isHousekeeping = content?.entries.allSatisfy { entry in
-                guard entry.index > report.index, case .sealed = entry.content else { return true }
-                let command = entry.mutation(with: keyring, schema: schema)?.command.value
-                return command is BackupCommand || command is AnchorTrailCommand
+            let isBookkeeping = content?.entries.allSatisfy {
+                $0.index <= report.index || $0.isBookkeeping(with: keyring, schema: schema)
             }
-            if isHousekeeping != true { return timeline.segments.last?.time }
+            if isBookkeeping != true { return timeline.segments.last?.time }
         }
         return nil
     }
