@@ -184,7 +184,7 @@ def test_a_restore_to_before_a_change_of_shares_keeps_the_new_shares(backup: Bac
         seals.open_node(copy, shares[1:])
         copy.wait_until_serving()
         assert contents(copy) == {"a": "a"}
-        assert seals.seals(copy) == {"new"}
+        assert seals.seals(copy) == {"old", "new"}
         copy.stop()
 
 

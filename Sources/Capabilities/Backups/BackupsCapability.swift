@@ -6,6 +6,7 @@ internal import Logging
 internal import Node
 package import Operator
 package import State
+internal import Synchronization
 internal import Telemetry
 
 /// Saves snapshots and every change to files or S3, tests that they can be restored, and restores them.
@@ -54,6 +55,7 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
             SnapshotTask(
                 node: node.member.node.id, snapshots: snapshots, clock: node.member.node.clock, logger: node.logger),
             LogShipper(snapshots: snapshots, logger: node.logger),
+            LagMonitor(snapshots: snapshots),
             ChangePruner(snapshots: snapshots, logger: node.logger),
         ]
     }
@@ -84,6 +86,9 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
 
     package func findings() async throws -> [Finding] {
         let backups = try node.store.backups()
+        if let leader = node.member.lastView?.leader, leader.id != node.member.node.id.raw {
+            snapshots.shippingStatus.lastReportedProgress.withLock { $0 = leader.backup }
+        }
         // Until the first snapshot, the findings about that say more.
         let lag = backups.saveProgress.lastSuccessAt == nil ? nil : node.member.lastView?.backupLag
         return backups.findings(

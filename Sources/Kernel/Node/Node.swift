@@ -315,7 +315,7 @@ package final class Node: ReplicatedLog {
         }
     }
 
-    /// Has the log keep two files more than the consensus needs, so that a backup can catch up. It keeps none while the disk is low.
+    /// Retains two log files more than the consensus needs, so that a backup can catch up. It keeps none while the disk is low.
     package func retainLogForBackup(_ isRetained: Bool) { log.keepExtraSegments(isRetained && !isDiskLow ? 2 : 0) }
 
     /// The checksum of all rows at the last commit, which the nodes compare with each other.

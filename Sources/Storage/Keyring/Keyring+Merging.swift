@@ -3,8 +3,7 @@ extension Keyring {
     /// Returns this keyring with the earlier terms of `others` added.
     ///
     /// - Parameter oldestTerm: Terms before this one are not added.
-    /// - Parameter seals: Replaces the seals; nil keeps them.
-    package func merging(_ others: [Keyring], from oldestTerm: UInt32 = 0, seals: [Seal]? = nil) throws(KeyringError)
+    package func merging(_ others: [Keyring], from oldestTerm: UInt32 = 0) throws(KeyringError)
         -> Keyring
     {
         let keys = keys
@@ -15,7 +14,6 @@ extension Keyring {
                 if mergedTerms.insert(term).inserted { file.keys += try other.wrappedKeys(of: term, for: keys) }
             }
         }
-        if let seals { file.seal(keys.rootKey, under: seals) }
         return try Keyring(file, rootKey: keys.rootKey)
     }
 

@@ -15,7 +15,7 @@ struct TimelineTests {
     }
 
     private func segment(_ range: ClosedRange<UInt64>, at seconds: Int64, in schedule: SnapshotName? = nil) -> String {
-        SegmentName(firstIndex: range.lowerBound, lastIndex: range.upperBound, lastTerm: 1, time: Self.time(seconds))
+        SegmentName(firstIndex: range.lowerBound, lastIndex: range.upperBound, time: Self.time(seconds))
             .text(in: schedule ?? self.schedule)
     }
 

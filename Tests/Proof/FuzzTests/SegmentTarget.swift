@@ -18,7 +18,7 @@ extension FuzzTarget {
         "log-segments",
         seeds: [
             segment.encode(), segment.sealed(as: "name", with: segmentKeyring),
-            Array("conclave-0123abcd-1-log-9-5-1-1000\nconclave-0123abcd-1-base-4-1-1-1-1-ab".utf8),
+            Array("conclave-0123abcd-1-log-9-5-1000\nconclave-0123abcd-1-base-4-1-1-1-1-ab".utf8),
         ]
     ) { input in
         let names = String(decoding: input, as: UTF8.self).split(separator: "\n").map(String.init)

@@ -10,11 +10,11 @@ struct BackupReplay: Sendable {
     /// A segment is missing or unusable. The state has all changes before it.
     struct Interruption: Error, CustomStringConvertible {
         let cause: String
-        /// The backup is whole up to this time; nil if only the snapshot is.
-        let wholeUntil: Timestamp?
+        /// The latest time that can still be restored; nil if only the snapshot can.
+        let restorableUntil: Timestamp?
 
         var description: String {
-            wholeUntil.map { "\(cause). The backup is whole up to \($0.rfc3339)" } ?? cause
+            restorableUntil.map { "\(cause). The backup can be restored up to \($0.rfc3339)" } ?? cause
         }
     }
 
@@ -35,8 +35,8 @@ struct BackupReplay: Sendable {
     private let savedAt: Timestamp
     /// The snapshot's keyring first, then the shipped ones in order.
     private let keyrings: [Keyring]
-    /// The seals of the last keyring that was shipped after the snapshot and opens.
-    private let laterSeals: [Seal]?
+    /// The addresses of shipped keyrings that cannot be read.
+    private let unreadableKeyrings: [String]
 
     /// Downloads the snapshot and the keyrings, and opens them.
     ///
@@ -49,18 +49,21 @@ struct BackupReplay: Sendable {
     ) async throws {
         let snapshot = try await reader.fetch(name)
         let ownKeyrings = try await SharedDirectory.runSerially { try Backup.keyrings(path: snapshot.path) }
-        var shippedKeyrings: [(index: UInt64, file: SealedKeyring)] = []
+        var shippedKeyrings: [SealedKeyring] = []
+        var unreadableKeyrings: [String] = []
         for keyring in timeline.keyrings {
             // An unusable keyring is reported when a segment needs its keys.
             guard let bytes = try? await reader.readChangeFile(keyring.text(in: timeline.schedule)),
                 let file = try? SealedKeyring(bytes, from: name), file.clusterID == ownKeyrings.first?.clusterID
-            else { continue }
-            shippedKeyrings.append((keyring.index, file))
+            else {
+                unreadableKeyrings.append(reader.address(ofChangeFile: keyring.text(in: timeline.schedule)))
+                continue
+            }
+            shippedKeyrings.append(file)
         }
-        let sealKey = try await unseal(shippedKeyrings.map(\.file).reversed() + ownKeyrings)
+        let sealKey = try await unseal(shippedKeyrings.reversed() + ownKeyrings)
         let open = { (file: SealedKeyring) in sealKey.flatMap { try? file.open(with: $0) } }
-        let openedShipped = shippedKeyrings.compactMap { index, file in open(file).map { (index: index, keyring: $0) } }
-        let opened = ownKeyrings.compactMap(open).prefix(1) + openedShipped.map(\.keyring)
+        let opened = ownKeyrings.compactMap(open).prefix(1) + shippedKeyrings.compactMap(open)
         (backup, keyrings) = try await SharedDirectory.runSerially {
             try Self.open(snapshot.path, with: Array(opened), fallback: clusterKeys)
         }
@@ -70,7 +73,7 @@ struct BackupReplay: Sendable {
         self.timeline = timeline
         self.reader = reader
         savedAt = SnapshotName.savedAt(name) ?? timeline.schedule.start
-        laterSeals = openedShipped.last { $0.index > position.appliedIndex }?.keyring.seals
+        self.unreadableKeyrings = unreadableKeyrings
         base = timeline.bases.last { timeline.schedule.fileName(at: $0.savedAt) == name }
         if let base, base.index != position.appliedIndex {
             throw CommandFailure(description: "'\(snapshot.address)' has the content of another snapshot")
@@ -115,7 +118,7 @@ struct BackupReplay: Sendable {
         let lastIndex = chain.last?.lastIndex ?? startIndex
         try await apply(chain[...], to: store, until: .index(lastIndex), observer, reserve, progress)
         try requireNoGap(after: lastIndex)
-        return max(wholeUntil(lastIndex) ?? savedAt, savedAt)
+        return max(restorableUntil(lastIndex) ?? savedAt, savedAt)
     }
 
     /// Like ``advance(_:to:observer:keepingFree:progress:)``, up to a log entry.
@@ -131,17 +134,25 @@ struct BackupReplay: Sendable {
         try requireNoGap(after: lastIndex)
         throw Interruption(
             cause: "the changes after log entry \(lastIndex) are not in '\(reader.address)'",
-            wholeUntil: wholeUntil(lastIndex))
+            restorableUntil: restorableUntil(lastIndex))
     }
 
     private func requireNoGap(after lastIndex: UInt64) throws(Interruption) {
+        if let later = timeline.bases.last, later.index > lastIndex, timeline.segments.last?.lastIndex ?? 0 <= lastIndex
+        {
+            let name = timeline.schedule.fileName(at: later.savedAt)
+            throw Interruption(
+                cause:
+                    "log entries \(lastIndex + 1) to \(later.index) are missing, before '\(reader.address(of: name))'",
+                restorableUntil: restorableUntil(lastIndex))
+        }
         guard
             let next = timeline.segments.filter({ $0.lastIndex > lastIndex }).min(by: { $0.firstIndex < $1.firstIndex })
         else { return }
         throw Interruption(
             cause:
                 "log entries \(lastIndex + 1) to \(next.firstIndex - 1) are missing, before '\(address(of: next))'",
-            wholeUntil: wholeUntil(lastIndex))
+            restorableUntil: restorableUntil(lastIndex))
     }
 
     /// The base's name decides which moments the snapshot precedes, so it must come from the cluster.
@@ -171,11 +182,12 @@ struct BackupReplay: Sendable {
             } catch let failure as ReplayFailure {
                 let name = remaining[remaining.startIndex + failure.segmentNumber]
                 throw Interruption(
-                    cause: "'\(address(of: name))' \(failure.reason)", wholeUntil: wholeUntil(name.firstIndex - 1))
+                    cause: "'\(address(of: name))' \(failure.reason)" + keyringNote,
+                    restorableUntil: restorableUntil(name.firstIndex - 1))
             }
             let appliedIndex = try store.committedIndex()
             if let downloadFailure {
-                throw Interruption(cause: downloadFailure.description, wholeUntil: wholeUntil(appliedIndex))
+                throw Interruption(cause: downloadFailure.description, restorableUntil: restorableUntil(appliedIndex))
             }
             progress(Int(clamping: appliedIndex - startIndex), total)
             remaining = remaining.dropFirst(segments.count)
@@ -210,14 +222,20 @@ struct BackupReplay: Sendable {
             let file = try await reader.readChangeFile(name)
             return .success(try await runBlocking { try LogSegment(opening: file, named: name, with: backup.keyring) })
         } catch let failure as LogSegment.Failure {
-            return .failure(CommandFailure(description: "'\(reader.address(ofChangeFile: name))' \(failure)"))
+            return .failure(
+                CommandFailure(description: "'\(reader.address(ofChangeFile: name))' \(failure)" + keyringNote))
         } catch {
             return .failure(CommandFailure(description: "\(error)"))
         }
     }
 
+    /// Added to a segment's failure, which a missing keyring may have caused.
+    private var keyringNote: String {
+        unreadableKeyrings.last.map { " (and the keyring '\($0)' cannot be read)" } ?? ""
+    }
+
     /// Returns the latest time that needs no entry after `index`.
-    private func wholeUntil(_ index: UInt64) -> Timestamp? {
+    private func restorableUntil(_ index: UInt64) -> Timestamp? {
         (timeline.segments.filter { $0.lastIndex <= index }.map(\.time) + [base?.time].compactMap { $0 }).max()
     }
 
@@ -227,14 +245,16 @@ struct BackupReplay: Sendable {
 
     // MARK: Founding a cluster
 
-    /// Leaves a replayed state with only the keys that it needs, so that the new cluster cannot read the original's
-    /// later backups. Its seals are not set back: the operator may no longer have the earlier ones.
+    /// Leaves a replayed state with only the keys that it needs, so that the new cluster gets none of the original's
+    /// later keys. A shared seal that opened the backup stays, since the operator may no longer have the earlier ones.
     func dropUnusedKeys(of store: StateStore) throws {
         let keyTerm = store.keyring.currentTerm
         let sufficient = keyrings.filter { $0.terms.upperBound >= keyTerm }
         guard let earliest = sufficient.min(by: { $0.terms.upperBound < $1.terms.upperBound }) else { return }
         let oldestTerm = try store.rekeying().oldestTerm
-        store.keyring.replaceKeys(with: try earliest.merging(keyrings, from: oldestTerm, seals: laterSeals))
-        if let laterSeals { try store.replaceSharedSeals(afterRestore: laterSeals.filter(\.label.isShared)) }
+        store.keyring.replaceKeys(with: try earliest.merging(keyrings, from: oldestTerm))
+        if let seal = earliest.seals.first(where: { $0.label.isShared && $0.recipient == sealKey?.recipient }) {
+            try store.keepSharedSeal(afterRestore: seal)
+        }
     }
 }

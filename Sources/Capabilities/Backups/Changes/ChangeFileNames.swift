@@ -7,30 +7,28 @@ internal import State
 // The folder of changes has three kinds of file. Each name begins with the prefix of its schedule's snapshots, and
 // says enough to plan a restore from a listing alone. The first number has 20 digits, so names sort by log index.
 
-/// A ``LogSegment``: `PREFIX-log-LAST-FIRST-TERM-TIME`.
+/// A ``LogSegment``: `PREFIX-log-LAST-FIRST-TIME`.
 struct SegmentName: Equatable, Sendable {
     static let kind = "log"
 
     let firstIndex: UInt64
     let lastIndex: UInt64
-    /// The Raft term of the last entry.
-    let lastTerm: UInt64
     /// Every write that was confirmed before this time is in this segment or an earlier one.
     let time: Timestamp
 
     func text(in schedule: SnapshotName) -> String {
         schedule.changeFilePrefix(Self.kind, index: lastIndex)
-            + "-\(firstIndex)-\(lastTerm)-\(time.millisecondsSince1970)"
+            + "-\(firstIndex)-\(time.millisecondsSince1970)"
     }
 }
 
 extension SegmentName {
     init?(fields: [Substring]) {
-        guard fields.count == 4, let last = UInt64(fields[0]), let first = UInt64(fields[1]), first > 0, first <= last,
-            let term = UInt64(fields[2]), let milliseconds = Int64(fields[3])
+        guard fields.count == 3, let last = UInt64(fields[0]), let first = UInt64(fields[1]), first > 0, first <= last,
+            let milliseconds = Int64(fields[2])
         else { return nil }
         self.init(
-            firstIndex: first, lastIndex: last, lastTerm: term, time: Timestamp(millisecondsSince1970: milliseconds))
+            firstIndex: first, lastIndex: last, time: Timestamp(millisecondsSince1970: milliseconds))
     }
 }
 

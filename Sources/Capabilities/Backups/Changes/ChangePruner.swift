@@ -35,7 +35,7 @@ struct ChangePruner: LeaderTask {
         let names = try await snapshotStore.listChangeFiles(schedule.prefix, after: "")
         let snapshotNames = Set(try await snapshotStore.list(schedule.prefix).map(\.name))
         let isShipping = try snapshots.store.isShipping(backups)
-        // A crash may leave a temporary file. It goes with the files that sort after it.
+        // A crash may leave a temporary file, which is deleted once a later file is obsolete.
         let temporaryFiles = names.filter { DurableFile.targetName(ofTemporary: $0) != nil }
         var obsoleteNames = Timeline(schedule, names: names).obsoleteFiles(
             snapshots: snapshotNames, isShipping: isShipping)

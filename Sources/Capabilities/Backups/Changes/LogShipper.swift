@@ -4,7 +4,6 @@ internal import Logging
 internal import Node
 internal import Processes
 internal import State
-internal import Telemetry
 
 /// Ships the committed log to the store while this node is the leader.
 ///
@@ -19,6 +18,12 @@ struct LogShipper: LeaderTask {
     private static let pendingEntriesMax: UInt64 = 4_000
     /// The log's thread reads this much at a time, between the writes of clients.
     private static let readByteCount = 256 << 10
+
+    private enum Comparison {
+        case equal, different
+        /// The segments may not be this cluster's, so they count only up to a new snapshot.
+        case unknown
+    }
 
     /// How far a timeline is stored.
     private struct Cursor {
@@ -42,45 +47,37 @@ struct LogShipper: LeaderTask {
     private var status: ShippingStatus { snapshots.shippingStatus }
 
     func run(with state: StateHandle) async {
-        defer {
-            member.node.board.backupProgress = nil
-            status.reset()
-        }
+        defer { status.reset() }
         var cursor: Cursor?
-        var progress = BackupProgress()
         // A new timeline starts from here, which is before its first snapshot.
         var startIndex = member.node.applier.visibleIndex
         while !Task.isCancelled {
-            var delay = Self.pollInterval
+            let visibleIndex = member.node.applier.visibleIndex
+            guard let backups = try? store.backups(), (try? store.isShipping(backups)) == true,
+                let schedule = snapshots.namingScheme(backups)
+            else {
+                (cursor, startIndex) = (nil, visibleIndex)
+                status.reset()
+                await state.sleep(Self.pollInterval)
+                continue
+            }
             do {
-                let visibleIndex = member.node.applier.visibleIndex
-                let backups = try store.backups()
-                if try store.isShipping(backups), let schedule = snapshots.namingScheme(backups) {
-                    if cursor?.schedule != schedule {
-                        progress.pendingSince = progress.pendingSince ?? WallClock.milliseconds
-                        member.node.board.backupProgress = progress
-                        cursor = try await openTimeline(schedule, startingAt: startIndex, with: state)
-                    }
-                    if var current = cursor {
-                        try await ship(&current, &progress, with: state)
-                        cursor = current
-                    }
-                } else {
-                    (cursor, progress, startIndex) = (nil, BackupProgress(), visibleIndex)
-                    member.node.board.backupProgress = nil
-                    status.reset()
+                if cursor?.schedule != schedule {
+                    status.update(schedule) { $0.chain = nil }
+                    cursor = try await openTimeline(schedule, startingAt: startIndex, with: state)
                 }
+                if let current = cursor { cursor = try await ship(from: current, with: state) }
+                await state.sleep(Self.pollInterval)
             } catch {
                 guard !Task.isCancelled else { return }
-                if progress.failure == nil { logger.error("changes are not shipped", metadata: ["error": "\(error)"]) }
-                progress.failure = "\(error)"
-                member.node.board.backupProgress = progress
+                if status.current.failure == nil {
+                    logger.error("changes are not shipped", metadata: ["error": "\(error)"])
+                }
+                status.update(schedule) { ($0.chain, $0.newestBase, $0.failure) = (nil, nil, "\(error)") }
                 // The store may return with other content, for example after a mount.
                 cursor = nil
-                status.reset()
-                delay = Self.retryDelay
+                await state.sleep(Self.retryDelay)
             }
-            await state.sleep(delay)
         }
     }
 
@@ -94,41 +91,54 @@ struct LogShipper: LeaderTask {
         let timeline = try await Timeline(schedule, in: snapshotStore) { $0.dropLast().last?.index ?? 0 }
         // After the listing, so that this node has all that an earlier leader has shipped.
         try await state.catchUpUnlessStalled()
-        guard try await isContinuedByLog(timeline) else {
+        let comparison = try await compareWithLog(timeline, in: snapshotStore)
+        guard comparison != .different else {
             logger.warning("the store has changes that this cluster lacks; they stay, and a new timeline starts")
             _ = try await state.proposeAndWait(.backups(.startTimeline))
             return nil
         }
         if let base = timeline.bases.last, try await snapshotStore.contains(schedule.fileName(at: base.savedAt)) {
-            status.recordBase(base, of: schedule)
+            status.update(schedule) { $0.recordBase(base) }
         }
         let lastIndex = timeline.segments.last?.lastIndex ?? timeline.bases.last?.index ?? startIndex
         return Cursor(
-            schedule: schedule, lastIndex: lastIndex, chainStart: timeline.lastChainStart ?? lastIndex,
+            schedule: schedule, lastIndex: lastIndex,
+            chainStart: comparison == .equal ? timeline.lastChainStart ?? lastIndex : lastIndex,
             time: timeline.segments.last?.time ?? schedule.start, lastKeyring: timeline.keyrings.last?.keys,
             storedTerms: timeline.keyrings.map(\.keys.terms) + timeline.bases.map(\.keys.terms))
     }
 
-    /// False if the nodes were started from older copies of their disks.
-    private func isContinuedByLog(_ timeline: Timeline) async throws -> Bool {
-        let committedIndex = try store.committedIndex()
-        guard timeline.bases.last?.index ?? 0 <= committedIndex else { return false }
-        guard let last = timeline.segments.last else { return true }
-        guard last.lastIndex <= committedIndex else { return false }
-        let entry = await member.node.committedEntries(last.lastIndex...last.lastIndex, byteCountMax: 1).first
-        return entry.map { $0.term == last.lastTerm } ?? true
+    /// Compares the timeline's last segment with the log. They differ if the nodes were started from older copies of
+    /// their disks.
+    private func compareWithLog(_ timeline: Timeline, in reader: any BackupReader) async throws -> Comparison {
+        let storedIndex = max(timeline.bases.last?.index ?? 0, timeline.segments.last?.lastIndex ?? 0)
+        guard storedIndex <= (try store.committedIndex()) else { return .different }
+        guard let name = timeline.segments.last?.text(in: timeline.schedule) else { return .equal }
+        let file = try await reader.readChangeFile(name)
+        guard let stored = (try? LogSegment(opening: file, named: name, with: store.keyring))?.entries.last,
+            let own = await member.node.committedEntries(stored.index...stored.index, byteCountMax: 1).first
+        else { return .unknown }
+        func mutationBytes(_ entry: Applier.Entry) -> [UInt8] {
+            if case .sealed(let bytes) = entry.content { bytes } else { [] }
+        }
+        return stored.term == own.term && mutationBytes(stored) == mutationBytes(own) ? .equal : .different
     }
 
     /// Ships all that is committed, if a segment is due.
-    private func ship(_ cursor: inout Cursor, _ progress: inout BackupProgress, with state: StateHandle) async throws {
-        await publish(cursor, &progress)
-        let appliedIndex = member.node.applier.appliedIndex
-        guard appliedIndex > cursor.lastIndex else {
-            progress.failure = nil
-            member.node.board.backupProgress = progress
-            return status.recordChainStart(cursor.chainStart, of: cursor.schedule)
+    private func ship(from start: Cursor, with state: StateHandle) async throws -> Cursor {
+        var cursor = start
+        if let (base, content) = status.current.pendingBase {
+            try await snapshots.requireSnapshotStore().putChangeFile(base.text(in: cursor.schedule), content)
+            status.update(cursor.schedule) { $0.recordBase(base) }
         }
-        guard .now >= cursor.nextSegmentAt || appliedIndex - cursor.lastIndex >= Self.pendingEntriesMax else { return }
+        let appliedIndex = member.node.applier.appliedIndex
+        status.update(cursor.schedule) {
+            $0.chain = cursor.chainStart...cursor.lastIndex
+            if appliedIndex <= cursor.lastIndex { $0.failure = nil }
+        }
+        guard appliedIndex > cursor.lastIndex,
+            .now >= cursor.nextSegmentAt || appliedIndex - cursor.lastIndex >= Self.pendingEntriesMax
+        else { return cursor }
         cursor.nextSegmentAt = .now + Self.segmentInterval
         let time = member.node.clock.trustedNow
         try await state.catchUpUnlessStalled()
@@ -141,13 +151,12 @@ struct LogShipper: LeaderTask {
                 let segment = LogSegment(
                     lastIndex: last.index, entries: entries, stateHash: isComplete ? position.stateHash : nil)
                 try await put(segment, at: (isComplete ? time : nil) ?? lastTime(in: entries), &cursor)
-                progress.failure = nil
             } else {
                 skipGap(&cursor, upTo: position.index)
             }
-            status.recordChainStart(cursor.chainStart, of: cursor.schedule)
-            await publish(cursor, &progress)
+            status.update(cursor.schedule) { ($0.chain, $0.failure) = (cursor.chainStart...cursor.lastIndex, nil) }
         }
+        return cursor
     }
 
     private func shipKeyringIfChanged(_ cursor: inout Cursor, at index: UInt64) async throws {
@@ -180,8 +189,7 @@ struct LogShipper: LeaderTask {
 
     private func put(_ segment: LogSegment, at time: Timestamp?, _ cursor: inout Cursor) async throws {
         let name = SegmentName(
-            firstIndex: cursor.lastIndex + 1, lastIndex: segment.lastIndex, lastTerm: segment.entries.last?.term ?? 0,
-            time: max(time ?? cursor.time, cursor.time))
+            firstIndex: cursor.lastIndex + 1, lastIndex: segment.lastIndex, time: max(time ?? cursor.time, cursor.time))
         let fileName = name.text(in: cursor.schedule)
         let content = try await runBlocking { [store] in segment.sealed(as: fileName, with: store.keyring) }
         try await snapshots.requireSnapshotStore().putChangeFile(fileName, content)
@@ -191,7 +199,7 @@ struct LogShipper: LeaderTask {
 
     /// Continues at the newest snapshot if that is past the gap, and otherwise at the present.
     private func skipGap(_ cursor: inout Cursor, upTo committedIndex: UInt64) {
-        let baseIndex = status.newestBase(of: cursor.schedule)?.index ?? 0
+        let baseIndex = status.current.newestBase?.index ?? 0
         let nextStart = baseIndex > cursor.lastIndex ? baseIndex : committedIndex
         logger.warning(
             "the backup has a gap, because changes were not shipped in time; it continues from a new snapshot",
@@ -200,45 +208,9 @@ struct LogShipper: LeaderTask {
         cursor.chainStart = nextStart
     }
 
-    /// Tells the other nodes how far a restore would reach.
-    private func publish(_ cursor: Cursor, _ progress: inout BackupProgress) async {
-        let base = status.newestBase(of: cursor.schedule)
-        let restorableIndex = base.map { $0.index >= cursor.chainStart ? max($0.index, cursor.lastIndex) : $0.index }
-        // A gap leaves the index where it was, though the newest snapshot is older.
-        if let restorableIndex, restorableIndex > progress.restorableIndex ?? 0 {
-            progress.restorableIndex = restorableIndex
-            if restorableIndex > progress.coveredIndex ?? 0 {
-                progress.coveredIndex = restorableIndex
-                progress.pendingSince = nil
-            }
-        }
-        let appliedIndex = member.node.applier.appliedIndex
-        if progress.pendingSince == nil, let covered = progress.coveredIndex, covered < appliedIndex {
-            let entries = await member.node.committedEntries(covered + 1...appliedIndex, byteCountMax: 16 << 10)
-            let bookkeeping = entries.prefix { $0.isBookkeeping(with: store.keyring, schema: store.schema) }
-            progress.coveredIndex = bookkeeping.last?.index ?? covered
-            if entries.isEmpty || bookkeeping.count < entries.count {
-                let firstChange = Array(entries.dropFirst(bookkeeping.count).prefix(1))
-                progress.pendingSince = (lastTime(in: firstChange) ?? WallClock.now).millisecondsSince1970
-            }
-        }
-        member.node.board.backupProgress = progress
-    }
-
     /// Returns the time of the last mutation that has a confirmed one, and whose keys this node still has.
     private func lastTime(in entries: [Applier.Entry]) -> Timestamp? {
         entries.reversed().lazy.compactMap { $0.mutation(with: store.keyring, schema: store.schema)?.timeToConfirm }
             .first
-    }
-}
-
-extension Applier.Entry {
-    /// Whether the entry changes nothing that an operator would miss. Reads alone cause such entries, so the lag would
-    /// never be zero if they counted.
-    func isBookkeeping(with keyring: Keyring, schema: Schema) -> Bool {
-        guard case .sealed = content else { return true }
-        guard let command = mutation(with: keyring, schema: schema)?.command.value else { return false }
-        return command is BackupCommand || command is AnchorTrailCommand
-            || command.effects(in: schema).commit == .accessDates
     }
 }

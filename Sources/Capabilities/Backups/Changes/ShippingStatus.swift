@@ -4,51 +4,53 @@ internal import Seals
 internal import State
 internal import Synchronization
 
-/// What the leader's ``LogShipper`` and ``SnapshotTask`` know of each other's work. Thread-safe.
+/// What the leader's ``LogShipper``, ``LagMonitor`` and ``SnapshotTask`` know of each other's work. Thread-safe.
 ///
 /// None of it is replicated, since a record of shipping would itself be a change to ship. A new leader reads it from
 /// the store.
 final class ShippingStatus: Sendable {
-    private struct Facts {
+    struct State {
+        /// Nil while no changes are to be shipped.
         var schedule: SnapshotName?
+        /// The newest verified snapshot.
         var newestBase: BaseName?
-        var chainStart: UInt64?
-    }
+        /// The stored segments continue every state in this range of log indexes up to its end. Nil while the content
+        /// of the store is unknown.
+        var chain: ClosedRange<UInt64>?
+        /// The base of a saved snapshot, with its content, until the store has accepted it.
+        var pendingBase: (name: BaseName, content: [UInt8])?
+        var failure: String?
 
-    private let facts = Mutex(Facts())
-
-    /// - Parameter base: A verified snapshot.
-    func recordBase(_ base: BaseName, of schedule: SnapshotName) {
-        update(schedule) {
-            if $0.newestBase.map({ ($0.index, $0.time) < (base.index, base.time) }) ?? true { $0.newestBase = base }
+        mutating func recordBase(_ base: BaseName) {
+            if newestBase.map({ ($0.index, $0.time) < (base.index, base.time) }) ?? true { newestBase = base }
+            if pendingBase?.name == base { pendingBase = nil }
         }
     }
 
-    /// - Parameter index: The shipped segments continue every snapshot from this log index on.
-    func recordChainStart(_ index: UInt64, of schedule: SnapshotName) { update(schedule) { $0.chainStart = index } }
+    private let state = Mutex(State())
+    /// The last report of any leader, from which this node continues if it becomes the leader.
+    let lastReportedProgress = Mutex<BackupProgress?>(nil)
 
-    /// Forgets everything, until the store has been read again.
-    func reset() { facts.withLock { $0 = Facts() } }
+    var current: State { state.withLock { $0 } }
 
-    func newestBase(of schedule: SnapshotName) -> BaseName? {
-        facts.withLock { $0.schedule == schedule ? $0.newestBase : nil }
+    /// Changes the state of a schedule, and forgets that of any other.
+    func update(_ schedule: SnapshotName, _ change: (inout State) -> Void) {
+        state.withLock { state in
+            if state.schedule != schedule { state = State(schedule: schedule) }
+            change(&state)
+        }
     }
 
-    /// Whether a snapshot is due ahead of the schedule. False while the state of the store is unknown.
+    func reset() { state.withLock { $0 = State() } }
+
+    /// Whether a snapshot is due ahead of the schedule.
     func needsSnapshot(_ backups: BackupRecord, keys: KeyringVersion) -> Bool {
-        let facts = facts.withLock { $0 }
-        guard let chainStart = facts.chainStart else { return false }
-        guard let base = facts.newestBase, base.index >= chainStart else { return true }
+        let state = current
+        guard let chain = state.chain, state.pendingBase == nil, state.failure == nil else { return false }
+        guard let base = state.newestBase, base.index >= chain.lowerBound else { return true }
         // A key rotation counts when it ends, so that the snapshot has none of the old keys.
         return base.keys.terms.lowerBound != keys.terms.lowerBound || base.keys.seals != keys.seals
             || backups.drillProgress.failure.map { $0.at > base.time } == true
-    }
-
-    private func update(_ schedule: SnapshotName, _ change: (inout Facts) -> Void) {
-        facts.withLock { facts in
-            if facts.schedule != schedule { facts = Facts(schedule: schedule) }
-            change(&facts)
-        }
     }
 }
 

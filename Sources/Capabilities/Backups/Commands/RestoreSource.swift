@@ -166,8 +166,9 @@ struct RestoreSource {
             return time
         } catch let interruption as BackupReplay.Interruption {
             let remedy =
-                interruption.wholeUntil.map { "give --at \($0.rfc3339)" } ?? "leave out --at for the snapshot alone"
-            throw CommandFailure(description: "\(interruption); if that cannot be mended, \(remedy)")
+                interruption.restorableUntil.map { "give --at \($0.rfc3339)" }
+                ?? "leave out --at for the snapshot alone"
+            throw CommandFailure(description: "\(interruption); if you have no other copy of that file, \(remedy)")
         }
     }
 

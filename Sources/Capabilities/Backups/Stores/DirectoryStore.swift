@@ -43,10 +43,13 @@ struct DirectoryStore: SnapshotStore {
                         "cannot read the snapshot-directory '\(address)'; create the directory, or mount its file system"
                 )
             }
-            return names.filter { $0.hasPrefix(prefix) }.compactMap { name in
+            return try names.filter { $0.hasPrefix(prefix) }.compactMap { name in
                 var status = stat()
-                // The leader may have deleted it just now.
-                return stat(address(of: name), &status) == 0 ? (name, status.st_size) : nil
+                guard stat(address(of: name), &status) != 0 else { return (name, status.st_size) }
+                // The leader may have deleted it just now. After any other error it must not count as absent.
+                guard errno != ENOENT else { return nil }
+                throw CommandFailure(
+                    description: "cannot read '\(address(of: name))': \(String(cString: strerror(errno)))")
             }
         }
     }

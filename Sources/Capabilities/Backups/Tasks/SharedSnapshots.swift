@@ -107,9 +107,13 @@ final class SharedSnapshots: Sendable {
             let position = summary.head.header.position
             let base = BaseName(index: position.appliedIndex, time: beganAt.withLock { $0 }, savedAt: time, keys: keys)
             let content = LogSegment(lastIndex: base.index, entries: [], stateHash: position.stateHash)
-            try await snapshotStore.putChangeFile(
-                base.text(in: names), content.sealed(as: base.text(in: names), with: store.keyring))
-            shippingStatus.recordBase(base, of: names)
+                .sealed(as: base.text(in: names), with: store.keyring)
+            // The snapshot counts as saved even if its base is refused. The shipper retries that, and reports the failure.
+            let isStored = (try? await snapshotStore.putChangeFile(base.text(in: names), content)) != nil
+            try Task.checkCancellation()
+            shippingStatus.update(names) {
+                if isStored { $0.recordBase(base) } else { $0.pendingBase = (base, content) }
+            }
         }
         let pruneFailure = await cleanUp {
             try await deleteOldSnapshots(names, in: snapshotStore, by: schedule, upTo: name)
@@ -139,10 +143,7 @@ final class SharedSnapshots: Sendable {
     ) async throws {
         var failures: [CommandFailure] = []
         let deadline = ContinuousClock.now + .seconds(10)
-        for name in scheme.obsoleteFiles(
-            of: try await snapshotStore.list(scheme.prefix).map(\.name), keeping: Int(schedule.keptCount), upTo: newest,
-            intervalSeconds: schedule.intervalSeconds)
-        {
+        for name in try await obsoleteSnapshots(scheme, in: snapshotStore, by: schedule, upTo: newest) {
             do {
                 try await snapshotStore.delete(name)
                 logger.info("deleted an old snapshot", metadata: ["file": "\(snapshotStore.address(of: name))"])
@@ -154,6 +155,23 @@ final class SharedSnapshots: Sendable {
             }
         }
         if let first = failures.first { throw first }
+    }
+
+    private func obsoleteSnapshots(
+        _ scheme: SnapshotName, in reader: any BackupReader, by schedule: BackupSchedule, upTo newest: String
+    ) async throws -> [String] {
+        let names = try await reader.list(scheme.prefix).map(\.name)
+        let count = Int(schedule.keptCount)
+        let oldest = scheme.obsoleteFiles(of: names, keeping: count, upTo: newest)
+        let seconds = schedule.intervalSeconds
+        guard scheme.obsoleteFiles(of: names, keeping: count, upTo: newest, intervalSeconds: seconds) != oldest,
+            let timeline = try? await Timeline(scheme, in: reader, segmentsFrom: { _ in 0 })
+        else { return oldest }
+        // Only a snapshot that the changes reach from an earlier one is redundant.
+        let reachable = timeline.ranges(snapshots: Set(names)).flatMap { $0.bases.dropFirst() }
+        let reachableNames = Set(reachable.map { scheme.fileName(at: $0.savedAt) })
+        return scheme.obsoleteFiles(
+            of: names, keeping: count, upTo: newest, intervalSeconds: seconds, isRedundant: reachableNames.contains)
     }
 
     /// - Returns: The error text if the cleanup failed. Such a failure does not prevent saving.

@@ -61,16 +61,20 @@ struct SnapshotName: Hashable, Sendable {
     /// - Parameter names: All file names in the directory.
     /// - Parameter newest: The newest snapshot that counts. A later name comes from a wrong clock, and must not
     ///   displace a good snapshot.
-    /// - Parameter intervalSeconds: The schedule's interval. Snapshots that were saved ahead of the schedule go first,
+    /// - Parameter intervalSeconds: The schedule's interval. Redundant snapshots from ahead of the schedule go first,
     ///   so that a series of them does not shorten the time that the backup reaches back.
-    func obsoleteFiles(of names: [String], keeping count: Int, upTo newest: String, intervalSeconds: UInt32 = 0)
+    func obsoleteFiles(
+        of names: [String], keeping count: Int, upTo newest: String, intervalSeconds: UInt32 = 0,
+        isRedundant: (String) -> Bool = { _ in true }
+    )
         -> [String]
     {
         var kept = names.filter { isInSchedule($0) && $0 <= newest }.sorted()
         var redundant: Set<String> = []
         var position = 1
         while kept.count > count, position < kept.count - 1 {
-            if let previous = Self.savedAt(kept[position - 1]), let next = Self.savedAt(kept[position + 1]),
+            if isRedundant(kept[position]), let previous = Self.savedAt(kept[position - 1]),
+                let next = Self.savedAt(kept[position + 1]),
                 next <= previous.adding(milliseconds: Int64(intervalSeconds) * 1_000)
             {
                 redundant.insert(kept.remove(at: position))

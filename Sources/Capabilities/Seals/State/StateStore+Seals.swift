@@ -36,12 +36,13 @@ extension Transition {
 }
 
 extension StateStore {
-    /// Replaces the shared seals of a state that is being restored, before its log begins.
-    package func replaceSharedSeals(afterRestore sharedSeals: [Seal]) throws {
+    /// Adds a shared seal to a state that is being restored, before its log begins. It replaces one of the same name.
+    package func keepSharedSeal(afterRestore seal: Seal) throws {
         try environment.write { txn in
             var record = try seals(in: txn)
-            guard record.sharedSeals != sharedSeals else { return }
-            record.sharedSeals = sharedSeals
+            guard !record.sharedSeals.contains(where: { $0.recipient == seal.recipient }) else { return }
+            let otherSeals = record.sharedSeals.filter { $0.label.name != seal.label.name }
+            record.sharedSeals = otherSeals.suffix(Seal.countMax - 1) + [seal]
             try sealOutsideLog(record.encode(), in: tables.cluster, key: StateKeys.seals, &txn)
         }
     }

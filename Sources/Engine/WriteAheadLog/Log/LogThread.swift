@@ -89,7 +89,7 @@ package final class LogThread<Directory: LogDirectory>: @unchecked Sendable {
         }
     }
 
-    /// Has later compactions keep that many segments more than the core needs.
+    /// Retains that many segments more than the core needs.
     package func keepExtraSegments(_ count: Int) { extraSegmentCount.store(count, ordering: .relaxed) }
 
     /// Entries from `index` on shall be in memory; answered by ``LogEvent/fetched``.

@@ -153,7 +153,7 @@ package final class WriteAheadLog<Directory: LogDirectory>: LogView {
         }
     }
 
-    /// Reads entries from the disk for a backup. Returns none if `first` is no longer kept, or is unreadable; the log lives on.
+    /// Reads entries from the disk for a backup. Returns none if `first` is no longer kept, or is unreadable; that is no fault of the log.
     func readForBackup(from first: LogIndex, through last: LogIndex, byteCountMax: Int) -> [Entry] {
         var entries: [Entry] = []
         var byteCount = 0

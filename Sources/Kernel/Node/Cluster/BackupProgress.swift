@@ -32,7 +32,9 @@ package struct BackupLag: Codable, Equatable, Sendable {
 
     /// A sentence for the operator.
     package var text: String {
-        seconds == 0 ? "The backup has every change." : "The backup lacks the changes of the last \(seconds) s."
+        seconds == 0
+            ? "The backup has every change."
+            : "The backup lacks the changes of \(entries == nil ? "at least " : "")the last \(seconds) s."
     }
 }
 
