@@ -5,6 +5,7 @@ package import CommandLine
 internal import Logging
 internal import Node
 package import Operator
+internal import Raft
 package import State
 internal import Synchronization
 internal import Telemetry
