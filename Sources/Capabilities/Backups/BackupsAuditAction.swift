@@ -6,6 +6,8 @@ enum BackupsAuditAction: String, AuditAction {
     case scheduleSnapshots = "ScheduleSnapshots"
     case drillSnapshot = "DrillSnapshot"
     case restoreSecretFromSnapshot = "RestoreSecretFromSnapshot"
+    case undoChange = "UndoChange"
+    case readBackup = "ReadBackup"
 
     // System events
     case scheduledSnapshot = "ScheduledSnapshot"

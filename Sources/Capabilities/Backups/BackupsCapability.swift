@@ -16,12 +16,13 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
     package static var auditActions: [any AuditAction] { BackupsAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
-    package static var operatorCommands: [any ParsableCommand.Type] { [SnapshotCommands.Group<Main>.self] }
+    package static var operatorCommands: [any ParsableCommand.Type] { [SnapshotCommands.Group<Main>.self, UndoCommand<Main>.self] }
 
     package static var adminRoutes: [AdminRoute<Self>] {
         [
             AdminRoute(BackupRequest.self) { try await $0.handler.answer($1) },
             AdminRoute(RestoreRequest.self) { try await $0.handler.answer($1) },
+            AdminRoute(BackupReadRequest.self) { try await $1.answer(with: $0.handler) },
             .adminQuery(ListSnapshots.self),
         ]
     }

@@ -46,7 +46,7 @@ struct OperatorGroup: AsyncParsableCommand {
         subcommands: sorted(
             [OperatorInit.self, CheckCommand.self, RotateKeys.self, RotateAuthority.self, Compact.self]
                 + Conclave.capabilities.flatMap { $0.operatorCommands },
-            inOrder: "init check account provider seal rotate-keys rotate-authority close open snapshot compact"))
+            inOrder: "init check account provider seal rotate-keys rotate-authority close open snapshot undo compact"))
 }
 
 struct ClusterGroup: AsyncParsableCommand {

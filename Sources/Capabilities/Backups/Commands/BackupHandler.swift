@@ -3,6 +3,7 @@ internal import Crypto
 internal import Keyring
 internal import Node
 internal import Operator
+internal import ParameterStore
 internal import Seals
 internal import State
 internal import Telemetry
@@ -54,9 +55,16 @@ struct BackupHandler: Sendable {
 
     func answer(_ request: RestoreRequest) async throws -> Answer {
         switch request {
-        case .propose(let encoded):
+        case .propose(let encoded, _):
             var mutation = try Mutation(decoding: [UInt8](encoded).span.bytes, schema: snapshots.store.schema)
             mutation.origin = nil
+            // Unlike a secret's answer, that of a parameter does not name its resource.
+            for id in mutation.command.parameterChange?.ids ?? [] {
+                AuditRecordBuilder.current?.add {
+                    $0.add(.account, id.account.description)
+                    $0.add(.resource, id.arn(in: snapshots.store.scope))
+                }
+            }
             let outcome = try await clusterMember.stateHandle.submit(mutation)
             AuditRecordBuilder.current?.add {
                 if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) }

@@ -33,15 +33,22 @@ enum BackupRequest: AdminRequest {
     }
 }
 
-/// A request from `conclave operator snapshot restore-secret` to a running node.
+/// A request from `conclave operator snapshot restore-secret` or `conclave operator undo` to a running node.
 enum RestoreRequest: AdminRequest {
     /// Proposes an encoded mutation, which the CLI builds with the cluster's keys just as a node would. The answer's
     /// body is the encoded outcome.
-    case propose(mutation: Data)
+    ///
+    /// - Parameter undoSince: The time that an undo returns to. Releases before 0.10.0 ignore it.
+    case propose(mutation: Data, undoSince: String? = nil)
 
     static var jsonWrapperKey: String? { nil }
     var timeoutSeconds: Int { 60 }
-    var auditFields: AuditFields? { AuditFields(.write, BackupsAuditAction.restoreSecretFromSnapshot) }
+    var auditFields: AuditFields? {
+        switch self {
+        case .propose(_, nil): AuditFields(.write, BackupsAuditAction.restoreSecretFromSnapshot)
+        case .propose(_, let since?): AuditFields(.write, BackupsAuditAction.undoChange, ["since": since])
+        }
+    }
 }
 
 /// The backup schedule and its latest results. Times are in seconds since 1970.

@@ -4,90 +4,154 @@ internal import Crypto
 internal import FoundationEssentials
 internal import Keyring
 internal import Operator
+internal import ParameterStore
 internal import S3
 internal import Seals
 internal import Secrets
 internal import State
+internal import Telemetry
 
 extension SnapshotCommands {
     struct RestoreSecret<Main: Program>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
-                commandName: "restore-secret", abstract: "Restore one secret from a snapshot into the running cluster.",
+                commandName: "restore-secret",
+                abstract: "Restore one secret or parameter from a backup into the running cluster.",
                 discussion: """
-                    The secret keeps its versions, labels, tags, description and policy, and under its own name its old ARN. A secret \
-                    that exists is never changed: give --as to have both. The snapshot must be of this cluster; one from before a rotation of the \
-                    keys takes a seal of its time. Run this as the user who runs the node.
+                    The secret keeps its versions, labels, tags, description and policy, and under its own name its old ARN. Its rotation keeps \
+                    its settings, and is paused. A secret or parameter that exists is never changed: give --as to have both. The backup must be of \
+                    this cluster; one from before a rotation of the keys takes a seal of its time. Run this as the user who runs the node.
 
                     Example:
+                      conclave operator snapshot restore-secret shop/db --at 10m --data-dir /var/lib/conclave
                       conclave operator snapshot restore-secret shop/db --from conclave.snapshot --data-dir /var/lib/conclave
                     """)
         }
 
-        @Argument(help: "The secret's name; or its ARN, where several accounts have one of that name.")
+        @Argument(help: "The name of the secret or parameter; or its ARN, where several have that name.")
         var name: String
-        @Option(name: .customLong("from"), help: ArgumentHelp(SnapshotSource.help))
-        var file: String
-        @Option(name: .customLong("as"), help: "Restore the secret under this name.")
+        @Option(name: .customLong("from"), help: ArgumentHelp(SnapshotSource.help + " (default with --at: the node's backup)"))
+        var file: String?
+        @Option(help: "Restore it as it was at this time: RFC 3339, a duration such as 10m, or 'latest'.")
+        var at: String?
+        @Option(name: .customLong("as"), help: "Restore it under this name.")
         var newName: String?
         @OptionGroup var seal: SealOptions
         @OptionGroup var node: LocalNodeOptions
         @OptionGroup(title: S3Options.title) var s3: S3Options
 
+        func validate() throws {
+            guard file != nil || at != nil else { throw ValidationError("give a time with --at, or a snapshot with --from") }
+        }
+
         func run() async throws {
-            let directory = try DataDirectory(flag: node.dataDir)
-            let keyFile = try directory.sealKeyFile(flag: seal.sealKeyFile)
-            let keyring = try AdminClient(directory: directory).keyring(keyFile: keyFile)
-            let targetName = try newName.map { text throws(CommandFailure) in
-                guard let name = SecretName(text) else {
-                    throw CommandFailure(description: "'\(text)' (--as) cannot be the name of a secret")
-                }
-                return name
-            }
-            let snapshot = try await SnapshotSource(text: file, s3: s3).fetch(
-                of: keyring.clusterID, into: directory.path, keepingFree: NodeData.reserveFreeByteCountDefault)
-            defer { withExtendedLifetime(snapshot) {} }
-            let backup = try await openBackup(snapshot.path, for: keyring, keyFile: keyFile)
-            let progress = ProgressLine("Reading the snapshot")
+            let point = try at.map { try RestorePoint($0, option: "--at") }
+            let cluster = try RunningCluster(node, seal: seal, schema: Main.schema)
+            let (store, source) = try await load(at: point, of: cluster)
+            let progress = ProgressLine("Writing to the cluster")
             defer { progress.end() }
-            let store = try StateStore.scratch(
-                backup, in: directory.path, keepingFree: NodeData.reserveFreeByteCountDefault, schema: Main.schema
-            ).store
-            let savedSecret = try findSecret(in: store, from: snapshot.address)
-            let status = try node.status().status
-            // During a rotation the keyring has two sets of keys, and only the node knows which is in use.
-            if keyring.terms.count > 1, let keys = status.keys { keyring.activate(term: keys.term) }
-            let restoration = SecretRestoration(
-                secret: savedSecret, name: targetName ?? savedSecret.record.name, from: backup.keyring,
-                keyring: keyring,
-                level: FeatureLevel(rawValue: status.level ?? 0)
-            ) { mutation in
-                let answer = try node.sendRequest(RestoreRequest.propose(mutation: Data(mutation.encode())))
-                return try Outcome(decoding: answer.bytes, schema: store.schema)
+            let writer = try cluster.writer()
+            let result: RestoreResult
+            if let key = try findSecret(in: store, from: source), let secret = try store.savedSecret(key) {
+                result = try restore(secret, from: store, with: writer)
+            } else {
+                result = try restore(try findParameter(in: store, from: source), from: store, with: writer)
             }
-            progress.update("Writing the secret")
-            let (arn, restoredVersionCount) = try restoration.run()
             progress.end()
-            let lostVersionCount = savedSecret.record.versions.count - restoredVersionCount
-            let remark = lostVersionCount == 0 ? "" : "Left out \(lostVersionCount) more, whose KMS key is deleted.\n"
-            FileHandles.print(
-                node.format == .json
-                    ? JSONText.line(
-                        RestoreResult(
-                            arn: arn.description, versions: restoredVersionCount,
-                            lost: lostVersionCount == 0 ? nil : lostVersionCount))
-                    : "Restored '\(arn.name.rawValue)' with \(restoredVersionCount) version\(restoredVersionCount == 1 ? "" : "s"): \(arn)\n\(remark)"
-            )
+            FileHandles.print(node.format == .json ? JSONText.line(result) : result.text)
+        }
+
+        /// - Returns: The saved state, and a phrase that names it in errors.
+        private func load(at point: RestorePoint?, of cluster: RunningCluster) async throws -> (StateStore, String) {
+            let directory = cluster.client.directory.path
+            let reserve = NodeData.reserveFreeByteCountDefault
+            let source = file.map { SnapshotSource(text: $0, s3: s3) }
+            if let source, point == nil {
+                let snapshot = try await source.fetch(of: cluster.keyring.clusterID, into: directory, keepingFree: reserve)
+                defer { withExtendedLifetime(snapshot) {} }
+                let backup = try await openBackup(snapshot, for: cluster.keyring, keyFile: cluster.keyFile)
+                return (try cluster.scratchStore(from: backup), "'\(snapshot.address)'")
+            }
+            let point = point ?? .latest
+            let start: (catalog: BackupCatalog, name: String, timeline: Timeline)
+            if let source {
+                start = try await source.findSnapshot(
+                    for: point, of: cluster.keyring.clusterID, into: directory, keepingFree: reserve)
+            } else if let reader = try NodeBackupReader(of: cluster) {
+                start = try await reader.findSnapshot(for: point)
+            } else {
+                throw CommandFailure(
+                    description: "this node has no continuous backup; name a snapshot or a backup with --from")
+            }
+            let store = try await cluster.replay(start, to: point).store
+            let time = if case .time(let time) = point { time.rfc3339 } else { "its end" }
+            return (store, "the backup at \(time)")
+        }
+
+        private func restore(_ saved: SavedSecret, from store: StateStore, with writer: RestoreWriter) throws
+            -> RestoreResult
+        {
+            guard let target = SecretName(newName ?? saved.secret.record.name.rawValue) else {
+                throw CommandFailure(description: "'\(newName ?? "")' (--as) cannot be the name of a secret")
+            }
+            do {
+                let (arn, count) = try SecretRestoration(saved, name: target, from: store.keyring, to: writer).run()
+                let lostCount = saved.secret.record.versions.count - count
+                return RestoreResult(
+                    name: target.rawValue, arn: arn.description, versions: count, lost: lostCount,
+                    notes: (lostCount == 0 ? [] : ["left out \(lostCount) more, whose KMS key is deleted"]) + saved.restoreNotes)
+            } catch let failure as StoreFailure {
+                let alternative = "to have the snapshot's beside it, give that another name with --as"
+                let reason =
+                    switch failure {
+                    case .refusal(SecretFailure.secretAlreadyExists):
+                        "exists in the cluster, and stays as it is; \(alternative)"
+                    case .nameScheduledForDeletion:
+                        "is scheduled for deletion, and still there: RestoreSecret brings it back ('aws secretsmanager restore-secret'); "
+                            + alternative
+                    default: "cannot be restored: \(failure)"
+                    }
+                throw CommandFailure(description: "'\(target.rawValue)' \(reason)")
+            }
+        }
+
+        private func restore(_ saved: WholeParameter, from store: StateStore, with writer: RestoreWriter) throws
+            -> RestoreResult
+        {
+            guard let id = ParameterID(account: saved.id.account, name: newName ?? saved.id.name.path, in: store.scope)
+            else { throw CommandFailure(description: "'\(newName ?? name)' (--as) cannot be the name of a parameter") }
+            let reason: String
+            do {
+                let plan = try ParameterRestoration(saved, keysIn: store, at: WallClock.now).planCreation(as: id)
+                // Under another name it is a new parameter, which an undo must not take for a deleted one.
+                try writer.submit(plan, in: id.account, permit: id == saved.id ? .restoration : nil)
+                let count = writer.level >= .v0_10 ? plan.versionCount : 1
+                let lostCount = plan.versionCount + plan.lostVersionCount - count
+                let notes = count < plan.versionCount ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
+                return RestoreResult(
+                    name: id.name.displayName, arn: id.arn(in: store.scope), versions: count, lost: lostCount,
+                    notes: notes + plan.notes)
+            } catch let refusal as ParameterRestoration.Refusal {
+                reason = refusal.description
+            } catch StoreFailure.accessChanged {
+                reason = "its KMS key is deleted"
+            } catch let failure as StoreFailure {
+                reason =
+                    (failure.parameterRefusalText ?? "\(failure)")
+                    + (failure.isParameterNameTaken ? "; to have both, give another name with --as" : "")
+            }
+            throw CommandFailure(description: "'\(id.name.displayName)' cannot be restored: \(reason)")
         }
 
         /// Opens the snapshot with the given seal, with one of this node's seals, or else with the cluster's current
         /// keys.
-        private func openBackup(_ path: String, for keyring: Keyring, keyFile: String) async throws -> Backup {
+        private func openBackup(_ snapshot: LocalSnapshot, for keyring: Keyring, keyFile: String) async throws -> Backup {
+            let path = snapshot.path
             let sealedKeyrings = try Backup.keyrings(path: path)
             if let otherClusterID = sealedKeyrings.map(\.clusterID).first(where: { $0 != keyring.clusterID }) {
                 throw CommandFailure(
                     description:
-                        "'\(file)' is of cluster \(otherClusterID), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
+                        "'\(snapshot.address)' is of cluster \(otherClusterID), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
                         + "and copy the secret from there")
             }
             if seal.isKeyFileOverridden {
@@ -98,7 +162,7 @@ extension SnapshotCommands {
             return try Backup(path: path, seal: key, fallback: keyring)
         }
 
-        private func findSecret(in store: StateStore, from file: String) throws -> WholeSecret {
+        private func findSecret(in store: StateStore, from source: String) throws -> SecretKey? {
             let matches: [WholeSecret]
             switch SecretIdentifier(name, in: store.scope) {
             case .name(let name): matches = try store.wholeSecrets(named: name)
@@ -109,22 +173,52 @@ extension SnapshotCommands {
                 matches = try [store.wholeSecret(SecretKey(account: account, name: name))].compactMap { $0 }
             case .elsewhere, .invalid: matches = []
             }
-            guard let secret = matches.first else {
-                throw CommandFailure(description: "'\(file)' has no secret '\(name)'")
-            }
-            guard matches.count == 1 else {
-                throw CommandFailure(
-                    description: "'\(file)' has a secret '\(name)' in \(matches.count) accounts; give the ARN of one: "
-                        + matches.map(\.arn.description).joined(separator: ", "))
-            }
-            return secret
+            try requireOneAccount(matches.map(\.arn.description), kind: "secret", in: source)
+            return matches.first?.record.key
         }
 
-        private struct RestoreResult: Encodable {
-            let arn: String
-            let versions: Int
-            /// The number of versions left out because their KMS key is deleted; nil if there are none.
-            let lost: Int?
+        private func findParameter(in store: StateStore, from source: String) throws -> WholeParameter {
+            let path = name.hasPrefix("arn:") ? name.firstRange(of: ":parameter/").map { "/" + name[$0.upperBound...] } : nil
+            let matches = try store.accounts()
+                .compactMap { ParameterID(account: $0, name: path ?? name, in: store.scope) }
+                .filter { path == nil || $0.arn(in: store.scope) == name }
+                .compactMap { try store.wholeParameter($0) }
+            try requireOneAccount(matches.map { $0.id.arn(in: store.scope) }, kind: "parameter", in: source)
+            guard let parameter = matches.first else {
+                throw CommandFailure(description: "\(source) has no secret '\(name)', and no parameter of that name")
+            }
+            return parameter
         }
+
+        private func requireOneAccount(_ arns: [String], kind: String, in source: String) throws(CommandFailure) {
+            guard arns.count > 1 else { return }
+            throw CommandFailure(
+                description: "\(source) has a \(kind) '\(name)' in \(arns.count) accounts; give the ARN of one: "
+                    + arns.joined(separator: ", "))
+        }
+    }
+}
+
+private struct RestoreResult: Encodable {
+    private enum CodingKeys: CodingKey { case arn, versions, lost, notes }
+
+    let name: String
+    let arn: String
+    let versions: Int
+    /// The number of versions that were left out; nil if there are none.
+    let lost: Int?
+    let notes: [String]?
+
+    init(name: String, arn: String, versions: Int, lost: Int, notes: [String]) {
+        self.name = name
+        self.arn = arn
+        self.versions = versions
+        self.lost = lost == 0 ? nil : lost
+        self.notes = notes.isEmpty ? nil : notes
+    }
+
+    var text: String {
+        "Restored '\(name)' with \(versions) version\(versions == 1 ? "" : "s"): \(arn)\n"
+            + (notes ?? []).map { $0.prefix(1).uppercased() + $0.dropFirst() + ".\n" }.joined()
     }
 }

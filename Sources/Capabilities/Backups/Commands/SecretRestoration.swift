@@ -4,69 +4,103 @@ internal import Crypto
 internal import KMS
 internal import Keyring
 internal import Node
+internal import Rotation
 internal import Secrets
 internal import State
 internal import Telemetry
 
-/// Writes one secret from a snapshot into the running cluster, using the same commands as the API's writes.
+/// Creates a saved secret in the running cluster, using the same commands as the API's writes.
 ///
-/// The values are re-encrypted here for their destination. They do not fit into one log entry, so a restore that fails
-/// midway is rolled back.
+/// The values are re-encrypted here for their destination. They do not fit into one log entry, so the secret gets its
+/// tags and policy before its first value, and a restore that fails midway is rolled back.
 struct SecretRestoration {
     let secret: WholeSecret
-    let name: SecretName
-    /// The snapshot's keys. The cluster may have rotated its keys since.
+    /// Restored as disabled.
+    let rotation: RotationSettings?
+    /// The keys of the saved values. The cluster may have rotated its keys since.
     let snapshotKeyring: Keyring
-    let keyring: Keyring
-    /// The feature level of the running cluster.
-    let level: FeatureLevel
-    let propose: (Mutation) throws -> Outcome
+    /// Re-encrypts the labelled versions, if the secret got another key after they were saved.
+    var laterKey: LaterKey?
+    private let writes: SecretWrites
+    private var secretReference: SecretReference { writes.secret }
 
-    private var account: AccountID { secret.record.account }
-    /// Keeps the old ARN suffix if the name is unchanged, because policies and configurations may refer to the secret
-    /// by ARN.
-    private let secretReference: SecretReference
-
-    init(
-        secret: WholeSecret, name: SecretName, from snapshotKeyring: Keyring, keyring: Keyring, level: FeatureLevel,
-        propose: @escaping (Mutation) throws -> Outcome
-    ) {
-        self.secret = secret
-        self.name = name
-        self.snapshotKeyring = snapshotKeyring
-        self.keyring = keyring
-        self.level = level
-        self.propose = propose
-        secretReference = SecretReference(
-            name: name, suffix: name == secret.record.name ? secret.record.suffix : .random())
+    struct LaterKey {
+        /// Nil for the default key.
+        let material: KeyMaterial?
     }
 
+    init(_ saved: SavedSecret, name: SecretName, from snapshotKeyring: Keyring, to writer: RestoreWriter) {
+        secret = saved.secret
+        rotation = saved.rotation?.settings
+        self.snapshotKeyring = snapshotKeyring
+        // Keeps the old ARN suffix if the name is unchanged, because policies and configurations may refer to the
+        // secret by ARN.
+        let suffix = name == secret.record.name ? secret.record.suffix : .random()
+        writes = SecretWrites(to: SecretReference(name: name, suffix: suffix), in: secret.record.account, writer)
+    }
+
+    /// - Throws: `StoreFailure` if the cluster refuses a write.
     func run() throws -> (arn: SecretARN, versionCount: Int) {
         let record = secret.record
-        try submit(
+        try writes.submit(
             .createSecret(
                 CreateSecret(
                     secret: secretReference, description: record.description, tags: record.tags ?? [], type: record.type
                 )))
         do {
-            if let policy = secret.policy { try submit(.putResourcePolicy(secretReference, policy: policy)) }
-            let versions = try usableVersions()
-            try write(versions)
-            return (arn, versions.count)
+            return (arn, try complete(nil))
         } catch {
-            do { try submit(.deleteSecret(secretReference, .immediately)) } catch let rollbackError {
-                throw CommandFailure(
-                    description:
-                        "'\(name.rawValue)' was only partly restored: \(error); the rollback failed too: \(rollbackError). Delete it, then try again"
-                )
+            do { try writes.submit(.deleteSecret(secretReference, .immediately)) } catch let rollbackError {
+                throw PartialRestore(name: secretReference.name, cause: error, rollbackError: rollbackError)
             }
             throw error
         }
     }
 
+    /// Finishes a restore that was interrupted.
+    func resume(_ partial: SecretRecord) throws {
+        writes.changedAt = partial.changedAt
+        _ = try complete(partial)
+    }
+
+    struct PartialRestore: Error, CustomStringConvertible {
+        let name: SecretName
+        let cause: any Error
+        let rollbackError: any Error
+
+        var description: String {
+            "'\(name.rawValue)' was only partly restored: \(cause); the rollback failed too: \(rollbackError). Delete it, then try again"
+        }
+    }
+
+    /// - Returns: The number of versions.
+    private func complete(_ partial: SecretRecord?) throws -> Int {
+        if partial?.versions.isEmpty != false {
+            if let policy = secret.policy { try putPolicy(policy) }
+            if let rotation {
+                // Without a copy of a value, no test starts, and the first window is still ahead.
+                try writes.submit(
+                    .rotation(secretReference, .rotate(function: rotation.function, rotation.rules, .later(copy: nil))))
+                try writes.submit(.rotation(secretReference, .cancel))
+            }
+        }
+        let versions = try usableVersions()
+        try write(versions, after: partial)
+        return versions.count
+    }
+
+    /// Sets the policy even if a client has changed the new secret, and only then reports that conflict.
+    private func putPolicy(_ policy: String) throws {
+        let command = Command.putResourcePolicy(secretReference, policy: policy)
+        do { try writes.submit(command) } catch StoreFailure.accessChanged {
+            try writes.writer.submit(command, in: arn.account, permit: .restoration)
+            throw StoreFailure.accessChanged
+        }
+    }
+
     private var arn: SecretARN {
         SecretARN(
-            partition: secret.arn.partition, region: secret.arn.region, account: account, name: secretReference.name,
+            partition: secret.arn.partition, region: secret.arn.region, account: secret.arn.account, name: secretReference.name,
             suffix: secretReference.suffix)
     }
 
@@ -74,6 +108,7 @@ struct SecretRestoration {
         let id: VersionID
         let labels: [StagingLabel]
         let value: (kind: ValueKind, bytes: SecretBytes)
+        let material: KeyMaterial?
         /// The ARN of its KMS key; empty for the default key.
         let kmsKeyARN: String
         let author: String?
@@ -84,11 +119,11 @@ struct SecretRestoration {
         let scope = ARNScope(partition: arn.partition, region: arn.region)
         var versions: [Version] = []
         try secret.forEachPlaintext(with: snapshotKeyring) { version, bytes in
-            let key = secret.material(of: version.id).flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(
-                in: scope)
+            let material = if let laterKey, version.isLabelled { laterKey.material } else { secret.material(of: version.id) }
+            let key = material.flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(in: scope)
             versions.append(
                 Version(
-                    id: version.id, labels: version.labels, value: (version.kind, bytes), kmsKeyARN: key ?? "",
+                    id: version.id, labels: version.labels, value: (version.kind, bytes), material: material, kmsKeyARN: key ?? "",
                     author: version.author))
         }
         for key in Set(versions.map(\.kmsKeyARN)) where !key.isEmpty {
@@ -96,27 +131,27 @@ struct SecretRestoration {
         }
         if let current = secret.record.version(labelled: .current), !versions.contains(where: { $0.id == current.id }) {
             throw CommandFailure(
-                description: "'\(name.rawValue)' cannot be restored: the KMS key of its current version is deleted")
+                description: "'\(arn.name.rawValue)' cannot be restored: the KMS key of its current version is deleted")
         }
         return versions
     }
 
     /// Writes each version under its original key, and finally sets the secret's own key.
-    private func write(_ versions: [Version]) throws {
+    private func write(_ versions: [Version], after partial: SecretRecord?) throws {
         let plan = VersionPlan(versions.map { $0.labels.map(\.rawValue) })
         let needsKeys = secret.record.hasOwnKey || versions.contains { !$0.kmsKeyARN.isEmpty }
         if !needsKeys, let name = secret.record.kmsKeyID {
-            try submit(.updateSecret(UpdateSecret(secret: secretReference, kmsKeyID: name)))
+            try writes.submit(.updateSecret(UpdateSecret(secret: secretReference, kmsKeyID: name)))
         }
-        let cipher = ValueCipher(keyring) { [level] in level }
-        for write in plan.writes {
+        let remainingWrites = plan.writes.filter { partial?.version(versions[$0.index].id) == nil }
+        for write in remainingWrites {
             let savedVersion = versions[write.index]
             let now = WallClock.now
             if needsKeys { try setKMSKey(key: savedVersion.kmsKeyARN) }
-            let version = cipher.newVersion(
-                savedVersion.id, savedVersion.value, of: arn, at: now, under: secret.material(of: savedVersion.id),
+            let version = writes.writer.cipher.newVersion(
+                savedVersion.id, savedVersion.value, of: arn, at: now, under: savedVersion.material,
                 by: savedVersion.author)
-            try submit(
+            try writes.submit(
                 .putSecretValue(
                     PutSecretValue(
                         secret: secretReference, version: version, stages: write.labels.map { StagingLabel($0) })),
@@ -126,14 +161,15 @@ struct SecretRestoration {
         if let removeFromIndex = plan.removePreviousFrom {
             let label = StagingLabel(VersionPlan.previousLabel)
             let id = versions[removeFromIndex].id
+            guard !remainingWrites.isEmpty || partial?.version(labelled: label)?.id == id else { return }
             let moveToID = plan.restorePreviousTo.map { versions[$0].id }
-            try submit(
+            try writes.submit(
                 .updateSecretVersionStage(
                     UpdateSecretVersionStage(secret: secretReference, stage: label, moveTo: moveToID, removeFrom: id)))
         }
     }
 
-    private struct MissingKey: Error, CustomStringConvertible {
+    struct MissingKey: Error, CustomStringConvertible {
         let name: String
 
         var description: String {
@@ -142,28 +178,10 @@ struct SecretRestoration {
     }
 
     private func setKMSKey(key: String) throws {
-        try submit(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: secretReference, kmsKeyID: key))))
-    }
-
-    private func submit(_ command: Command, at time: Timestamp = WallClock.now) throws {
-        // Send the oldest level; the node replaces it with the real one. The node may run the previous release, which
-        // cannot decode a level newer than its own.
-        let mutation = Mutation(
-            account: account, at: time, keyTerm: keyring.currentTerm, level: .v0_1, command: command)
-        let outcome = try propose(mutation)
-        guard case .failed(let failure) = outcome else { return }
-        if failure == .accessChanged, case .changeSecretKey(let change)? = command.value as? SecretCommand {
-            throw MissingKey(name: change.update.kmsKeyID ?? "")
+        do {
+            try writes.submit(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: secretReference, kmsKeyID: key))))
+        } catch StoreFailure.accessChanged where !key.isEmpty {
+            throw MissingKey(name: key)
         }
-        let reason =
-            switch failure {
-            case .refusal(SecretFailure.secretAlreadyExists):
-                "exists in the cluster, and stays as it is; to have the snapshot's beside it, give that another name with --as"
-            case .nameScheduledForDeletion:
-                "is scheduled for deletion, and still there: RestoreSecret brings it back ('aws secretsmanager restore-secret'); to have the snapshot's "
-                    + "beside it, give that another name with --as"
-            default: "cannot be restored: \(failure)"
-            }
-        throw CommandFailure(description: "'\(name.rawValue)' \(reason)")
     }
 }

@@ -79,8 +79,8 @@ struct RequestedParameter: Sendable {
 }
 
 extension ParameterID {
-    private static let arnCharactersMax = 1_011
-    private static let levelsMax = 16
+    static let arnCharactersMax = 1_011
+    static let levelsMax = 16
 
     /// Validates the name of a parameter that PutParameter is to create.
     init(new input: String, _ call: Call) throws(APIError) {

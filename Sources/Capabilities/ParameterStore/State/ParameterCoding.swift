@@ -13,10 +13,7 @@ extension ParameterRecord {
         bytes.write(changeIndex)
         bytes.write(changedAt)
         bytes.write(currentVersion)
-        bytes.write(list: labels) {
-            $0.write($1.name)
-            $0.write($1.version)
-        }
+        bytes.write(labels)
         bytes.write(list: tags) { $0.write($1) }
     }
 
@@ -27,10 +24,7 @@ extension ParameterRecord {
                 id: try reader.parameterID(), parameterNumber: try reader.number(), changeIndex: try reader.number(),
                 changedAt: try reader.timestamp(),
                 currentVersion: try reader.parameterVersion(),
-                labels: try reader.list(max: Int(Self.versionsMax) * Self.labelsPerVersionMax) {
-                    reader throws(DecodingFailure) in
-                    ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
-                }, tags: try reader.parameterTags())
+                labels: try reader.parameterLabels(), tags: try reader.parameterTags())
         }
     }
 }
@@ -39,7 +33,7 @@ extension ParameterRecord {
 /// ARN.
 struct OlderVersion: Equatable {
     private static let formatVersion: UInt8 = 1
-    /// The placeholder row for a version that a salvage could not read, needed because version numbers have no gaps.
+    /// The placeholder row for a version that a salvage or a restore lacks, needed because version numbers have no gaps.
     /// Used from ``FeatureLevel/v0_10`` on.
     static let lostRow: [UInt8] = [0]
 
@@ -103,6 +97,13 @@ extension [UInt8] {
         write(id.name.path)
     }
 
+    mutating func write(_ labels: [ParameterLabel]) {
+        write(list: labels) {
+            $0.write($1.name)
+            $0.write($1.version)
+        }
+    }
+
     mutating func write(_ settings: ParameterSettings) {
         write(settings.type.rawValue)
         write(settings.tier.rawValue)
@@ -142,7 +143,7 @@ extension [UInt8] {
         }
     }
 
-    fileprivate mutating func write(_ version: ParameterVersion) {
+    mutating func write(_ version: ParameterVersion) {
         write(version.number)
         write(version.createdAt)
         write(version.author)
@@ -166,6 +167,13 @@ extension ByteReader {
     }
 
     mutating func parameterLabel() throws(DecodingFailure) -> String { try text(max: 100) }
+
+    mutating func parameterLabels() throws(DecodingFailure) -> [ParameterLabel] {
+        try list(max: Int(ParameterRecord.versionsMax) * ParameterRecord.labelsPerVersionMax) {
+            reader throws(DecodingFailure) in
+            ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
+        }
+    }
 
     mutating func parameterTags() throws(DecodingFailure) -> [Tag] {
         try list(max: ParameterRecord.tagsMax) { reader throws(DecodingFailure) in try reader.tag() }
@@ -207,7 +215,7 @@ extension ByteReader {
         }
     }
 
-    fileprivate mutating func parameterVersion() throws(DecodingFailure) -> ParameterVersion {
+    mutating func parameterVersion() throws(DecodingFailure) -> ParameterVersion {
         let number = try number(Int64.self)
         guard number >= 1 else { throw .limitExceeded }
         return ParameterVersion(

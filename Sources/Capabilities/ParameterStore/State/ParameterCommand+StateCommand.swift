@@ -7,13 +7,13 @@ internal import LMDB
 internal import State
 
 extension ParameterCommand: StateCommand {
-    var level: FeatureLevel { .v0_9 }
+    var level: FeatureLevel { if case .restore = self { .v0_10 } else { .v0_9 } }
     var requiresConfirmedTime: Bool { true }
 
     private var changesTags: Bool {
         switch self {
         case .tag, .untag: true
-        case .put, .delete, .label, .unlabel, .enforcePolicies, .pruneTombstones: false
+        case .put, .delete, .label, .unlabel, .enforcePolicies, .pruneTombstones, .restore: false
         }
     }
 
@@ -27,10 +27,17 @@ extension ParameterCommand: StateCommand {
     var lowDiskExemption: Revocation? { changesTags ? .policy : nil }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
-        guard case .put(let put) = self, case .underDefaultKey(let value) = put.value,
-            let key = WrappedKey(value.wrappedDataKey.span.bytes, in: .parameters, key: put.id.key.array)
-        else { return [] }
-        return [key]
+        let values: [ParameterValue] =
+            switch self {
+            case .put(let put): [put.value]
+            case .restore(let restore): restore.versions.map(\.value)
+            case .delete, .label, .unlabel, .tag, .untag, .enforcePolicies, .pruneTombstones: []
+            }
+        // A sweep that returns to the parameter's row also passes its older versions again.
+        return values.compactMap {
+            guard case .underDefaultKey(let value) = $0 else { return nil }
+            return WrappedKey(value.wrappedDataKey.span.bytes, in: .parameters, key: parameterIDs[0].key.array)
+        }
     }
 
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {
@@ -42,6 +49,7 @@ extension ParameterCommand: StateCommand {
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
         case .put(let put): return .answer(try transition.putParameter(put, in: &txn))
+        case .restore(let restore): return .answer(try transition.restoreParameter(restore, in: &txn))
         case .delete(let ids): return .answer(try transition.deleteParameters(ids, in: &txn))
         case .label(let id, let version, let labels):
             return .answer(try transition.label(id, version: version, labels, in: &txn))
@@ -67,6 +75,9 @@ extension ParameterCommand: StateCommand {
             fields.add(.key, put.value.keyReference)
             fields.add(.detail, put.previousSettings == nil ? "operation=Create" : "operation=Update")
             fields.add(.detail, "type=" + put.settings.type.name)
+        case (.restore(let restore), .version(let version)):
+            fields.add(.versionWritten, String(version))
+            fields.add(.key, restore.versions.last?.value.keyReference)
         case (.delete(let ids), .deleted(let types)):
             for case (let id, let type?) in zip(ids, types) {
                 fields.add(.detail, "deleted=\(id.name.displayName) \(type.name)")

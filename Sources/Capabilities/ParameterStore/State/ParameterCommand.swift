@@ -32,10 +32,12 @@ enum ParameterCommand: Equatable, Sendable {
     case enforcePolicies(ParameterID)
     /// Drops the account's records of deleted parameters that no watcher can still request.
     case pruneTombstones
+    indirect case restore(ParameterRestore)
 
     var parameterIDs: [ParameterID] {
         switch self {
         case .put(let put): [put.id]
+        case .restore(let restore): [restore.id]
         case .delete(let ids): ids
         case .label(let id, _, _), .unlabel(let id, _, _), .tag(let id, _), .untag(let id, _), .enforcePolicies(let id):
             [id]
@@ -48,7 +50,7 @@ enum ParameterCommand: Equatable, Sendable {
 extension ParameterCommand: TaggedValue {
     private enum Case: UInt8 {
         case put = 1
-        case delete, label, unlabel, tag, untag, enforcePolicies, pruneTombstones
+        case delete, label, unlabel, tag, untag, enforcePolicies, pruneTombstones, restore
     }
 
     static let tags = [36]
@@ -89,6 +91,9 @@ extension ParameterCommand: TaggedValue {
             bytes.write(list: keys) { $0.write($1) }
         case .enforcePolicies(let id): writeHeader(.enforcePolicies, id)
         case .pruneTombstones: writeHeader(.pruneTombstones)
+        case .restore(let restore):
+            writeHeader(.restore)
+            restore.write(to: &bytes)
         }
     }
 
@@ -123,6 +128,7 @@ extension ParameterCommand: TaggedValue {
                 try reader.parameterID(), try reader.list { reader throws(DecodingFailure) in try reader.tagKey() })
         case .enforcePolicies: self = .enforcePolicies(try reader.parameterID())
         case .pruneTombstones: self = .pruneTombstones
+        case .restore: self = .restore(try ParameterRestore(from: &reader))
         }
     }
 }

@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import ByteCodec
+internal import KMS
 internal import LMDB
 internal import State
 
@@ -45,6 +46,53 @@ extension Transition {
         record.currentVersion = version
         try saveAndNotify(record, hadPolicies: !older.version.policies.isEmpty, in: &txn)
         return .version(version.number)
+    }
+
+    mutating func restoreParameter(_ restore: ParameterRestore, in txn: inout WriteTransaction) throws
+        -> ParameterAnswer
+    {
+        let existingRecord = try store.parameter(restore.id, in: txn)
+        guard existingRecord?.changeIndex == restore.expectedChangeIndex else {
+            throw restore.expectedChangeIndex == nil ? StoreFailure.parameter(.alreadyExists) : .accessChanged
+        }
+        var versions = try restore.versions.filter { version in
+            try version.value.generation.map { try store.material($0, in: txn) != nil } ?? true
+        }
+        guard versions.last?.number == restore.versions.last?.number else { throw StoreFailure.accessChanged }
+        guard let newest = versions.last ?? existingRecord?.currentVersion else {
+            throw StoreFailure.parameter(.notFound)
+        }
+        let record = ParameterRecord(
+            id: restore.id, parameterNumber: existingRecord?.parameterNumber ?? position.nextResourceNumber,
+            changeIndex: index, changedAt: mutation.at, currentVersion: newest, labels: restore.labels,
+            tags: existingRecord?.tags ?? restore.tags)
+        if let label = record.labels.first(where: { !record.retainedVersions.contains($0.version) }) {
+            throw StoreFailure.parameter(.versionNotFound(label.version))
+        }
+        let previous = existingRecord?.currentVersion
+        if let previous, !versions.isEmpty, versions.count > 1 || newest.number - 1 != previous.number {
+            throw StoreFailure.accessChanged
+        }
+        try updateCounts(in: restore.id.account, from: previous?.settings.tier, to: newest.settings.tier, in: &txn)
+
+        if let previous { versions.append(previous) } else { _ = takeResourceNumber() }
+        let oldNumbers = existingRecord?.retainedVersions
+        for number in record.retainedVersions.dropLast() where number >= previous?.number ?? 1 {
+            let version = versions.first { $0.number == number }
+            try seal(
+                tables.parameterVersions, key: OlderVersion.key(of: record.parameterNumber, number).span.bytes, in: &txn
+            ) { bytes in
+                guard let version else { return bytes += OlderVersion.lostRow }
+                OlderVersion(id: record.id, version: version).encode(to: &bytes)
+            }
+        }
+        if let oldest = oldNumbers?.lowerBound, !record.retainedVersions.contains(oldest) {
+            try delete(
+                tables.parameterVersions, key: OlderVersion.key(of: record.parameterNumber, oldest).span.bytes, in: &txn
+            )
+        }
+        try saveAndNotify(record, hadPolicies: previous?.policies.isEmpty == false, in: &txn)
+        return .version(newest.number)
     }
 
     mutating func deleteParameters(_ ids: [ParameterID], in txn: inout WriteTransaction) throws -> ParameterAnswer {

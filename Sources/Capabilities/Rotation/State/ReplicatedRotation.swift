@@ -4,7 +4,7 @@ import State
 
 /// The rotation settings that a replica secret copies from its primary. A replica is never rotated itself.
 package struct ReplicatedRotation: Equatable, Sendable {
-    var settings: RotationSettings
+    package var settings: RotationSettings
     var lastRotatedAt: Timestamp?
 }
 

@@ -2,7 +2,7 @@ package import AuditRecords
 package import ByteCodec
 package import Crypto
 package import LMDB
-internal import Secrets
+package import Secrets
 package import State
 
 /// A ``RotationCommand`` and the secret that it targets, in the mutation's account.
@@ -12,7 +12,7 @@ package struct SecretRotationCommand: Equatable, Sendable {
 }
 
 extension Command {
-    static func rotation(_ secret: SecretReference, _ command: RotationCommand) -> Command {
+    package static func rotation(_ secret: SecretReference, _ command: RotationCommand) -> Command {
         Command(SecretRotationCommand(secret: secret, command: command))
     }
 }

@@ -8,12 +8,12 @@ package import State
 /// Plaintext leaves in two ways:
 ///
 /// - To clients, through `Call.readValue(_:id:_:_:with:)`, which records the read.
-/// - Through `plaintext(of:)` directly, which does not count as a read. ``WholeSecret`` uses it to restore one secret
-///   and in a backup drill; Replicas for a copy to another region or account; Rotation to mask values in a function's
+/// - Through `plaintext(of:)` directly, which does not count as a read. ``WholeSecret`` uses it for a restore, an undo
+///   and a backup drill; Replicas for a copy to another region or account; Rotation to mask values in a function's
 ///   output.
 ///
-/// Plaintext enters through ``newVersion(_:_:of:at:under:by:)``: API writes, a replica's copies, and the restore of one
-/// secret.
+/// Plaintext enters through ``newVersion(_:_:of:at:under:by:)``: API writes, a replica's copies, a restore and an
+/// undo.
 ///
 /// `material` is a KMS key's material, or nil for the default key. The caller must have checked that the key may be
 /// used.

@@ -1,16 +1,16 @@
-import ByteCodec
+package import ByteCodec
 package import Crypto
 import KMS
 package import Keyring
-internal import LMDB
+package import LMDB
 package import State
 
 /// A secret with its policy and all its versions. The values are still encrypted.
 package struct WholeSecret: Sendable {
     /// Includes the unlabelled versions. All versions are in the order in which they were written.
-    package let record: SecretRecord
+    package var record: SecretRecord
     package let arn: SecretARN
-    package let policy: String?
+    package var policy: String?
     fileprivate var values: [(version: SecretVersion, value: EncryptedValue, material: KeyMaterial?)] = []
 
     /// How many versions are under KMS keys that were deleted.
@@ -18,6 +18,13 @@ package struct WholeSecret: Sendable {
 
     /// Returns the material of the KMS key that a version is encrypted under; nil for the default key.
     package func material(of id: VersionID) -> KeyMaterial? { values.first { $0.version.id == id }?.material }
+
+    /// Decrypts one version's value, even if its KMS key is disabled. Returns nil if that key is deleted.
+    package func plaintext(of id: VersionID, with keyring: Keyring) throws(KeyringError) -> SecretBytes? {
+        guard let (version, value, material) = values.first(where: { $0.version.id == id }) else { return nil }
+        return try ValueCipher(keyring) { .newest }.plaintext(
+            of: value, version: id, kind: version.kind, createdAt: version.createdAt, in: arn, under: material)
+    }
 
     /// Decrypts the value of each version whose key still exists, even if that key is disabled.
     ///
@@ -33,6 +40,40 @@ package struct WholeSecret: Sendable {
     }
 }
 
+extension WholeSecret {
+    /// Encodes the secret for a temporary file. The values stay encrypted, and key material is omitted.
+    package func encode(to bytes: inout [UInt8]) {
+        var head = record
+        head.versions = []
+        head.others = .separateRows(VersionIndex())
+        var headBytes: [UInt8] = []
+        head.encode(to: &headBytes)
+        bytes.write(field: headBytes, length: .uint32)
+        bytes.write(optional: policy) { $0.write($1) }
+        bytes.write(list: record.versions) { bytes, version in
+            version.encode(to: &bytes)
+            bytes.write(optional: values.first { $0.version.id == version.id }?.value) { $0.write($1) }
+        }
+    }
+
+    /// Decodes the output of ``encode(to:)``, and looks up the KMS keys in `store`.
+    package init(from reader: inout ByteReader, keysIn store: StateStore) throws {
+        let headBytes = try reader.field(length: .uint32, max: .max)
+        record = try SecretRecord(decoding: headBytes.span.bytes)
+        arn = store.arn(of: record)
+        policy = try reader.optionalText(max: StateLimits.policyBytesMax)
+        for _ in 0..<(try reader.count(max: .max)) {
+            let version = try reader.secretVersion()
+            record.versions.append(version)
+            guard try reader.flag() else { continue }
+            let value = try reader.encryptedValue()
+            let generation = KeyGeneration(reference: value.keyReference)
+            let material = try generation.flatMap { try store.material($0) }
+            if generation == nil || material != nil { values.append((version, value, material)) }
+        }
+    }
+}
+
 extension StateStore {
     /// Returns the secrets with that name in all accounts, including those scheduled for deletion.
     package func wholeSecrets(named name: SecretName) throws -> [WholeSecret] {
@@ -43,6 +84,16 @@ extension StateStore {
         try environment.read { txn in
             guard let record = try record(key, in: txn) else { return nil }
             return try loadWholeSecret(record, in: txn)
+        }
+    }
+
+    /// Visits the record of every secret, without its unlabelled versions.
+    package func forEachSecret(_ visit: (SecretRecord) throws -> Void) throws {
+        try environment.read { txn in
+            try tables.secrets.raw.forEach(in: txn) { key, _ in
+                if let record = try record(row: key.array, in: txn) { try visit(record) }
+                return .continue
+            }
         }
     }
 
@@ -87,7 +138,9 @@ extension StateStore {
         return true
     }
 
-    func loadWholeSecret(_ storedRecord: SecretRecord, in txn: borrowing ReadTransaction) throws -> WholeSecret {
+    package func loadWholeSecret(_ storedRecord: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> WholeSecret
+    {
         var record = storedRecord
         try loadVersions(into: &record, in: txn)
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)

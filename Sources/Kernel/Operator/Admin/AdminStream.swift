@@ -14,10 +14,10 @@ package final class AdminStream: Sendable {
     init(_ channel: any Channel) { self.channel = channel }
 
     /// Whether nobody listens any more.
-    var isEnded: Bool { hasEnded.load(ordering: .relaxed) }
+    package var isEnded: Bool { hasEnded.load(ordering: .relaxed) }
 
     /// Returns when the piece has left, or never will.
-    func send(_ piece: [UInt8]) {
+    package func send(_ piece: [UInt8]) {
         guard !isEnded else { return }
         let channel = channel
         let overdue = channel.eventLoop.scheduleTask(in: Self.patience) { channel.close(promise: nil) }

@@ -69,7 +69,7 @@ extension StateStore {
     }
 
     /// Visits the resources of an account that were removed by log entries after `position`, oldest first.
-    func forEachRemoved<Removed: ChangedResource>(
+    package func forEachRemoved<Removed: ChangedResource>(
         _: Removed.Type, of account: AccountID, after position: UInt64 = 0,
         in txn: borrowing some Transaction & ~Copyable,
         _ visit: (_ key: RawSpan, Removed) throws -> Step

@@ -93,7 +93,7 @@ extension SecretCommand: StateCommand {
     }
 
     /// The new version that the command carries, if any.
-    var newVersion: NewVersion? {
+    package var newVersion: NewVersion? {
         switch self {
         case .createSecret(let command): command.version
         case .putSecretValue(let command): command.version

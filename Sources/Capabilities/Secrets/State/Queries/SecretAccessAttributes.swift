@@ -102,6 +102,12 @@ extension Transition {
         guard let name, let record = try store.record(SecretKey(account: mutation.account, name: name), in: txn) else {
             return nil
         }
+        return try permitFingerprint(of: record, in: txn)
+    }
+
+    /// Returns the fingerprint that the mutation's permit must have.
+    func permitFingerprint(of record: SecretRecord, in txn: borrowing WriteTransaction) throws -> Digest {
+        if mutation.isRestoration { return Digest(revisionOf: record.reference, changedAt: record.changedAt) }
         return try store.accessAttributes(of: record, in: txn).fingerprint
     }
 }

@@ -56,7 +56,7 @@ extension Transition {
         guard var record = try find(command.secret.name, in: txn) else { throw StoreFailure.secretNotFound }
         // The permit is checked before any other refusal, as it is for the commands whose permit the kernel checks.
         if let authorizedFingerprint = mutation.permit?.resourceFingerprint,
-            try store.accessAttributes(of: record, in: txn).fingerprint != authorizedFingerprint
+            try permitFingerprint(of: record, in: txn) != authorizedFingerprint
         {
             throw StoreFailure.accessChanged
         }

@@ -1,7 +1,7 @@
 import ByteCodec
 import Keyring
 package import LMDB
-import State
+package import State
 
 /// The row of a version that has lost its last label, in the `versions` table, from ``FeatureLevel/v0_3`` on: `format |
 /// version`, sealed.
@@ -109,7 +109,7 @@ extension StateStore {
 
 extension Timestamp {
     /// Whether an unlabelled version with this creation time may be evicted at `time`.
-    func isOldEnoughToEvict(at time: Timestamp) -> Bool {
+    package func isOldEnoughToEvict(at time: Timestamp) -> Bool {
         adding(milliseconds: StateLimits.versionAgeBeforeRemovalMilliseconds) <= time
     }
 }

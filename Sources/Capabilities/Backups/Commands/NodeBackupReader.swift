@@ -1,0 +1,108 @@
+internal import CommandLine
+internal import Crypto
+internal import Node
+internal import Operator
+internal import Processes
+internal import State
+internal import Telemetry
+
+/// Reads the cluster's continuous backup through the admin socket.
+struct NodeBackupReader: BackupReader {
+    /// How long to wait for the latest changes. They are normally shipped within ten seconds.
+    private static let shippingTimeout = Duration.seconds(30)
+
+    let address: String
+    /// The cluster's last log entry when the reader was created.
+    let committedIndex: UInt64
+    private let schedule: SnapshotName
+    private let client: AdminClient
+    private let reserve: (directory: String, byteCount: Int)
+
+    /// - Returns: Nil if the cluster ships no changes.
+    init?(of cluster: RunningCluster) throws {
+        client = cluster.client
+        reserve = cluster.reserve
+        guard try DescribeBackups().send(client).continuous == true,
+            FeatureLevel(rawValue: try client.status().status.level ?? 0) >= .v0_10
+        else { return nil }
+        let location = try JSONText.value(BackupReadRequest.Location.self, from: try client.sendRequest(BackupReadRequest.locate))
+        guard let schedule = SnapshotName(of: location.timeline + "0") else { return nil }
+        self.schedule = schedule
+        address = location.address
+        committedIndex = location.committedIndex
+    }
+
+    /// Finds the snapshot from which the shipped changes lead to `point`. For a time after the last change, that is the
+    /// latest state.
+    ///
+    /// - Parameter mustReachPresent: Whether the changes after `point` are needed too.
+    func findSnapshot(for point: RestorePoint, mustReachPresent: Bool = false) async throws -> (
+        catalog: BackupCatalog, name: String, timeline: Timeline
+    ) {
+        if case .time(let time) = point, time > WallClock.now {
+            throw CommandFailure(description: "\(time.rfc3339) is in the future; check its time zone")
+        }
+        if !mustReachPresent, case .time(let time) = point {
+            let catalog = try await BackupCatalog(self, cluster: schedule.cluster)
+            if time < schedule.start || catalog.ranges.contains(where: { $0.schedule == schedule && time <= $0.range.end }) {
+                let name = try catalog.snapshot(for: point)
+                return (catalog, name, catalog.timeline(of: SnapshotName(of: name) ?? schedule))
+            }
+        }
+        try await waitUntilShipped()
+        let catalog = BackupCatalog(
+            self, snapshots: try await list(schedule.prefix).map(\.name).filter { SnapshotName.time(in: $0) != nil }.sorted(by: >),
+            changeFiles: try await listChangeFiles(schedule.prefix, after: ""))
+        var reachablePoint = point
+        if case .time(let time) = point, let end = catalog.ranges.last?.range.end { reachablePoint = .time(min(time, end)) }
+        return (catalog, try catalog.snapshot(for: reachablePoint), catalog.timeline(of: schedule))
+    }
+
+    private func waitUntilShipped() async throws {
+        let deadline = ContinuousClock.now + Self.shippingTimeout
+        var hasAnnounced = false
+        while true {
+            let timeline = try await Timeline(schedule, in: self) { _ in committedIndex }
+            if let base = timeline.bases.last, max(base.index, timeline.segments.last?.lastIndex ?? 0) >= committedIndex {
+                return
+            }
+            guard .now < deadline else { break }
+            if !hasAnnounced { FileHandles.printToStandardError("Waiting for the backup to get the latest changes.") }
+            hasAnnounced = true
+            try await Task.sleep(for: .milliseconds(300))
+        }
+        let status = try DescribeBackups().send(client)
+        let cause = status.lag?.failure ?? status.saveFailure ?? "'conclave status' shows why"
+        throw CommandFailure(description: "the backup in '\(address)' lags, and lacks the latest changes (\(cause))")
+    }
+
+    // MARK: BackupReader
+
+    func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
+        try JSONText.value([BackupReadRequest.File].self, from: try await send(.listSnapshots(prefix: prefix))).map {
+            ($0.name, $0.bytes)
+        }
+    }
+
+    func fetch(_ name: String) async throws -> LocalSnapshot {
+        let byteCount = try await list(name).first { $0.name == name }?.byteCount ?? 0
+        return try await runBlocking {
+            try InsufficientScratchSpace.check(reserve.directory, for: min(byteCount, 1 << 60), keepingFree: reserve.byteCount)
+            let file = try UnlinkedFile(in: reserve.directory)
+            try client.sendRequest(BackupReadRequest.readSnapshot(name: name)) { try file.append(SecretBytes(copying: $0)) }
+            return LocalSnapshot(address: address(of: name), path: file.path, file: file)
+        }
+    }
+
+    func listChangeFiles(_ prefix: String, after start: String) async throws -> [String] {
+        try JSONText.value([String].self, from: try await send(.listChangeFiles(prefix: prefix, after: start)))
+    }
+
+    func readChangeFile(_ name: String) async throws -> [UInt8] {
+        try await send(.readChangeFile(name: name)).withUnsafeBytes { [UInt8]($0) }
+    }
+
+    private func send(_ request: BackupReadRequest) async throws -> SecretBytes {
+        try await runBlocking { try client.sendRequest(request) }
+    }
+}

@@ -1,0 +1,61 @@
+internal import Crypto
+internal import FoundationEssentials
+internal import Keyring
+internal import Operator
+internal import ParameterStore
+internal import Secrets
+internal import State
+internal import Telemetry
+
+/// Proposes the writes of `undo` and `restore-secret` through the admin socket. Its methods block.
+struct RestoreWriter: Sendable {
+    let client: AdminClient
+    let keyring: Keyring
+    /// The feature level of the running cluster.
+    let level: FeatureLevel
+    let schema: Schema
+    let undoSince: Timestamp?
+
+    var cipher: ValueCipher { ValueCipher(keyring) { [level] in level } }
+
+    /// - Parameter permit: Omitted for a cluster below ``FeatureLevel/v0_10``, whose writes are thus unconditional.
+    /// - Throws: `StoreFailure` if the cluster refuses the command.
+    func submit(_ command: Command, in account: AccountID, at time: Timestamp = WallClock.now, permit: Permit?) throws {
+        // The node replaces the level with the real one. It may run the previous release, which cannot decode a level
+        // newer than its own.
+        let mutation = Mutation(
+            account: account, at: time, keyTerm: keyring.currentTerm, level: level >= .v0_10 ? .v0_10 : .v0_1,
+            permit: level >= .v0_10 ? permit : nil, command: command)
+        let answer = try client.sendRequest(
+            RestoreRequest.propose(mutation: Data(mutation.encode()), undoSince: undoSince?.rfc3339))
+        if case .failed(let failure) = try Outcome(decoding: answer.bytes, schema: schema) { throw failure }
+    }
+
+    func submit(_ plan: ParameterRestoration.Plan, in account: AccountID, permit: Permit? = .restoration) throws {
+        let now = WallClock.now
+        for command in try plan.commands(keyring, level, now) { try submit(command, in: account, at: now, permit: permit) }
+    }
+}
+
+/// A sequence of writes to one secret. Each is refused with `accessChanged` if anyone else has changed the secret.
+final class SecretWrites {
+    let secret: SecretReference
+    let writer: RestoreWriter
+    /// The time of the secret's last change; nil until it is created.
+    var changedAt: Timestamp?
+    private let account: AccountID
+
+    init(to secret: SecretReference, in account: AccountID, changedAt: Timestamp? = nil, _ writer: RestoreWriter) {
+        self.secret = secret
+        self.account = account
+        self.changedAt = changedAt
+        self.writer = writer
+    }
+
+    /// - Parameter command: Must change the secret, since the next condition is computed as `SecretRecord.touch` does.
+    func submit(_ command: Command, at time: Timestamp = WallClock.now) throws {
+        let permit = changedAt.map { Permit.restoration(of: secret, changedAt: $0) } ?? .restoration
+        try writer.submit(command, in: account, at: time, permit: permit)
+        changedAt = max(time, changedAt?.adding(milliseconds: 1) ?? time)
+    }
+}

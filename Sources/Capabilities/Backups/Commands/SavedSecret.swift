@@ -1,0 +1,54 @@
+internal import ByteCodec
+internal import LMDB
+internal import Replicas
+internal import Rotation
+internal import Secrets
+internal import State
+
+/// A secret together with what other capabilities store about it.
+struct SavedSecret: Sendable {
+    var secret: WholeSecret
+    var rotation: ReplicatedRotation?
+    var isRotating: Bool
+    var replicaRole: ReplicaRole
+
+    /// What differs after the secret is created again.
+    var restoreNotes: [String] {
+        (rotation?.settings.isEnabled == true ? [Self.pausedRotationNote] : [])
+            + (replicaRole == .primary ? ["its replicas are not restored"] : [])
+    }
+
+    static let pausedRotationNote = "its rotation is paused until you run 'aws secretsmanager rotate-secret'"
+}
+
+/// The encoding for a temporary file.
+extension SavedSecret {
+    func encode(to bytes: inout [UInt8]) {
+        secret.encode(to: &bytes)
+        bytes.write(optional: rotation) { $0.write($1) }
+        bytes.write(isRotating)
+        bytes.write(replicaRole.rawValue)
+    }
+
+    init(from reader: inout ByteReader, keysIn store: StateStore) throws {
+        secret = try WholeSecret(from: &reader, keysIn: store)
+        rotation = try reader.flag() ? try reader.replicatedRotation() : nil
+        isRotating = try reader.flag()
+        replicaRole = try reader.enumCase()
+    }
+}
+
+extension StateStore {
+    func savedSecret(_ key: SecretKey) throws -> SavedSecret? {
+        try environment.read { txn in try savedSecret(key, in: txn) }
+    }
+
+    func savedSecret(_ key: SecretKey, in txn: borrowing some Transaction & ~Copyable) throws -> SavedSecret? {
+        guard let record = try record(key, in: txn) else { return nil }
+        let rotation = try rotation(of: record.number, in: txn)
+        return SavedSecret(
+            secret: try loadWholeSecret(record, in: txn), rotation: rotation?.replicatedRotation,
+            isRotating: rotation?.run.map { !$0.isTest && $0.phase != .paused } ?? false,
+            replicaRole: try replicaRole(of: record, in: txn))
+    }
+}

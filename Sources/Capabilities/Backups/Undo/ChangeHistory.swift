@@ -1,0 +1,93 @@
+internal import CommandLine
+internal import ParameterStore
+internal import Secrets
+internal import State
+
+/// Names a secret or a parameter.
+enum ItemID: Hashable, Sendable {
+    case secret(SecretKey)
+    case parameter(ParameterID)
+
+    var kind: String { if case .secret = self { "secret" } else { "parameter" } }
+
+    var account: AccountID {
+        switch self {
+        case .secret(let key): key.account
+        case .parameter(let id): id.account
+        }
+    }
+
+    var name: String {
+        switch self {
+        case .secret(let key): key.name.rawValue
+        case .parameter(let id): id.name.displayName
+        }
+    }
+}
+
+/// Which changes an undo covers.
+struct UndoSelection: Sendable {
+    /// The author of the versions that an undo writes.
+    static let author = "conclave-undo"
+
+    let since: Timestamp
+    let prefix: String?
+    let principal: String?
+
+    /// A parameter matches with and without its leading slash.
+    func includes(_ item: ItemID) -> Bool {
+        guard let prefix else { return true }
+        guard case .parameter(let id) = item else { return item.name.hasPrefix(prefix) }
+        return id.name.path.hasPrefix(prefix) || id.name.path.dropFirst().hasPrefix(prefix)
+    }
+
+    /// A role's ARN matches all sessions of the role.
+    ///
+    /// - Parameter author: The caller's ARN; nil if it is unknown.
+    func includes(author: String?) -> Bool {
+        guard let principal, principal != author else { return true }
+        let fields = principal.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
+        guard let author, fields.count == 6, fields[2] == "iam", fields[5].hasPrefix("role/"),
+            let role = fields[5].split(separator: "/").last
+        else { return false }
+        return author.hasPrefix("arn:\(fields[1]):sts::\(fields[4]):assumed-role/\(role)/")
+    }
+}
+
+/// What happened to one secret or parameter.
+struct ItemHistory<Saved> {
+    /// The state to return to; nil if the item did not exist, or cannot be reached.
+    var target: Saved?
+    /// The state just before the item was deleted.
+    var beforeDeletion: Saved?
+    var facts = ChangeFacts()
+}
+
+struct ChangeFacts: Sendable {
+    static let unknownAuthorReason = "the author of its change is unknown"
+    static let rotationReason = "a rotation changed it"
+
+    /// Why the item is listed and left alone if there is no target, or if it equals its target.
+    var reason: String?
+    /// Who changed the item after the selected principal did.
+    var laterAuthor: String?
+    /// Whether a client created another item under the name.
+    var isNameReused = false
+    /// Whether a restore created the item again, and nothing else has changed it since.
+    var isRestored = false
+    /// Whether the last change was a restore or an undo.
+    var endsWithRestore = false
+
+    mutating func recordLaterChange(by author: String?) { laterAuthor = author ?? "an unknown author" }
+}
+
+/// The changes since a time, according to the backup or to the version history. Thread-safe.
+protocol ChangeHistory: Sendable {
+    /// A copy of the cluster's current state. Its keyring also opens the earlier values.
+    var present: StateStore { get }
+    /// The items that have changed, in any order.
+    var items: [ItemID] { get }
+
+    func history(of key: SecretKey) throws -> ItemHistory<SavedSecret>
+    func history(of id: ParameterID) throws -> ItemHistory<WholeParameter>
+}

@@ -1,0 +1,190 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Glibc
+internal import Operator
+internal import ParameterStore
+internal import Processes
+internal import Seals
+internal import Secrets
+internal import State
+internal import Telemetry
+
+/// `conclave operator undo`: returns secrets and parameters to an earlier state, in the running cluster.
+struct UndoCommand<Main: Program>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "undo", abstract: "Put secrets and parameters back as they were at an earlier time.",
+            discussion: """
+                The command shows its plan, and asks. It reads the continuous backup through the node; without one, it uses the version \
+                history. It writes new versions, so an undo can be undone. If it is interrupted, run it again. Run this as the user who runs the node.
+
+                Example:
+                  conclave operator undo --since 10m --prefix prod/ --data-dir /var/lib/conclave
+                """)
+    }
+
+    private static var concurrentWritesMax: Int { 16 }
+
+    @Option(help: "Undo the changes after this time: RFC 3339, or a duration such as 10m.")
+    var since: String
+    @Option(help: "Only names that begin with this text.")
+    var prefix: String?
+    @Option(help: "Only the changes of this ARN: a user, a role, a session or an account's root.")
+    var principal: String?
+    @Flag(help: "Show the plan, and change nothing.")
+    var dryRun = false
+    @Flag(help: "Do not ask for confirmation.")
+    var yes = false
+    @Flag(help: "Use only the version history, for when the backup cannot be read.")
+    var versionsOnly = false
+    @OptionGroup var seal: SealOptions
+    @OptionGroup var node: LocalNodeOptions
+
+    func validate() throws {
+        guard prefix != "" else { throw ValidationError("--prefix is empty; leave it out to undo the changes of all names") }
+        guard principal?.hasPrefix("arn:") != false else {
+            throw ValidationError("--principal takes an ARN, as 'conclave audit search --format json' shows it")
+        }
+    }
+
+    func run() async throws {
+        let now = WallClock.now
+        let givenTime = try RestorePoint.time(since, option: "--since", now: now)
+        guard givenTime <= now else { throw CommandFailure(description: "\(givenTime.rfc3339) is in the future; check its time zone") }
+        let cluster = try RunningCluster(node, seal: seal, schema: Main.schema)
+        let directory = cluster.client.directory.path
+        let selection = UndoSelection(since: resumedTime(in: directory, at: now) ?? givenTime, prefix: prefix, principal: principal)
+        let planner = try UndoPlanner(try await readHistory(selection, of: cluster), selection, at: WallClock.now)
+        var report = try makeReport(planner)
+        if node.format == .text { FileHandles.print(report.planText) }
+        guard !dryRun, report.writeCount > 0 else {
+            if !dryRun, UndoCheckpoint.read(in: directory)?.since == selection.since { try UndoCheckpoint.remove(in: directory) }
+            if node.format == .json { FileHandles.print(JSONText.line(report)) }
+            return
+        }
+        if try cluster.writer().level < .v0_10 {
+            warn("until the upgrade to 0.10.0 is finished, a value that is written after this plan is overwritten too")
+        }
+        if !yes { try confirm() }
+
+        // Reads the keys again, since they may have been rotated while the command waited.
+        let writer = try RunningCluster(node, seal: seal, schema: Main.schema).writer(undoSince: selection.since)
+        try UndoCheckpoint(
+            options: [since, prefix, principal], sinceMilliseconds: selection.since.millisecondsSince1970,
+            startedAtMilliseconds: WallClock.now.millisecondsSince1970
+        ).write(in: directory)
+        let interruption = await write(&report, planner, with: writer)
+        FileHandles.print(node.format == .json ? JSONText.line(report) : report.resultText)
+        if let interruption {
+            throw CommandFailure(description: "the undo stopped: \(interruption); to finish it, run it again with --since \(report.since)")
+        }
+        try UndoCheckpoint.remove(in: directory)
+        let failureCount = report.count(of: .failed)
+        guard failureCount == 0 else {
+            throw CommandFailure(
+                description: "the cluster refused \(failureCount) of the items; remove the cause, and run this again with --since \(report.since)")
+        }
+    }
+
+    // MARK: Planning
+
+    /// Returns the time of an interrupted undo that this run continues.
+    private func resumedTime(in directory: String, at now: Timestamp) -> Timestamp? {
+        guard let checkpoint = UndoCheckpoint.read(in: directory) else { return nil }
+        guard checkpoint.options == [since, prefix, principal], checkpoint.isRecent(at: now) else {
+            warn("an undo with --since \(checkpoint.since.rfc3339) did not finish")
+            return nil
+        }
+        FileHandles.printToStandardError("Continuing the interrupted undo back to \(checkpoint.since.rfc3339).")
+        return checkpoint.since
+    }
+
+    private func readHistory(_ selection: UndoSelection, of cluster: RunningCluster) async throws -> any ChangeHistory {
+        do {
+            if !versionsOnly, let reader = try NodeBackupReader(of: cluster) {
+                return try await BackupHistory.read(selection, from: reader, of: cluster)
+            }
+        } catch where error is CommandFailure || error is BackupReplay.Interruption {
+            throw CommandFailure(description: "\(error); to undo what the version history still has, add --versions-only")
+        }
+        warn((versionsOnly ? "" : "the cluster has no continuous backup: ") + VersionHistory.limits)
+        return try VersionHistory(selection, in: try cluster.currentState())
+    }
+
+    private func makeReport(_ planner: UndoPlanner) throws -> UndoReport {
+        let progress = ProgressLine("Planning")
+        defer { progress.end() }
+        var report = UndoReport(
+            since: planner.selection.since.rfc3339, source: planner.history is BackupHistory ? "backup" : "versions")
+        let items = planner.history.items.map { (key: "\($0.account) \($0.name) \($0.kind)", id: $0) }.sorted { $0.key < $1.key }
+        for (number, (_, id)) in items.enumerated() {
+            progress.update("Planning", done: number, of: items.count)
+            guard let plan = try planner.plan(for: id) else { continue }
+            report.items.append(
+                UndoReport.Item(id: id, action: plan.action, restores: plan.restored, notes: plan.notes, evicts: plan.evictedVersion))
+        }
+        return report
+    }
+
+    private func confirm() throws(CommandFailure) {
+        guard node.format == .text, isatty(STDIN_FILENO) == 1 else {
+            throw CommandFailure(description: "nothing was changed; add --yes to carry out the plan, or --dry-run to only see it")
+        }
+        FileHandles.printToStandardError("To do it, type 'undo':")
+        guard readLine()?.trimmed == "undo" else { throw CommandFailure(description: "that was not 'undo'; nothing was changed") }
+    }
+
+    private func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message).") }
+
+    // MARK: Writing
+
+    /// Writes several items at a time, and records each result in the report.
+    ///
+    /// - Returns: The error that ended the undo early, if any.
+    private func write(_ report: inout UndoReport, _ planner: UndoPlanner, with writer: RestoreWriter) async -> (any Error)? {
+        let progress = ProgressLine("Writing")
+        defer { progress.end() }
+        let pending = report.items.enumerated().filter { $0.element.action != .leave }.map { ($0.offset, $0.element.id) }
+        var interruption: (any Error)?
+        await withTaskGroup(of: (Int, (any Error)?).self) { group in
+            var remaining = pending[...]
+            func startNext() {
+                guard interruption == nil, let (index, id) = remaining.popFirst() else { return }
+                group.addTask {
+                    do { try await runBlocking { try planner.plan(for: id)?.write(writer) } } catch { return (index, error) }
+                    return (index, nil)
+                }
+            }
+            for _ in 0..<Self.concurrentWritesMax { startNext() }
+            while let (index, error) = await group.next() {
+                if let error, let refusal = Self.classify(error) {
+                    (report.items[index].result, report.items[index].error) = refusal
+                } else if let error {
+                    interruption = interruption ?? (error as? SecretRestoration.PartialRestore)?.cause ?? error
+                } else {
+                    report.items[index].result = .done
+                }
+                progress.update("Writing", done: pending.count - remaining.count, of: pending.count)
+                startNext()
+            }
+        }
+        return interruption
+    }
+
+    /// - Returns: Nil if the error is not about one item, as when the node has stopped.
+    private static func classify(_ error: any Error) -> (UndoReport.Result, String)? {
+        switch error {
+        case StoreFailure.expired: nil
+        case StoreFailure.accessChanged, StoreFailure.refusal(SecretFailure.secretNotFound):
+            (.conflict, "it changed after the plan, and is left alone")
+        case StoreFailure.refusal(SecretFailure.secretAlreadyExists), StoreFailure.refusal(SecretFailure.nameScheduledForDeletion):
+            (.conflict, "its name was used again after the plan")
+        case let failure as StoreFailure where failure.isParameterNameTaken: (.conflict, "its name was used again after the plan")
+        case let failure as StoreFailure: (.failed, failure.parameterRefusalText ?? "\(failure)")
+        case let partial as SecretRestoration.PartialRestore:
+            classify(partial.cause).map { _ in (.failed, "it changed while it was restored, and may lack versions") }
+        case is SecretRestoration.MissingKey, is ParameterRestoration.Refusal: (.failed, "\(error)")
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,75 @@
+internal import CommandLine
+internal import State
+
+/// The plan of an undo and, once it has run, its results. It contains no value.
+struct UndoReport: Encodable {
+    enum Result: String, Encodable {
+        case done
+        /// The item changed after the plan was made, and was left alone.
+        case conflict
+        case failed
+    }
+
+    struct Item: Encodable {
+        private enum CodingKeys: CodingKey { case kind, account, name, action, restores, notes, evicts, result, error }
+
+        let id: ItemID
+        let action: ItemPlan.Action
+        let restores: [String]
+        let notes: [String]
+        let evicts: String?
+        var result: Result?
+        var error: String?
+
+        func encode(to encoder: any Encoder) throws {
+            var members = encoder.container(keyedBy: CodingKeys.self)
+            try members.encode(id.kind, forKey: .kind)
+            try members.encode(id.account.description, forKey: .account)
+            try members.encode(id.name, forKey: .name)
+            try members.encode(action, forKey: .action)
+            try members.encode(restores, forKey: .restores)
+            try members.encode(notes, forKey: .notes)
+            try members.encodeIfPresent(evicts, forKey: .evicts)
+            try members.encodeIfPresent(result, forKey: .result)
+            try members.encodeIfPresent(error, forKey: .error)
+        }
+    }
+
+    let since: String
+    /// `backup` or `versions`.
+    let source: String
+    var items: [Item] = []
+
+    var writeCount: Int { items.count { $0.action != .leave } }
+
+    func count(of result: Result) -> Int { items.count { $0.result == result } }
+
+    var planText: String {
+        guard !items.isEmpty else { return "Nothing to undo since \(since).\n" }
+        let rows = items.map { item in
+            let restored = item.action == .revert ? [item.restores.joined(separator: ", ")] : []
+            let details = restored + [item.evicts.map { "evicts version \($0)" }].compactMap { $0 } + item.notes
+            return (item, item.action.rawValue, details.joined(separator: "; "))
+        }
+        let counts = [ItemPlan.Action.revert, .recreate, .leave].map { action in items.count { $0.action == action } }
+        return table("ACTION", rows)
+            + "\nBack to \(since): \(counts[0]) to revert, \(counts[1]) to recreate, \(counts[2]) left alone.\n"
+    }
+
+    var resultText: String {
+        let rows = items.compactMap { item in
+            item.error.map { (item, item.result?.rawValue ?? "", $0) }
+        }
+        return (rows.isEmpty ? "" : table("RESULT", rows) + "\n") + "Restored \(count(of: .done)) of \(writeCount).\n"
+    }
+
+    /// Shows accounts only if there are several.
+    private func table(_ heading: String, _ rows: [(item: Item, status: String, details: String)]) -> String {
+        let showsAccounts = items.contains { $0.id.account != items[0].id.account }
+        return TextTable.text(
+            [heading, "KIND"] + (showsAccounts ? ["ACCOUNT"] : []) + ["NAME", "DETAILS"],
+            rows.map { item, status, details in
+                [status, item.id.kind] + (showsAccounts ? [item.id.account.description] : []) + [item.id.name, details]
+            })
+    }
+}

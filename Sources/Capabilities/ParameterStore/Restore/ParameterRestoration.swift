@@ -1,0 +1,257 @@
+internal import ByteCodec
+internal import Crypto
+internal import KMS
+package import Keyring
+package import State
+
+/// Plans the commands that return a parameter to an earlier state.
+package struct ParameterRestoration: Sendable {
+    /// The parameter cannot be restored.
+    package struct Refusal: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    package struct Plan: Sendable {
+        /// What the commands restore. If this is empty, there are no commands.
+        package var restored: [String] = []
+        /// Differences that remain.
+        package var notes: [String] = []
+        /// The version that the limit of 100 evicts.
+        package var evictedVersion: Int64?
+        package var versionCount = 0
+        package var lostVersionCount = 0
+        /// Encrypts the values with the running cluster's keys, and returns the commands for its level.
+        package var commands: @Sendable (Keyring, FeatureLevel, Timestamp) throws -> [Command] = { _, _, _ in [] }
+    }
+
+    /// Limits the versions, labels and tags of one command, so that it fits into a log entry of 256 KiB.
+    private static let commandBytesMax = 224 << 10
+
+    private let saved: WholeParameter
+    /// Has the KMS keys, and the cluster's keys for both the saved and the current values.
+    private let store: StateStore
+    private let now: Timestamp
+
+    package init(_ saved: WholeParameter, keysIn store: StateStore, at now: Timestamp) {
+        self.saved = saved
+        self.store = store
+        self.now = now
+    }
+
+    // MARK: A deleted parameter
+
+    /// Plans to create the parameter with its versions, their numbers and their labels.
+    ///
+    /// - Parameter last: The parameter just before its deletion, whose tags, policies and key are used.
+    package func planCreation(as id: ParameterID, last: WholeParameter? = nil) throws -> Plan {
+        var newest = saved.record.currentVersion
+        var newestMaterial = try material(of: newest)
+        if let lastVersion = last?.record.currentVersion {
+            try requireUsableKey(of: newest)
+            if lastVersion.expiration ?? now >= now { newest.policies = lastVersion.policies }
+            if !newest.policies.isEmpty { newest.settings.tier = .advanced }
+            if newest.settings.type == .secureString, lastVersion.settings.type == .secureString {
+                try requireUsableKey(of: lastVersion)
+                newest.settings.keyID = lastVersion.settings.keyID
+                newestMaterial = try material(of: lastVersion)
+            }
+        }
+        if let expiration = newest.expiration, expiration <= now {
+            guard last == nil else { throw Refusal(description: "its Expiration policy has deleted it") }
+            newest.policies = []
+        }
+        let tags = (last ?? saved).record.tags
+        let olderVersions = try olderVersionsThatFit(beside: newest, tags)
+        let numbers = Set(olderVersions.map(\.number) + [newest.number])
+        let labels = saved.record.labels.filter { numbers.contains($0.version) }
+        var plan = Plan(
+            restored: ["value"], versionCount: numbers.count, lostVersionCount: saved.versions.count - numbers.count)
+        if newest.policies.isEmpty, last == nil, !saved.record.currentVersion.policies.isEmpty {
+            plan.notes.append("its policies are removed, since it has expired")
+        }
+        if plan.lostVersionCount > 0 {
+            plan.notes.append("\(plan.lostVersionCount) of its old versions are left out: their KMS key is deleted, or they exceed 224 KiB")
+        }
+        plan.commands = { [newest, newestMaterial] keyring, level, time in
+            var current = newest
+            if level < .v0_10 { current.createdAt = time }
+            current.value = try encrypt(saved.record.currentVersion, id, current.createdAt, newestMaterial, keyring)
+            guard level >= .v0_10 else {
+                // Only the restore command checks that the key still exists.
+                guard newestMaterial == nil else {
+                    throw Refusal(description: "it is under a KMS key; finish the upgrade to 0.10.0 first")
+                }
+                let ownLabels = labels.filter { $0.version == newest.number }.map { ParameterLabel(name: $0.name, version: 1) }
+                return [putCommand(current, of: id, replacing: nil, tags: tags)] + labelCommands(ownLabels, of: id)
+            }
+            let versions = try olderVersions.map { version in
+                var copy = version
+                copy.value = try encrypt(version, id, version.createdAt, try material(of: version), keyring)
+                return copy
+            }
+            return [.parameters(.restore(ParameterRestore(id: id, versions: versions + [current], labels: labels, tags: tags)))]
+        }
+        return plan
+    }
+
+    /// Prefers labelled versions, then newer ones.
+    private func olderVersionsThatFit(beside newest: ParameterVersion, _ tags: [Tag]) throws -> [ParameterVersion] {
+        let labelledNumbers = Set(saved.record.labels.map(\.version))
+        let rank = { (version: ParameterVersion) in (labelledNumbers.contains(version.number) ? 1 : 0, version.number) }
+        var bytes: [UInt8] = []
+        bytes.write(newest)
+        bytes.write(saved.record.labels)
+        bytes.write(list: tags) { $0.write($1) }
+        return try saved.olderVersions.sorted { rank($0) > rank($1) }.filter { version in
+            if let generation = version.value.generation, try store.material(generation) == nil { return false }
+            bytes.write(version)
+            return bytes.count <= Self.commandBytesMax
+        }.sorted { $0.number < $1.number }
+    }
+
+    // MARK: An existing parameter
+
+    /// Plans a new version with the saved value and settings, and moves the saved labels back.
+    package func planRevert(of present: WholeParameter, author: String) throws -> Plan {
+        let savedVersion = saved.record.currentVersion
+        let presentVersion = present.record.currentVersion
+        var version = savedVersion
+        // An advanced parameter cannot return to the standard tier.
+        if presentVersion.settings.tier == .advanced { version.settings.tier = .advanced }
+        var plan = Plan()
+        if try !hasSameValue(as: presentVersion) { plan.restored.append("value") }
+        if version.settings != presentVersion.settings { plan.restored.append("settings") }
+        if version.description ?? "" != presentVersion.description ?? "" { plan.restored.append("description") }
+        let writesVersion = !plan.restored.isEmpty
+        var record = present.record
+        if writesVersion {
+            try requireUsableKey(of: savedVersion)
+            version.number = presentVersion.number + 1
+            version.author = author
+            version.policies = presentVersion.policies.map(\.forNextVersion)
+            record.currentVersion = version
+            if record.retainedVersions.lowerBound > 1 { plan.evictedVersion = record.retainedVersions.lowerBound - 1 }
+        }
+        let movedLabels = restoreLabels(in: &record, of: present, &plan)
+        if let label = record.labels.first(where: { $0.version == plan.evictedVersion }) {
+            throw Refusal(description: "it has 100 versions, and the oldest has the label '\(label.name)'")
+        }
+        if present.record.tags != saved.record.tags { plan.notes.append("its changed tags stay") }
+        if presentVersion.policies.map(\.rule) != savedVersion.policies.map(\.rule) {
+            plan.notes.append("its changed policies stay")
+        }
+        guard !plan.restored.isEmpty else { return plan }
+        plan.commands = { [version, labels = record.labels] keyring, level, time in
+            var versions: [ParameterVersion] = []
+            if writesVersion {
+                versions = [version]
+                versions[0].createdAt = time
+                versions[0].value = try encrypt(savedVersion, present.id, time, try material(of: savedVersion), keyring)
+            }
+            guard level >= .v0_10 else {
+                return versions.map { putCommand($0, of: present.id, replacing: presentVersion.settings, tags: []) }
+                    + labelCommands(movedLabels, of: present.id)
+            }
+            let restore = ParameterRestore(
+                id: present.id, expectedChangeIndex: present.changeIndex, versions: versions, labels: labels, tags: [])
+            return [.parameters(.restore(restore))]
+        }
+        return plan
+    }
+
+    /// Labels that were added later stay. A label of the saved value follows that value if its version is evicted.
+    ///
+    /// - Returns: The labels that move.
+    private func restoreLabels(in record: inout ParameterRecord, of present: WholeParameter, _ plan: inout Plan)
+        -> [ParameterLabel]
+    {
+        var movedLabels: [ParameterLabel] = []
+        let savedTimes = Dictionary(saved.versions.map { ($0.number, $0.createdAt) }) { first, _ in first }
+        let keptNumbers = Set(present.versions.filter { savedTimes[$0.number] == $0.createdAt }.map(\.number))
+        for var label in saved.record.labels {
+            if !keptNumbers.contains(label.version) || label.version == plan.evictedVersion {
+                guard label.version == saved.record.currentVersion.number else {
+                    if record.version(labelled: label.name) != label.version {
+                        plan.notes.append("the version that had the label '\(label.name)' is gone")
+                    }
+                    continue
+                }
+                label.version = record.currentVersion.number
+            }
+            guard record.version(labelled: label.name) != label.version else { continue }
+            guard record.labels(of: label.version).count < ParameterRecord.labelsPerVersionMax else {
+                plan.notes.append("version \(label.version) has no room for the label '\(label.name)'")
+                continue
+            }
+            record.labels = record.labels.filter { $0.name != label.name } + [label]
+            movedLabels.append(label)
+            plan.restored.append("label \(label.name)")
+        }
+        return movedLabels
+    }
+
+    // MARK: Values
+
+    private func hasSameValue(as other: ParameterVersion) throws -> Bool {
+        let version = saved.record.currentVersion
+        guard version.value != other.value else { return true }
+        if let generation = other.value.generation, try store.material(generation) == nil { return false }
+        let (savedValue, otherValue) = (try plaintext(of: version), try plaintext(of: other))
+        return savedValue.withUnsafeBytes { bytes in otherValue.withUnsafeBytes { $0.elementsEqual(bytes) } }
+    }
+
+    private func material(of version: ParameterVersion) throws -> KeyMaterial? {
+        guard let generation = version.value.generation else { return nil }
+        guard let material = try store.material(generation) else { throw Refusal(description: "its KMS key is deleted") }
+        return material
+    }
+
+    /// - Throws: `KeyFailure` if the key is disabled, pending deletion or deleted.
+    private func requireUsableKey(of version: ParameterVersion) throws {
+        guard let key = version.value.generation?.key else { return }
+        _ = try store.material(ofKeyNamed: key.arn(in: store.scope), for: key.account)
+    }
+
+    private func plaintext(of version: ParameterVersion) throws -> SecretBytes {
+        try version.plaintext(of: saved.id.arn(in: store.scope), under: try material(of: version), store.keyring)
+    }
+
+    private func encrypt(
+        _ version: ParameterVersion, _ id: ParameterID, _ time: Timestamp, _ material: KeyMaterial?, _ keyring: Keyring
+    ) throws -> ParameterValue {
+        ParameterValue(encrypting: try plaintext(of: version), for: id.arn(in: store.scope), at: time, under: material, keyring)
+    }
+
+    // MARK: Commands for a cluster below level 9
+
+    private func putCommand(_ version: ParameterVersion, of id: ParameterID, replacing settings: ParameterSettings?, tags: [Tag])
+        -> Command
+    {
+        .parameters(
+            .put(
+                ParameterCommand.Put(
+                    id: id, overwrites: settings != nil, previousSettings: settings, settings: version.settings,
+                    value: version.value, author: version.author,
+                    description: version.description ?? (settings == nil ? nil : ""), policies: version.policies, tags: tags)))
+    }
+
+    private func labelCommands(_ labels: [ParameterLabel], of id: ParameterID) -> [Command] {
+        labels.map { .parameters(.label(id, version: $0.version, [$0.name])) }
+    }
+}
+
+extension StoreFailure {
+    /// Why a parameter's command was refused; nil for other failures.
+    package var parameterRefusalText: String? {
+        guard case .refusal(let failure as ParameterFailure) = self else { return nil }
+        return switch failure {
+        case .alreadyExists: "it exists in the cluster, and stays as it is"
+        case .notFound, .outdated, .versionNotFound: "it has changed meanwhile"
+        case .tierIsFull(let tier): "its account has no room for another \(tier.name) parameter"
+        case .oldestVersionHasLabel: "it has 100 versions, and the oldest has a label"
+        case .tooManyLabels, .tooManyTags: "it would have too many labels or tags"
+        }
+    }
+
+    package var isParameterNameTaken: Bool { self == .parameter(.alreadyExists) }
+}

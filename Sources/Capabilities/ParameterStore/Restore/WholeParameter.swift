@@ -1,0 +1,113 @@
+package import ByteCodec
+package import LMDB
+package import State
+
+/// A parameter with all its versions, for a restore or an undo. The values are still encrypted.
+package struct WholeParameter: Sendable {
+    var record: ParameterRecord
+    /// Oldest first, without lost versions.
+    var olderVersions: [ParameterVersion]
+
+    package var id: ParameterID { record.id }
+    var changeIndex: UInt64 { record.changeIndex }
+    var versions: [ParameterVersion] { olderVersions + [record.currentVersion] }
+
+    /// Whether version 1 was written after `time`.
+    package func wasCreated(after time: Timestamp) -> Bool {
+        versions.first.map { $0.number == 1 && $0.createdAt > time } ?? false
+    }
+
+    /// The authors of the versions that were written after `time`, oldest first.
+    package func authors(after time: Timestamp) -> [String] { versions.filter { $0.createdAt > time }.map(\.author) }
+
+    /// Returns the parameter without its newest versions and their labels; nil if no version is left.
+    package func droppingNewestVersions(_ count: Int) -> WholeParameter? {
+        let keptVersions = versions.dropLast(count)
+        guard let newest = keptVersions.last else { return nil }
+        var earlier = WholeParameter(record: record, olderVersions: Array(keptVersions.dropLast()))
+        earlier.record.currentVersion = newest
+        earlier.record.labels.removeAll { $0.version > newest.number }
+        return earlier
+    }
+}
+
+/// The encoding for a temporary file.
+extension WholeParameter {
+    package func encode(to bytes: inout [UInt8]) {
+        var recordBytes: [UInt8] = []
+        record.encode(to: &recordBytes)
+        bytes.write(field: recordBytes, length: .uint32)
+        bytes.write(list: olderVersions) { $0.write($1) }
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        let recordBytes = try reader.field(length: .uint32, max: .max)
+        record = try ParameterRecord(decoding: recordBytes.span.bytes)
+        olderVersions = try reader.list { reader throws(DecodingFailure) in try reader.parameterVersion() }
+    }
+}
+
+extension StateStore {
+    package func wholeParameter(_ id: ParameterID) throws -> WholeParameter? {
+        try environment.read { txn in try wholeParameter(id, in: txn) }
+    }
+
+    package func wholeParameter(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> WholeParameter?
+    {
+        guard let record = try parameter(id, in: txn) else { return nil }
+        var parameter = WholeParameter(record: record, olderVersions: [])
+        for number in record.retainedVersions.dropLast() {
+            if let version = try version(number, of: record, in: txn) { parameter.olderVersions.append(version) }
+        }
+        return parameter
+    }
+
+    /// Returns the log index of the parameter's last change; nil if it does not exist.
+    package func changeIndex(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64? {
+        try parameter(id, in: txn)?.changeIndex
+    }
+
+    package func parameterIDs(changedAfter time: Timestamp) throws -> [ParameterID] {
+        var ids: [ParameterID] = []
+        try environment.read { txn in
+            try tables.parameters.raw.forEach(in: txn) { key, sealed in
+                let record = try parameter(sealed: sealed, at: key)
+                if record.changedAt > time { ids.append(record.id) }
+                return .continue
+            }
+        }
+        return ids
+    }
+}
+
+extension Command {
+    package enum ParameterChange: Sendable {
+        case put(author: String)
+        case deletion, expiration, other
+    }
+
+    /// The parameters that the command may change, and how; nil for a command of another family.
+    package var parameterChange: (ids: [ParameterID], kind: ParameterChange)? {
+        guard let command = value as? ParameterCommand else { return nil }
+        let kind: ParameterChange =
+            switch command {
+            case .put(let put): .put(author: put.author)
+            case .delete: .deletion
+            case .enforcePolicies: .expiration
+            case .label, .unlabel, .tag, .untag, .pruneTombstones, .restore: .other
+            }
+        return (command.parameterIDs, kind)
+    }
+}
+
+extension ParameterID {
+    /// Returns nil for a name that PutParameter would refuse.
+    package init?(account: AccountID, name text: String, in scope: ARNScope) {
+        guard let name = try? ParameterName(text), !name.begins(with: "aws"), !name.begins(with: "ssm"),
+            name.levelCount <= Self.levelsMax
+        else { return nil }
+        self.init(account: account, name: name)
+        guard arn(in: scope).utf8.count <= Self.arnCharactersMax else { return nil }
+    }
+}

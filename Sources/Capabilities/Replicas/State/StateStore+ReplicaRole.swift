@@ -1,0 +1,20 @@
+package import LMDB
+package import Secrets
+package import State
+
+/// A secret's part in replication, across regions or accounts.
+package enum ReplicaRole: UInt8, Sendable {
+    case unreplicated, primary, replica
+}
+
+extension StateStore {
+    package func replicaRole(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ReplicaRole
+    {
+        let replication = try replication(of: record.number, in: txn)
+        let link = try accountLink(of: record, in: txn)
+        if case .replica? = link { return .replica }
+        if replication?.primaryRegion != nil { return .replica }
+        return link != nil || replication?.replicas.isEmpty == false ? .primary : .unreplicated
+    }
+}
