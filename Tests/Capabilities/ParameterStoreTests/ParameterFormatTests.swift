@@ -78,13 +78,17 @@ struct ParameterFormatTests {
             .put(put), .delete([id]), .label(id, version: nil, ["l"]), .unlabel(id, version: 2, ["l"]), .tag(id, [tag]),
             .untag(id, [tag.key]),
             .enforcePolicies(id), .pruneTombstones,
+            .restore(
+                ParameterRestore(
+                    id: id, expectedChangeIndex: 7, versions: [], labels: [ParameterLabel(name: "l", version: 2)],
+                    tags: [tag])),
         ]
-        #expect(all.map { Array(bytes($0).prefix(2)) } == (1...8).map { [36, $0] })
+        #expect(all.map { Array(bytes($0).prefix(2)) } == (1...9).map { [36, $0] })
         #expect(bytes(all[2]) == [36, 3] + idBytes + [0, 1, 1, 0x6C])
         for command in all {
             let encoded = Mutation.fixed(.parameters(command)).encode()
-            #expect(
-                try Mutation(decoding: encoded.span.bytes).command == .parameters(command) && command.level == .v0_9)
+            #expect(try Mutation(decoding: encoded.span.bytes).command == .parameters(command))
+            #expect(command.level == (command == all.last ? .v0_10 : .v0_9))
         }
     }
 

@@ -17,6 +17,7 @@ struct AdminRequestTests {
         ClusterRequest.self, AccountRequest.self, ProviderRequest.self, AccessQuery.self, SealRequest.self,
         RotationRequest.self,
         RegionRequest.self, AuditRequest.self, BackupRequest.self, RestoreRequest.self, PodsRequest.self,
+        BackupReadRequest.self,
     ]
 
     private static let examples: [(any AdminRequest, String)] = [
@@ -64,6 +65,7 @@ struct AdminRequestTests {
             BackupRequest.schedule(intervalSeconds: 60, keptCount: 2),
             #"{"backups":{"_0":{"schedule":{"intervalSeconds":60,"keptCount":2}}}}"#
         ),
+        (BackupReadRequest.locate, #"{"readBackup":{"_0":{"locate":{}}}}"#),
         (RestoreRequest.propose(mutation: Data([1, 2, 3])), #"{"propose":{"mutation":"AQID"}}"#),
     ]
 
