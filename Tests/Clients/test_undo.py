@@ -7,10 +7,11 @@ import os
 import pty
 import subprocess
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, timezone
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Callable
 
 import pytest
 
@@ -311,7 +312,7 @@ def test_undo_without_a_backup_uses_the_version_history(own_node: Node) -> None:
 
 @LONG
 def test_undo_and_restore_work_against_the_previous_release(make_node: Callable[..., Node], tmp_path: Path) -> None:
-    node = make_node(binary=previous_executable("--0.9")).start()
+    node = make_node(binary=previous_executable("--last")).start()
     ssm = node.client(service="ssm")
     node.client().create_secret(Name="db", SecretString="good")
     put(ssm, "/app/url", "good")

@@ -1,6 +1,7 @@
 internal import AuditRecords
 internal import CommandLine
 internal import Crypto
+internal import Keyring
 internal import Node
 internal import Operator
 internal import State

@@ -3,6 +3,7 @@ internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
 internal import Keyring
+internal import Node
 internal import Operator
 internal import ParameterStore
 internal import S3

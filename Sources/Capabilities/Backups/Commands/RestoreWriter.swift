@@ -1,6 +1,7 @@
 internal import Crypto
 internal import FoundationEssentials
 internal import Keyring
+internal import Node
 internal import Operator
 internal import ParameterStore
 internal import Secrets

@@ -240,19 +240,33 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
             case .expiration: (author, mayDelete) = (.system, true)
             case .other: break
             }
+        } else if let command = mutation.command.value as? SecretCommand, let name = command.secretName {
+            items = [.secret(SecretKey(account: mutation.account, name: name))]
+            switch command {
+            case .deleteSecret: mayDelete = true
+            case .purgeDeletedSecret: (author, mayDelete) = (.system, true)
+            default: author = .caller(command.newVersion?.author ?? caller)
+            }
         } else {
-            let effects = mutation.command.value.effects(in: present.schema)
-            let resources = [effects.resource.map { ResourceKey(account: mutation.account, name: $0) }].compactMap { $0 }
-            items = (resources + effects.otherResources).compactMap { resource in
-                SecretName(resource.name).map { .secret(SecretKey(account: resource.account, name: $0)) }
-            }
-            switch mutation.command.value as? SecretCommand {
-            case .deleteSecret?: mayDelete = true
-            case .purgeDeletedSecret?: (author, mayDelete) = (.system, true)
-            case let command?: author = .caller(command.newVersion?.author ?? caller)
-            case nil: if caller == nil { author = .system }
-            }
+            items = []
         }
         return (items, mutation.isRestoration ? .restoration : author, mayDelete)
+    }
+}
+
+extension SecretCommand {
+    fileprivate var secretName: SecretName? {
+        switch self {
+        case .createSecret(let command): command.secret.name
+        case .putSecretValue(let command): command.secret.name
+        case .updateSecret(let command): command.secret.name
+        case .changeSecretKey(let command): command.update.secret.name
+        case .updateSecretVersionStage(let command): command.secret.name
+        case .deleteSecret(let secret, _), .restoreSecret(let secret), .tagResource(let secret, _),
+            .untagResource(let secret, _), .putResourcePolicy(let secret, _), .deleteResourcePolicy(let secret),
+            .purgeDeletedSecret(let secret):
+            secret.name
+        case .recordAccess: nil
+        }
     }
 }

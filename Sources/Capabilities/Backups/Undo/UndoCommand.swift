@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CommandLine
 internal import Glibc
+internal import Node
 internal import Operator
 internal import ParameterStore
 internal import Processes

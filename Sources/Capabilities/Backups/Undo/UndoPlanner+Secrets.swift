@@ -1,6 +1,7 @@
 internal import Crypto
 internal import KMS
 internal import Keyring
+internal import Node
 internal import Replicas
 internal import Rotation
 internal import Secrets
@@ -66,10 +67,15 @@ extension UndoPlanner {
     private func isComplete(_ present: SavedSecret, restoring saved: SavedSecret) -> Bool {
         let record = present.secret.record
         let savedRecord = saved.secret.record
-        return record.versions.count >= savedRecord.versions.count - saved.secret.undecryptableCount
-            && record.version(labelled: .previous).map { savedRecord.version($0.id)?.labels.contains(.previous) } ?? true == true
-            && record.kmsKeyID == savedRecord.kmsKeyID && present.secret.policy == saved.secret.policy
-            && present.rotation?.settings.isEnabled == saved.rotation.map { _ in false }
+        let previous = record.version(labelled: .previous)
+        guard record.versions.count >= savedRecord.versions.count - saved.secret.undecryptableCount,
+            previous == nil || previous?.id == savedRecord.version(labelled: .previous)?.id,
+            record.kmsKeyID == savedRecord.kmsKeyID
+        else { return false }
+        // The policy and the rotation are written before the first version.
+        return !record.versions.isEmpty
+            || present.secret.policy == saved.secret.policy
+                && present.rotation?.settings.isEnabled == saved.rotation.map { _ in false }
     }
 
     // MARK: An existing secret
