@@ -18,6 +18,7 @@ import pytest
 from support.admin import admin_json, admin_output
 from support.audit import records
 from support.functions import Invocation, policy, register, user_clients
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import MARKER, Node, executable, new_value, plain_environment
 from support.operator import conclave, refusal
@@ -207,6 +208,32 @@ def test_undo_of_a_principal_keeps_the_changes_of_others(backed_up: Node) -> Non
         "deleted": "recreate",
     }
     assert [secret_value(backed_up, name) for name in ("before", "after", "other")] == ["wanted"] * 3
+
+
+@LONG
+def test_a_role_matches_its_sessions(backed_up: Node) -> None:
+    iam = backed_up.client(service="iam")
+    trust = document("sts:AssumeRole", Principal={"AWS": backed_up.account})
+    role = iam.create_role(RoleName="deploy", Path="/ci/", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    iam.put_role_policy(RoleName="deploy", PolicyName="all", PolicyDocument=document("*", Resource="*"))
+    session = user_clients(backed_up, "sts:*")("sts").assume_role(RoleArn=role, RoleSessionName="job")["Credentials"]
+    backed_up.client().create_secret(Name="shop/db", SecretString="good")
+    put(backed_up.client(service="ssm"), "/shop/url", "good")
+    since = moment()
+    client_with_credentials(backed_up, session).delete_secret(SecretId="shop/db", ForceDeleteWithoutRecovery=True)
+    client_with_credentials(backed_up, session).create_secret(Name="shop/report", SecretString="new")
+    put(client_with_credentials(backed_up, session, "ssm"), "/shop/url", "bad")
+
+    done = conclave(*undo_arguments(backed_up, since, "--yes", "--prefix", "shop/", "--principal", role))
+    assert done.stdout.splitlines() == [
+        "ACTION    KIND       NAME         DETAILS",
+        "revert    parameter  /shop/url    value",
+        "recreate  secret     shop/db",
+        "leave     secret     shop/report  it was created since",
+        "",
+        f"Back to {since.replace('+00:00', 'Z')}: 1 to revert, 1 to recreate, 1 left alone.",
+        "Restored 2 of 2.",
+    ]
 
 
 @LONG

@@ -16,7 +16,9 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
     package static var auditActions: [any AuditAction] { BackupsAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
-    package static var operatorCommands: [any ParsableCommand.Type] { [SnapshotCommands.Group<Main>.self, UndoCommand<Main>.self] }
+    package static var operatorCommands: [any ParsableCommand.Type] {
+        [SnapshotCommands.Group<Main>.self, UndoCommand<Main>.self]
+    }
 
     package static var adminRoutes: [AdminRoute<Self>] {
         [

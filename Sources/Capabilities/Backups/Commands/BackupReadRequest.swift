@@ -47,7 +47,8 @@ enum BackupReadRequest: AdminRequest {
         let store = try handler.snapshots.requireSnapshotStore()
         let state = handler.snapshots.store
         func checked(_ name: String) throws(CommandFailure) -> String {
-            guard name.hasPrefix(SnapshotName.commonPrefix(cluster: state.keyring.clusterID)), !name.utf8.contains(UInt8(ascii: "/"))
+            guard name.hasPrefix(SnapshotName.commonPrefix(cluster: state.keyring.clusterID)),
+                !name.utf8.contains(UInt8(ascii: "/"))
             else { throw CommandFailure(description: "'\(name)' is not a file of this cluster's backup") }
             return name
         }
@@ -58,9 +59,12 @@ enum BackupReadRequest: AdminRequest {
                 throw CommandFailure(description: "the cluster has no snapshot schedule")
             }
             let schedule = SnapshotName(cluster: state.keyring.clusterID, scheduledAt: start)
-            return .init(json: Location(address: store.address, timeline: schedule.prefix, committedIndex: try state.committedIndex()))
+            return .init(
+                json: Location(
+                    address: store.address, timeline: schedule.prefix, committedIndex: try state.committedIndex()))
         case .listSnapshots(let prefix):
-            return .init(json: try await store.list(try checked(prefix)).map { File(name: $0.name, bytes: $0.byteCount) })
+            return .init(
+                json: try await store.list(try checked(prefix)).map { File(name: $0.name, bytes: $0.byteCount) })
         case .readSnapshot(let name):
             let snapshot = try await store.fetch(try checked(name))
             _ = try await SharedDirectory.runWithTimeout { try Backup.keyrings(path: snapshot.path) }

@@ -25,7 +25,8 @@ struct NodeBackupReader: BackupReader {
         guard try DescribeBackups().send(client).continuous == true,
             FeatureLevel(rawValue: try client.status().status.level ?? 0) >= .v0_10
         else { return nil }
-        let location = try JSONText.value(BackupReadRequest.Location.self, from: try client.sendRequest(BackupReadRequest.locate))
+        let location = try JSONText.value(
+            BackupReadRequest.Location.self, from: try client.sendRequest(BackupReadRequest.locate))
         guard let schedule = SnapshotName(of: location.timeline + "0") else { return nil }
         self.schedule = schedule
         address = location.address
@@ -44,17 +45,23 @@ struct NodeBackupReader: BackupReader {
         }
         if !mustReachPresent, case .time(let time) = point {
             let catalog = try await BackupCatalog(self, cluster: schedule.cluster)
-            if time < schedule.start || catalog.ranges.contains(where: { $0.schedule == schedule && time <= $0.range.end }) {
+            if time < schedule.start
+                || catalog.ranges.contains(where: { $0.schedule == schedule && time <= $0.range.end })
+            {
                 let name = try catalog.snapshot(for: point)
                 return (catalog, name, catalog.timeline(of: SnapshotName(of: name) ?? schedule))
             }
         }
         try await waitUntilShipped()
         let catalog = BackupCatalog(
-            self, snapshots: try await list(schedule.prefix).map(\.name).filter { SnapshotName.time(in: $0) != nil }.sorted(by: >),
+            self,
+            snapshots: try await list(schedule.prefix).map(\.name).filter { SnapshotName.time(in: $0) != nil }.sorted(
+                by: >),
             changeFiles: try await listChangeFiles(schedule.prefix, after: ""))
         var reachablePoint = point
-        if case .time(let time) = point, let end = catalog.ranges.last?.range.end { reachablePoint = .time(min(time, end)) }
+        if case .time(let time) = point, let end = catalog.ranges.last?.range.end {
+            reachablePoint = .time(min(time, end))
+        }
         return (catalog, try catalog.snapshot(for: reachablePoint), catalog.timeline(of: schedule))
     }
 
@@ -63,7 +70,8 @@ struct NodeBackupReader: BackupReader {
         var hasAnnounced = false
         while true {
             let timeline = try await Timeline(schedule, in: self) { _ in committedIndex }
-            if let base = timeline.bases.last, max(base.index, timeline.segments.last?.lastIndex ?? 0) >= committedIndex {
+            if let base = timeline.bases.last, max(base.index, timeline.segments.last?.lastIndex ?? 0) >= committedIndex
+            {
                 return
             }
             guard .now < deadline else { break }
@@ -87,9 +95,12 @@ struct NodeBackupReader: BackupReader {
     func fetch(_ name: String) async throws -> LocalSnapshot {
         let byteCount = try await list(name).first { $0.name == name }?.byteCount ?? 0
         return try await runBlocking {
-            try InsufficientScratchSpace.check(reserve.directory, for: min(byteCount, 1 << 60), keepingFree: reserve.byteCount)
+            try InsufficientScratchSpace.check(
+                reserve.directory, for: min(byteCount, 1 << 60), keepingFree: reserve.byteCount)
             let file = try UnlinkedFile(in: reserve.directory)
-            try client.sendRequest(BackupReadRequest.readSnapshot(name: name)) { try file.append(SecretBytes(copying: $0)) }
+            try client.sendRequest(BackupReadRequest.readSnapshot(name: name)) {
+                try file.append(SecretBytes(copying: $0))
+            }
             return LocalSnapshot(address: address(of: name), path: file.path, file: file)
         }
     }

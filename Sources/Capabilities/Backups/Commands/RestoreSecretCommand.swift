@@ -31,7 +31,9 @@ extension SnapshotCommands {
 
         @Argument(help: "The name of the secret or parameter; or its ARN, where several have that name.")
         var name: String
-        @Option(name: .customLong("from"), help: ArgumentHelp(SnapshotSource.help + " (default with --at: the node's backup)"))
+        @Option(
+            name: .customLong("from"),
+            help: ArgumentHelp(SnapshotSource.help + " (default with --at: the node's backup)"))
         var file: String?
         @Option(help: "Restore it as it was at this time: RFC 3339, a duration such as 10m, or 'latest'.")
         var at: String?
@@ -42,7 +44,9 @@ extension SnapshotCommands {
         @OptionGroup(title: S3Options.title) var s3: S3Options
 
         func validate() throws {
-            guard file != nil || at != nil else { throw ValidationError("give a time with --at, or a snapshot with --from") }
+            guard file != nil || at != nil else {
+                throw ValidationError("give a time with --at, or a snapshot with --from")
+            }
         }
 
         func run() async throws {
@@ -68,7 +72,8 @@ extension SnapshotCommands {
             let reserve = NodeData.reserveFreeByteCountDefault
             let source = file.map { SnapshotSource(text: $0, s3: s3) }
             if let source, point == nil {
-                let snapshot = try await source.fetch(of: cluster.keyring.clusterID, into: directory, keepingFree: reserve)
+                let snapshot = try await source.fetch(
+                    of: cluster.keyring.clusterID, into: directory, keepingFree: reserve)
                 defer { withExtendedLifetime(snapshot) {} }
                 let backup = try await openBackup(snapshot, for: cluster.keyring, keyFile: cluster.keyFile)
                 return (try cluster.scratchStore(from: backup), "'\(snapshot.address)'")
@@ -100,7 +105,8 @@ extension SnapshotCommands {
                 let lostCount = saved.secret.record.versions.count - count
                 return RestoreResult(
                     name: target.rawValue, arn: arn.description, versions: count, lost: lostCount,
-                    notes: (lostCount == 0 ? [] : ["left out \(lostCount) more, whose KMS key is deleted"]) + saved.restoreNotes)
+                    notes: (lostCount == 0 ? [] : ["left out \(lostCount) more, whose KMS key is deleted"])
+                        + saved.restoreNotes)
             } catch let failure as StoreFailure {
                 let alternative = "to have the snapshot's beside it, give that another name with --as"
                 let reason =
@@ -128,7 +134,9 @@ extension SnapshotCommands {
                 try writer.submit(plan, in: id.account, permit: id == saved.id ? .restoration : nil)
                 let count = writer.level >= .v0_10 ? plan.versionCount : 1
                 let lostCount = plan.versionCount + plan.lostVersionCount - count
-                let notes = count < plan.versionCount ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
+                let notes =
+                    count < plan.versionCount
+                    ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
                 return RestoreResult(
                     name: id.name.displayName, arn: id.arn(in: store.scope), versions: count, lost: lostCount,
                     notes: notes + plan.notes)
@@ -146,7 +154,8 @@ extension SnapshotCommands {
 
         /// Opens the snapshot with the given seal, with one of this node's seals, or else with the cluster's current
         /// keys.
-        private func openBackup(_ snapshot: LocalSnapshot, for keyring: Keyring, keyFile: String) async throws -> Backup {
+        private func openBackup(_ snapshot: LocalSnapshot, for keyring: Keyring, keyFile: String) async throws -> Backup
+        {
             let path = snapshot.path
             let sealedKeyrings = try Backup.keyrings(path: path)
             if let otherClusterID = sealedKeyrings.map(\.clusterID).first(where: { $0 != keyring.clusterID }) {
@@ -179,7 +188,8 @@ extension SnapshotCommands {
         }
 
         private func findParameter(in store: StateStore, from source: String) throws -> WholeParameter {
-            let path = name.hasPrefix("arn:") ? name.firstRange(of: ":parameter/").map { "/" + name[$0.upperBound...] } : nil
+            let path =
+                name.hasPrefix("arn:") ? name.firstRange(of: ":parameter/").map { "/" + name[$0.upperBound...] } : nil
             let matches = try store.accounts()
                 .compactMap { ParameterID(account: $0, name: path ?? name, in: store.scope) }
                 .filter { path == nil || $0.arn(in: store.scope) == name }

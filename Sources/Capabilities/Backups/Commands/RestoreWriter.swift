@@ -34,7 +34,9 @@ struct RestoreWriter: Sendable {
 
     func submit(_ plan: ParameterRestoration.Plan, in account: AccountID, permit: Permit? = .restoration) throws {
         let now = WallClock.now
-        for command in try plan.commands(keyring, level, now) { try submit(command, in: account, at: now, permit: permit) }
+        for command in try plan.commands(keyring, level, now) {
+            try submit(command, in: account, at: now, permit: permit)
+        }
     }
 }
 

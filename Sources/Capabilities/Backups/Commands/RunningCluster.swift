@@ -40,7 +40,8 @@ struct RunningCluster {
     func scratchStore(from backup: Backup) throws -> StateStore {
         let progress = ProgressLine("Reading the snapshot")
         defer { progress.end() }
-        return try StateStore.scratch(backup, in: reserve.directory, keepingFree: reserve.byteCount, schema: schema).store
+        return try StateStore.scratch(backup, in: reserve.directory, keepingFree: reserve.byteCount, schema: schema)
+            .store
     }
 
     /// Copies the cluster's current state into a scratch store.
@@ -58,7 +59,8 @@ struct RunningCluster {
     }
 
     /// Loads a scheduled snapshot into a scratch store, and applies the changes up to `point`.
-    func replay(_ start: (catalog: BackupCatalog, name: String, timeline: Timeline), to point: RestorePoint) async throws
+    func replay(_ start: (catalog: BackupCatalog, name: String, timeline: Timeline), to point: RestorePoint)
+        async throws
         -> (replay: BackupReplay, store: StateStore)
     {
         let replay = try await openSnapshot(start.name, of: start.timeline, in: start.catalog.reader)
@@ -88,7 +90,8 @@ struct RunningCluster {
                     among: keyring.seals, opening: $0)
             }
         } catch KeyringError.wrongSeal {
-            throw CommandFailure(wrongSeal: seal, sealKeyFile: keyFile, for: sealedKeyrings, at: reader.address(of: name))
+            throw CommandFailure(
+                wrongSeal: seal, sealKeyFile: keyFile, for: sealedKeyrings, at: reader.address(of: name))
         }
     }
 }

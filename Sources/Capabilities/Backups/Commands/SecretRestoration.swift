@@ -100,7 +100,8 @@ struct SecretRestoration {
 
     private var arn: SecretARN {
         SecretARN(
-            partition: secret.arn.partition, region: secret.arn.region, account: secret.arn.account, name: secretReference.name,
+            partition: secret.arn.partition, region: secret.arn.region, account: secret.arn.account,
+            name: secretReference.name,
             suffix: secretReference.suffix)
     }
 
@@ -119,11 +120,13 @@ struct SecretRestoration {
         let scope = ARNScope(partition: arn.partition, region: arn.region)
         var versions: [Version] = []
         try secret.forEachPlaintext(with: snapshotKeyring) { version, bytes in
-            let material = if let laterKey, version.isLabelled { laterKey.material } else { secret.material(of: version.id) }
+            let material =
+                if let laterKey, version.isLabelled { laterKey.material } else { secret.material(of: version.id) }
             let key = material.flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(in: scope)
             versions.append(
                 Version(
-                    id: version.id, labels: version.labels, value: (version.kind, bytes), material: material, kmsKeyARN: key ?? "",
+                    id: version.id, labels: version.labels, value: (version.kind, bytes), material: material,
+                    kmsKeyARN: key ?? "",
                     author: version.author))
         }
         for key in Set(versions.map(\.kmsKeyARN)) where !key.isEmpty {

@@ -105,7 +105,9 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         try history(of: .parameter(id)) { try WholeParameter(from: &$0) }
     }
 
-    private func history<Saved>(of item: ItemID, decode: (inout ByteReader) throws -> Saved) throws -> ItemHistory<Saved> {
+    private func history<Saved>(of item: ItemID, decode: (inout ByteReader) throws -> Saved) throws -> ItemHistory<
+        Saved
+    > {
         func load(_ range: Range<Int>) throws -> Saved {
             let sealed = try file.read(range)
             var bytes: [UInt8] = []
@@ -127,7 +129,9 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
 
     // MARK: ReplayObserver
 
-    func willApply(_ mutation: Mutation, at index: UInt64, in store: StateStore, _ txn: borrowing WriteTransaction) throws {
+    func willApply(_ mutation: Mutation, at index: UInt64, in store: StateStore, _ txn: borrowing WriteTransaction)
+        throws
+    {
         guard progress.withLock({ index > $0.lastIndex }) else { return }
         let (items, author, mayDelete) = describe(mutation)
         var observations: [Observation] = []
@@ -148,13 +152,15 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     }
 
     func didApply(
-        _ mutation: Mutation, at index: UInt64, outcome: Outcome, in store: StateStore, _ txn: borrowing WriteTransaction
+        _ mutation: Mutation, at index: UInt64, outcome: Outcome, in store: StateStore,
+        _ txn: borrowing WriteTransaction
     ) throws {
         guard let observations = progress.withLock({ index > $0.lastIndex ? $0.observations : nil }) else { return }
         for observation in observations {
             let revision = try revision(of: observation.item, in: txn)
             guard revision != observation.revision else { continue }
-            let entry = try record(observation, leadingTo: revision, in: progress.withLock { $0.entries[observation.item] })
+            let entry = try record(
+                observation, leadingTo: revision, in: progress.withLock { $0.entries[observation.item] })
             progress.withLock { $0.entries[observation.item] = entry }
         }
         progress.withLock { $0.lastIndex = index }
@@ -251,22 +257,5 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
             items = []
         }
         return (items, mutation.isRestoration ? .restoration : author, mayDelete)
-    }
-}
-
-extension SecretCommand {
-    fileprivate var secretName: SecretName? {
-        switch self {
-        case .createSecret(let command): command.secret.name
-        case .putSecretValue(let command): command.secret.name
-        case .updateSecret(let command): command.secret.name
-        case .changeSecretKey(let command): command.update.secret.name
-        case .updateSecretVersionStage(let command): command.secret.name
-        case .deleteSecret(let secret, _), .restoreSecret(let secret), .tagResource(let secret, _),
-            .untagResource(let secret, _), .putResourcePolicy(let secret, _), .deleteResourcePolicy(let secret),
-            .purgeDeletedSecret(let secret):
-            secret.name
-        case .recordAccess: nil
-        }
     }
 }

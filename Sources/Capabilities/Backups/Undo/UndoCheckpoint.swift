@@ -22,7 +22,9 @@ struct UndoCheckpoint: Codable {
         (try? TextFile.read(path(in: directory))).flatMap { try? JSONDecoder().decode(Self.self, from: Data($0.utf8)) }
     }
 
-    func isRecent(at now: Timestamp) -> Bool { now.millisecondsSince1970 - startedAtMilliseconds < Self.lifetimeMilliseconds }
+    func isRecent(at now: Timestamp) -> Bool {
+        now.millisecondsSince1970 - startedAtMilliseconds < Self.lifetimeMilliseconds
+    }
 
     func write(in directory: String) throws {
         let content = [UInt8](try JSONEncoder().encode(self))

@@ -42,7 +42,9 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     @OptionGroup var node: LocalNodeOptions
 
     func validate() throws {
-        guard prefix != "" else { throw ValidationError("--prefix is empty; leave it out to undo the changes of all names") }
+        guard prefix != "" else {
+            throw ValidationError("--prefix is empty; leave it out to undo the changes of all names")
+        }
         guard principal?.hasPrefix("arn:") != false else {
             throw ValidationError("--principal takes an ARN, as 'conclave audit search --format json' shows it")
         }
@@ -51,15 +53,20 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     func run() async throws {
         let now = WallClock.now
         let givenTime = try RestorePoint.time(since, option: "--since", now: now)
-        guard givenTime <= now else { throw CommandFailure(description: "\(givenTime.rfc3339) is in the future; check its time zone") }
+        guard givenTime <= now else {
+            throw CommandFailure(description: "\(givenTime.rfc3339) is in the future; check its time zone")
+        }
         let cluster = try RunningCluster(node, seal: seal, schema: Main.schema)
         let directory = cluster.client.directory.path
-        let selection = UndoSelection(since: resumedTime(in: directory, at: now) ?? givenTime, prefix: prefix, principal: principal)
+        let selection = UndoSelection(
+            since: resumedTime(in: directory, at: now) ?? givenTime, prefix: prefix, principal: principal)
         let planner = try UndoPlanner(try await readHistory(selection, of: cluster), selection, at: WallClock.now)
         var report = try makeReport(planner)
         if node.format == .text { FileHandles.print(report.planText) }
         guard !dryRun, report.writeCount > 0 else {
-            if !dryRun, UndoCheckpoint.read(in: directory)?.since == selection.since { try UndoCheckpoint.remove(in: directory) }
+            if !dryRun, UndoCheckpoint.read(in: directory)?.since == selection.since {
+                try UndoCheckpoint.remove(in: directory)
+            }
             if node.format == .json { FileHandles.print(JSONText.line(report)) }
             return
         }
@@ -77,13 +84,17 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         let interruption = await write(&report, planner, with: writer)
         FileHandles.print(node.format == .json ? JSONText.line(report) : report.resultText)
         if let interruption {
-            throw CommandFailure(description: "the undo stopped: \(interruption); to finish it, run it again with --since \(report.since)")
+            throw CommandFailure(
+                description:
+                    "the undo stopped: \(interruption); to finish it, run it again with --since \(report.since)")
         }
         try UndoCheckpoint.remove(in: directory)
         let failureCount = report.count(of: .failed)
         guard failureCount == 0 else {
             throw CommandFailure(
-                description: "the cluster refused \(failureCount) of the items; remove the cause, and run this again with --since \(report.since)")
+                description:
+                    "the cluster refused \(failureCount) of the items; remove the cause, and run this again with --since \(report.since)"
+            )
         }
     }
 
@@ -105,8 +116,9 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
             if !versionsOnly, let reader = try NodeBackupReader(of: cluster) {
                 return try await BackupHistory.read(selection, from: reader, of: cluster)
             }
-        } catch where error is CommandFailure || error is BackupReplay.Interruption {
-            throw CommandFailure(description: "\(error); to undo what the version history still has, add --versions-only")
+        } catch  where error is CommandFailure || error is BackupReplay.Interruption {
+            throw CommandFailure(
+                description: "\(error); to undo what the version history still has, add --versions-only")
         }
         warn((versionsOnly ? "" : "the cluster has no continuous backup: ") + VersionHistory.limits)
         return try VersionHistory(selection, in: try cluster.currentState())
@@ -117,22 +129,29 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         defer { progress.end() }
         var report = UndoReport(
             since: planner.selection.since.rfc3339, source: planner.history is BackupHistory ? "backup" : "versions")
-        let items = planner.history.items.map { (key: "\($0.account) \($0.name) \($0.kind)", id: $0) }.sorted { $0.key < $1.key }
+        let items = planner.history.items.map { (key: "\($0.account) \($0.name) \($0.kind)", id: $0) }.sorted {
+            $0.key < $1.key
+        }
         for (number, (_, id)) in items.enumerated() {
             progress.update("Planning", done: number, of: items.count)
             guard let plan = try planner.plan(for: id) else { continue }
             report.items.append(
-                UndoReport.Item(id: id, action: plan.action, restores: plan.restored, notes: plan.notes, evicts: plan.evictedVersion))
+                UndoReport.Item(
+                    id: id, action: plan.action, restores: plan.restored, notes: plan.notes, evicts: plan.evictedVersion
+                ))
         }
         return report
     }
 
     private func confirm() throws(CommandFailure) {
         guard node.format == .text, isatty(STDIN_FILENO) == 1 else {
-            throw CommandFailure(description: "nothing was changed; add --yes to carry out the plan, or --dry-run to only see it")
+            throw CommandFailure(
+                description: "nothing was changed; add --yes to carry out the plan, or --dry-run to only see it")
         }
         FileHandles.printToStandardError("To do it, type 'undo':")
-        guard readLine()?.trimmed == "undo" else { throw CommandFailure(description: "that was not 'undo'; nothing was changed") }
+        guard readLine()?.trimmed == "undo" else {
+            throw CommandFailure(description: "that was not 'undo'; nothing was changed")
+        }
     }
 
     private func warn(_ message: String) { FileHandles.printToStandardError("Warning: \(message).") }
@@ -142,17 +161,23 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
     /// Writes several items at a time, and records each result in the report.
     ///
     /// - Returns: The error that ended the undo early, if any.
-    private func write(_ report: inout UndoReport, _ planner: UndoPlanner, with writer: RestoreWriter) async -> (any Error)? {
+    private func write(_ report: inout UndoReport, _ planner: UndoPlanner, with writer: RestoreWriter) async -> (
+        any Error
+    )? {
         let progress = ProgressLine("Writing")
         defer { progress.end() }
-        let pending = report.items.enumerated().filter { $0.element.action != .leave }.map { ($0.offset, $0.element.id) }
+        let pending = report.items.enumerated().filter { $0.element.action != .leave }.map {
+            ($0.offset, $0.element.id)
+        }
         var interruption: (any Error)?
         await withTaskGroup(of: (Int, (any Error)?).self) { group in
             var remaining = pending[...]
             func startNext() {
                 guard interruption == nil, let (index, id) = remaining.popFirst() else { return }
                 group.addTask {
-                    do { try await runBlocking { try planner.plan(for: id)?.write(writer) } } catch { return (index, error) }
+                    do { try await runBlocking { try planner.plan(for: id)?.write(writer) } } catch {
+                        return (index, error)
+                    }
                     return (index, nil)
                 }
             }
@@ -178,9 +203,11 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         case StoreFailure.expired: nil
         case StoreFailure.accessChanged, StoreFailure.refusal(SecretFailure.secretNotFound):
             (.conflict, "it changed after the plan, and is left alone")
-        case StoreFailure.refusal(SecretFailure.secretAlreadyExists), StoreFailure.refusal(SecretFailure.nameScheduledForDeletion):
+        case StoreFailure.refusal(SecretFailure.secretAlreadyExists),
+            StoreFailure.refusal(SecretFailure.nameScheduledForDeletion):
             (.conflict, "its name was used again after the plan")
-        case let failure as StoreFailure where failure.isParameterNameTaken: (.conflict, "its name was used again after the plan")
+        case let failure as StoreFailure where failure.isParameterNameTaken:
+            (.conflict, "its name was used again after the plan")
         case let failure as StoreFailure: (.failed, failure.parameterRefusalText ?? "\(failure)")
         case let partial as SecretRestoration.PartialRestore:
             classify(partial.cause).map { _ in (.failed, "it changed while it was restored, and may lack versions") }

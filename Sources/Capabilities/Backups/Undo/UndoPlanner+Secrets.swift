@@ -22,7 +22,9 @@ extension UndoPlanner {
         guard presentRecord.suffix == record.suffix else { return .leave(Self.reusedNameReason) }
         if presentRecord.number != record.number {
             let hasTargetValue = presentRecord.version(labelled: .current)?.id == record.version(labelled: .current)?.id
-            if history.facts.isRestored && hasTargetValue || presentRecord.versions.isEmpty && presentRecord.deletion == nil {
+            if history.facts.isRestored && hasTargetValue
+                || presentRecord.versions.isEmpty && presentRecord.deletion == nil
+            {
                 return try planCreation(of: target, last: last, resuming: present)
             }
             guard present.secret.policy != nil || last.secret.policy == nil else {
@@ -36,7 +38,9 @@ extension UndoPlanner {
 
     /// - Parameter last: The secret just before its deletion, whose policy, tags, key and rotation are used.
     /// - Parameter partial: What an earlier run has created.
-    private func planCreation(of target: SavedSecret, last: SavedSecret, resuming partial: SavedSecret?) throws -> ItemPlan {
+    private func planCreation(of target: SavedSecret, last: SavedSecret, resuming partial: SavedSecret?) throws
+        -> ItemPlan
+    {
         var saved = last
         saved.secret = target.secret
         saved.secret.policy = last.secret.policy
@@ -52,12 +56,14 @@ extension UndoPlanner {
         // A scheduled deletion disables the rotation, and replicas must be removed before any deletion.
         var notes = target.restoreNotes + last.restoreNotes.filter { !target.restoreNotes.contains($0) }
         if saved.secret.undecryptableCount > 0 {
-            notes.append("\(saved.secret.undecryptableCount) of its old versions are left out: their KMS key is deleted")
+            notes.append(
+                "\(saved.secret.undecryptableCount) of its old versions are left out: their KMS key is deleted")
         }
         if let pending = last.secret.record.version(labelled: .pending), record.version(pending.id) == nil {
             notes.append("its later AWSPENDING version is left out")
         }
-        return ItemPlan(action: .recreate, restored: record.versions.isEmpty ? [] : ["value"], notes: notes) { [saved] writer in
+        return ItemPlan(action: .recreate, restored: record.versions.isEmpty ? [] : ["value"], notes: notes) {
+            [saved] writer in
             var restoration = SecretRestoration(saved, name: record.name, from: store.keyring, to: writer)
             if hasNewKey { restoration.laterKey = SecretRestoration.LaterKey(material: material) }
             if let partial { try restoration.resume(partial.secret.record) } else { _ = try restoration.run() }
@@ -137,7 +143,8 @@ extension UndoPlanner {
             var update = update
             update.version = newValue.map {
                 writer.cipher.newVersion(
-                    selection.newVersionID(), $0, of: present.secret.arn, at: time, under: material, by: UndoSelection.author)
+                    selection.newVersionID(), $0, of: present.secret.arn, at: time, under: material,
+                    by: UndoSelection.author)
             }
             if update.version != nil || update.description != nil { try writes.submit(.updateSecret(update), at: time) }
         }
@@ -156,7 +163,9 @@ extension UndoPlanner {
         } else if present.rotation?.settings != target.rotation?.settings {
             notes.append("its changed rotation settings stay")
         }
-        if target.replicaRole == .primary, present.replicaRole != .primary { notes.append("its replicas are not restored") }
+        if target.replicaRole == .primary, present.replicaRole != .primary {
+            notes.append("its replicas are not restored")
+        }
         if targetRecord.versions.isEmpty, !record.versions.isEmpty { notes.append("it had no value then") }
         return notes
     }
@@ -164,13 +173,16 @@ extension UndoPlanner {
     private func move(_ label: StagingLabel, to version: VersionID, of record: SecretRecord) -> Command {
         .updateSecretVersionStage(
             UpdateSecretVersionStage(
-                secret: record.reference, stage: label, moveTo: version, removeFrom: record.version(labelled: label)?.id))
+                secret: record.reference, stage: label, moveTo: version, removeFrom: record.version(labelled: label)?.id
+            ))
     }
 
     // MARK: Values
 
     private func hasValue(of version: SecretVersion, in target: SavedSecret, _ present: SavedSecret) throws -> Bool {
-        guard let current = present.secret.record.version(labelled: .current), current.kind == version.kind else { return false }
+        guard let current = present.secret.record.version(labelled: .current), current.kind == version.kind else {
+            return false
+        }
         if current.id == version.id, current.createdAt == version.createdAt { return true }
         guard let targetValue = try target.secret.plaintext(of: version.id, with: store.keyring),
             let presentValue = try present.secret.plaintext(of: current.id, with: store.keyring)

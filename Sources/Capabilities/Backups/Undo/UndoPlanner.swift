@@ -28,7 +28,8 @@ struct ItemPlan {
 /// Compares each item with its earlier state. A plan depends only on the history and on `now`, so it is computed again
 /// for the write instead of being kept in memory.
 struct UndoPlanner: Sendable {
-    static let reusedNameReason = "it was deleted, and its name is used again; 'snapshot restore-secret --as' restores it"
+    static let reusedNameReason =
+        "it was deleted, and its name is used again; 'snapshot restore-secret --as' restores it"
 
     let history: any ChangeHistory
     let selection: UndoSelection
@@ -53,7 +54,9 @@ struct UndoPlanner: Sendable {
         }
     }
 
-    private func plan<Saved>(_ history: ItemHistory<Saved>, using compare: (Saved, ItemHistory<Saved>) throws -> ItemPlan)
+    private func plan<Saved>(
+        _ history: ItemHistory<Saved>, using compare: (Saved, ItemHistory<Saved>) throws -> ItemPlan
+    )
         throws -> ItemPlan?
     {
         guard let target = history.target else { return history.facts.reason.map(ItemPlan.leave) }
@@ -68,8 +71,12 @@ struct UndoPlanner: Sendable {
             return plan.notes.isEmpty ? nil : plan
         }
         if let author = history.facts.laterAuthor { return .leave("\(author) changed it later") }
-        if history.facts.reason == ChangeFacts.rotationReason { plan.notes.append("it returns to its last rotated value") }
-        if history.facts.endsWithRestore, plan.action == .revert { plan.notes.append("its last change was an undo or a restore") }
+        if history.facts.reason == ChangeFacts.rotationReason {
+            plan.notes.append("it returns to its last rotated value")
+        }
+        if history.facts.endsWithRestore, plan.action == .revert {
+            plan.notes.append("its last change was an undo or a restore")
+        }
         return plan
     }
 

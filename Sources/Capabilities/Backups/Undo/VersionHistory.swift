@@ -55,7 +55,9 @@ struct VersionHistory: ChangeHistory {
             return ItemHistory(facts: isNewlyScheduled ? ChangeFacts(reason: ChangeFacts.unknownAuthorReason) : facts)
         }
         let cutoff = selection.principal == nil ? selection.since : laterVersions.suffix(undoneCount).first?.createdAt
-        let rotation = try present.environment.read { [number = record.number] in try present.rotation(of: number, in: $0) }
+        let rotation = try present.environment.read { [number = record.number] in
+            try present.rotation(of: number, in: $0)
+        }
         if let cutoff, let lastRotatedAt = rotation?.lastRotatedAt, lastRotatedAt > cutoff {
             return ItemHistory(facts: ChangeFacts(reason: ChangeFacts.rotationReason))
         }

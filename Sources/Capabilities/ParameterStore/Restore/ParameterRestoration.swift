@@ -70,7 +70,9 @@ package struct ParameterRestoration: Sendable {
             plan.notes.append("its policies are removed, since it has expired")
         }
         if plan.lostVersionCount > 0 {
-            plan.notes.append("\(plan.lostVersionCount) of its old versions are left out: their KMS key is deleted, or they exceed 224 KiB")
+            plan.notes.append(
+                "\(plan.lostVersionCount) of its old versions are left out: their KMS key is deleted, or they exceed 224 KiB"
+            )
         }
         plan.commands = { [newest, newestMaterial] keyring, level, time in
             var current = newest
@@ -81,7 +83,9 @@ package struct ParameterRestoration: Sendable {
                 guard newestMaterial == nil else {
                     throw Refusal(description: "it is under a KMS key; finish the upgrade to 0.10.0 first")
                 }
-                let ownLabels = labels.filter { $0.version == newest.number }.map { ParameterLabel(name: $0.name, version: 1) }
+                let ownLabels = labels.filter { $0.version == newest.number }.map {
+                    ParameterLabel(name: $0.name, version: 1)
+                }
                 return [putCommand(current, of: id, replacing: nil, tags: tags)] + labelCommands(ownLabels, of: id)
             }
             let versions = try olderVersions.map { version in
@@ -89,7 +93,10 @@ package struct ParameterRestoration: Sendable {
                 copy.value = try encrypt(version, id, version.createdAt, try material(of: version), keyring)
                 return copy
             }
-            return [.parameters(.restore(ParameterRestore(id: id, versions: versions + [current], labels: labels, tags: tags)))]
+            return [
+                .parameters(
+                    .restore(ParameterRestore(id: id, versions: versions + [current], labels: labels, tags: tags)))
+            ]
         }
         return plan
     }
@@ -202,7 +209,9 @@ package struct ParameterRestoration: Sendable {
 
     private func material(of version: ParameterVersion) throws -> KeyMaterial? {
         guard let generation = version.value.generation else { return nil }
-        guard let material = try store.material(generation) else { throw Refusal(description: "its KMS key is deleted") }
+        guard let material = try store.material(generation) else {
+            throw Refusal(description: "its KMS key is deleted")
+        }
         return material
     }
 
@@ -219,12 +228,15 @@ package struct ParameterRestoration: Sendable {
     private func encrypt(
         _ version: ParameterVersion, _ id: ParameterID, _ time: Timestamp, _ material: KeyMaterial?, _ keyring: Keyring
     ) throws -> ParameterValue {
-        ParameterValue(encrypting: try plaintext(of: version), for: id.arn(in: store.scope), at: time, under: material, keyring)
+        ParameterValue(
+            encrypting: try plaintext(of: version), for: id.arn(in: store.scope), at: time, under: material, keyring)
     }
 
     // MARK: Commands for a cluster below level 9
 
-    private func putCommand(_ version: ParameterVersion, of id: ParameterID, replacing settings: ParameterSettings?, tags: [Tag])
+    private func putCommand(
+        _ version: ParameterVersion, of id: ParameterID, replacing settings: ParameterSettings?, tags: [Tag]
+    )
         -> Command
     {
         .parameters(
@@ -232,7 +244,8 @@ package struct ParameterRestoration: Sendable {
                 ParameterCommand.Put(
                     id: id, overwrites: settings != nil, previousSettings: settings, settings: version.settings,
                     value: version.value, author: version.author,
-                    description: version.description ?? (settings == nil ? nil : ""), policies: version.policies, tags: tags)))
+                    description: version.description ?? (settings == nil ? nil : ""), policies: version.policies,
+                    tags: tags)))
     }
 
     private func labelCommands(_ labels: [ParameterLabel], of id: ParameterID) -> [Command] {

@@ -76,7 +76,7 @@ extension SecretCommand: StateCommand {
     }
 
     /// The secret that the command changes; nil for `recordAccess`.
-    private var secretName: SecretName? {
+    package var secretName: SecretName? {
         switch self {
         case .createSecret(let command): command.secret.name
         case .putSecretValue(let command): command.secret.name
