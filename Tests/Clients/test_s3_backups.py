@@ -116,6 +116,11 @@ def test_one_secret_can_be_restored_from_s3(saver: Saver) -> None:
         client.delete_secret(SecretId="app/db", ForceDeleteWithoutRecovery=True)
         snapshot("restore-secret", "app/db", "--from", address, "--data-dir", saver.node.data, *saver.proxy.flags)
         assert client.get_secret_value(SecretId="app/db")["SecretString"] == saver.value
+    # Without --from, the node reads the bucket with its own credentials.
+    client.delete_secret(SecretId="app/db", ForceDeleteWithoutRecovery=True)
+    start = snapshot("list", "--data-dir", saver.node.data)["ranges"][-1]["from"]
+    snapshot("restore-secret", "app/db", "--at", start, "--data-dir", saver.node.data)
+    assert client.get_secret_value(SecretId="app/db")["SecretString"] == saver.value
 
 
 # ---------------------------------------------------------------- S3 failures
