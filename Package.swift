@@ -177,7 +177,7 @@ let package = Package(
             module("Seals", on: ["KMS"], unoptimized),
             module("Secrets", on: ["KMS"]),
             module("Rotation", on: ["IAM", "Secrets"], small),
-            module("Replicas", on: ["Rotation"], small),
+            module("Replicas", on: ["ParameterStore", "Rotation"], small),
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),

@@ -16,6 +16,8 @@ enum ReplicasAuditAction: String, AuditAction {
     case followAccounts = "FollowAccounts"
     case replaceAccount = "ReplaceAccount"
     case leaveAccounts = "LeaveAccounts"
+    case addStandbyRule = "AddStandbyRule"
+    case removeStandbyRule = "RemoveStandbyRule"
 
     // System events
     case regionPaired = "RegionPaired"

@@ -17,7 +17,10 @@ package struct ReplicasCapability: Capability {
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) }]
+        [
+            AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
+        ]
     }
 
     private let node: NodeContext
@@ -54,7 +57,11 @@ package struct ReplicasCapability: Capability {
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)
         replicator.contactTracker = contactTracker
-        return [AccountReplicator(services), replicator]
+        return [
+            AccountReplicator(services),
+            replicator,
+            StandbyBackfiller(logger: node.logger),
+        ]
     }
 
     package func addMetrics(to page: inout MetricsPage) {

@@ -42,6 +42,7 @@ struct ShippedSchemaTests {
                 (SetAuditSwitch.self, [30]), (ClusterAccountCommand.self, [33]), (SignInCommand.self, [34]),
                 (ProviderCommand.self, [35]),
                 (ParameterCommand.self, [36]),
+                (StandbyCommand.self, [37]),
             ], in: schema.commandDecoders)
     }
 
@@ -61,6 +62,7 @@ struct ShippedSchemaTests {
             [
                 (SecretFailure.self, Array(1...16) + [22]), (RegionFailure.self, [30]), (RotationFailure.self, [31]),
                 (SealFailure.self, [cluster | 20, cluster | 21, cluster | 22]), (ParameterFailure.self, [40]),
+                (StandbyFailure.self, [41]),
             ], in: schema.refusalDecoders)
         let own: [StoreFailure] = [
             .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired, .cluster(.lastNode),

@@ -236,7 +236,7 @@ extension StateStore {
         return DefaultKey.record(id, createdAt: account.createdAt, in: scope)
     }
 
-    func aliases(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyAlias] {
+    package func aliases(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyAlias] {
         try keyRows(KeyRowKind.alias.rowKey(account), in: txn) { reader throws(DecodingFailure) in try reader.keyAlias()
         }
     }

@@ -1,4 +1,4 @@
-internal import ByteCodec
+package import ByteCodec
 internal import Keyring
 internal import State
 
@@ -98,7 +98,7 @@ private func paddingCount(after count: Int) -> Int {
 
 /// Encodings shared by rows and commands.
 extension [UInt8] {
-    mutating func write(_ id: ParameterID) {
+    package mutating func write(_ id: ParameterID) {
         write(id.account)
         write(id.name.path)
     }
@@ -158,7 +158,7 @@ extension ByteReader {
     static let parameterTextBytesMax = 1_024 * StateLimits.bytesPerCharacter
     private static let ciphertextBytesMax = ParameterTier.advanced.charactersMax * StateLimits.bytesPerCharacter + 1_024
 
-    mutating func parameterID() throws(DecodingFailure) -> ParameterID {
+    package mutating func parameterID() throws(DecodingFailure) -> ParameterID {
         let account = try account()
         let path = try text(max: ParameterName.byteCountMax)
         guard path.utf8.first == ParameterName.slash, let name = try? ParameterName(path) else { throw .malformedText }

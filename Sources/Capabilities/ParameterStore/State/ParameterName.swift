@@ -13,7 +13,7 @@ package struct ParameterName: Hashable, Sendable {
     }
 
     /// The longest name that the API accepts. The limit for creating a parameter is lower.
-    static let byteCountMax = 2_049
+    package static let byteCountMax = 2_049
     static let slash = UInt8(ascii: "/")
     /// The characters allowed in a level and in a label.
     static let characters = ASCIICharacterSet(ASCIICharacterSet.alphanumerics + "_.-")

@@ -16,7 +16,7 @@ package struct ReplicationStatus: Sendable {
     private let now: Timestamp
 
     package init(of record: SecretRecord?, at now: Timestamp) {
-        replicas = record?.replication?.replicas ?? []
+        replicas = record?.replication?.requestedReplicas ?? []
         secret = record?.key
         self.now = now
     }

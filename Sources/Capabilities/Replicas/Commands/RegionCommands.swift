@@ -16,6 +16,7 @@ struct RegionCommands: AsyncParsableCommand {
             Token.self, Add.self, List.self, Pause.self, Resume.self, Remove.self, Promote.self, Rejoin.self,
             RegionAccountsCommands.self,
             ReplacedSecretsCommands.self,
+            StandbyCommands.self,
         ])
 
     struct Token: AsyncParsableCommand {

@@ -66,6 +66,7 @@ extension StateStore {
             content.requestIndex = origin.requestIndex
             content.promotionEpoch = origin.promotionEpoch
             content.otherReplicas = origin.otherReplicas
+            content.isByRule = origin.isByRule
             return CopyDigest(record.account, record.reference, content) == remoteDigest ? .done : .incomplete
         }
     }

@@ -4,11 +4,10 @@ package import Keyring
 import Secrets
 import State
 
-/// A pending notification to a region about one secret, written in the same transaction as the change. Later changes
+/// A pending notification to a region about one resource, written in the same transaction as the change. Later changes
 /// overwrite the row, so there is one row per secret and region, and the sender reads the secret's state at delivery
 /// time.
 struct DeliveryRow: Equatable {
-    private static let format: UInt8 = 1
 
     enum Kind: Equatable {
         /// The secret changed, or the region has just been added as a replica.
@@ -34,8 +33,7 @@ struct DeliveryRow: Equatable {
     var logIndex: UInt64
     /// The time of the oldest pending change.
     var pendingSince: Timestamp
-    var key: SecretKey
-    var suffix: ARNSuffix
+    var resource: ReplicatedResource
     var kind: Kind
 
     /// ``pendingSince``, or nil if only a read notification is pending.
@@ -43,11 +41,10 @@ struct DeliveryRow: Equatable {
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 128)
-        writer.write(Self.format)
+        writer.write(resource.kind.rawValue)
         writer.write(logIndex)
         writer.write(pendingSince)
-        writer.write(key.account)
-        writer.write(SecretReference(name: key.name, suffix: suffix))
+        writer.write(resource)
         switch kind {
         case .changed: writer.write(UInt8(1))
         case .removed: writer.write(UInt8(2))
@@ -65,11 +62,10 @@ struct DeliveryRow: Equatable {
         return writer
     }
 
-    init(logIndex: UInt64, pendingSince: Timestamp, key: SecretKey, suffix: ARNSuffix, kind: Kind) {
+    init(logIndex: UInt64, pendingSince: Timestamp, resource: ReplicatedResource, kind: Kind) {
         self.logIndex = logIndex
         self.pendingSince = pendingSince
-        self.key = key
-        self.suffix = suffix
+        self.resource = resource
         self.kind = kind
     }
 
@@ -78,23 +74,20 @@ struct DeliveryRow: Equatable {
     static func logIndexIfBehind(decoding bytes: RawSpan) throws(DecodingFailure) -> UInt64? {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) -> UInt64? in
             defer { reader.skipRest() }
-            try reader.expect(format)
+            let resourceKind: ReplicatedResource.Kind = try reader.enumCase()
             let logIndex = try reader.number(UInt64.self)
             _ = try reader.timestamp()
-            _ = try reader.account()
-            try reader.skipField(max: StateLimits.nameBytesMax)
-            try reader.skipField(max: ARNSuffix.characterCount)
+            try reader.skipResource(of: resourceKind)
             return try reader.number(UInt8.self) == 5 ? logIndex : nil
         }
     }
 
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            let resourceKind: ReplicatedResource.Kind = try reader.enumCase()
             let logIndex = try reader.number(UInt64.self)
             let since = try reader.timestamp()
-            let account = try reader.account()
-            let secret = try reader.reference()
+            let resource = try reader.resource(of: resourceKind)
             let kind: Kind
             switch try reader.number(UInt8.self) {
             case 1: kind = .changed
@@ -106,8 +99,7 @@ struct DeliveryRow: Equatable {
             default: throw .unknownValue
             }
             return DeliveryRow(
-                logIndex: logIndex, pendingSince: since, key: SecretKey(account: account, name: secret.name),
-                suffix: secret.suffix, kind: kind)
+                logIndex: logIndex, pendingSince: since, resource: resource, kind: kind)
         }
     }
 }
@@ -131,6 +123,8 @@ package struct PendingDelivery: Sendable {
     package var requester: [UInt8]?
     /// Why the overwrite was denied, if it was.
     var overwriteRefusal: DeliveryResult?
+    /// Whether the delivery changes a replica that a ``StandbyRule`` has created.
+    var isByRule = false
     /// The secret's type, tags and policy. Nil unless the delivery is a change to the secret.
     var accessAttributes: CopiedAccessAttributes?
 
@@ -160,7 +154,7 @@ package struct Settlement: Equatable, Sendable {
         self.result = result == .nameTaken || result == .superseded ? delivery.overwriteRefusal ?? result : result
     }
 
-    fileprivate init(
+    init(
         secretNumber: UInt64, logIndex: UInt64, isFinalPart: Bool, requestIndex: UInt64,
         deliveredUpToValueNumber: UInt64?, result: DeliveryResult
     ) {

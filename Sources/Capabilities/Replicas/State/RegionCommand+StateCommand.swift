@@ -24,7 +24,8 @@ extension RegionCommand: StateCommand {
         case .createSecret(let command, let request):
             request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
         case .addReplicas(_, let request): request.requester == nil ? .v0_5 : .v0_9
-        case .deliver(_, _, let copies): copies.map { $0.hasExpiryOrAuthor ? .v0_9 : $0.level }.max() ?? .v0_5
+        case .deliver(_, _, let copies):
+            copies.map { max($0.hasExpiryOrAuthor ? .v0_9 : .v0_5, $0.level) }.max() ?? .v0_5
         case .settleDeliveries(_, let settlements):
             settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
         case .rejoinAsPlanned, .restoreReplaced, .settleAccounts, .setLevel: .v0_9

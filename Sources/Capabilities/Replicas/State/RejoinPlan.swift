@@ -37,7 +37,7 @@ extension StateStore {
             var secrets: [RejoinPlan.Secret] = []
             try forEachReplication(in: txn) { row in
                 guard let successor = row.replication.successor, successor.region == region,
-                    var record = try record(row.key, in: txn)
+                    let key = row.resource.secret?.key, var record = try record(key, in: txn)
                 else { return }
                 try loadVersions(into: &record, in: txn)
                 let undelivered = record.versions.filter { $0.valueNumber > successor.deliveredUpToValueNumber ?? 0 }
@@ -63,8 +63,7 @@ extension StateStore {
         bytes.write(list: try rejoiningAccounts(region, in: txn)) { $0.write($1) }
         try forEachReplication(in: txn) { row in
             guard row.replication.successor?.region == region else { return }
-            bytes.write(row.key.account)
-            bytes.write(SecretReference(name: row.key.name, suffix: row.suffix))
+            bytes.write(row.resource)
         }
         return SHA256.hash(bytes.span.bytes)
     }

@@ -12,6 +12,8 @@ enum ReplicationGroup: RowGroup {
     case awaitingRejoin(by: String)
     /// A replica in another region has failed for any other reason.
     case failed(AccountID)
+    /// A replica that a rule has created in the region has failed.
+    case failedByRule(in: String, DeliveryResult)
 
     static var table: TableDescription { .replication }
 
@@ -23,7 +25,12 @@ enum ReplicationGroup: RowGroup {
         var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region)] } ?? []
         for replica in row.replication.replicas {
             guard case .failed(let result) = replica.status else { continue }
-            groups.append(result == .superseded ? .awaitingRejoin(by: replica.region) : .failed(row.key.account))
+            if result == .superseded {
+                groups.append(.awaitingRejoin(by: replica.region))
+            } else {
+                groups.append(
+                    replica.isByRule ? .failedByRule(in: replica.region, result) : .failed(row.resource.account))
+            }
         }
         return groups.reduce(into: [:]) { $0[$1] = Timestamp(millisecondsSince1970: 0) }
     }
@@ -49,14 +56,14 @@ enum DeliveryGroup: RowGroup {
         guard region == AccountLink.queueName, try store.failedAssociation(of: row, in: txn) != nil else {
             return [.pendingDelivery(for: region): since]
         }
-        return [.pendingDelivery(for: region): since, .failedCopy(row.key.account): since]
+        return [.pendingDelivery(for: region): since, .failedCopy(row.resource.account): since]
     }
 }
 
 extension StateStore {
     /// Returns the cross-account association of a pending delivery if its last copy failed; otherwise nil.
     func failedAssociation(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink.Association? {
-        guard let record = try record(row.key, in: txn),
+        guard let key = row.resource.secret?.key, let record = try record(key, in: txn),
             case .primary(let association)? = try accountLink(of: record, in: txn)
         else { return nil }
         return association.result == .done ? nil : association

@@ -47,7 +47,7 @@ extension EncryptedValue {
 extension SecretCopy.Content {
     /// Whether the receiver's existing secret keeps its own KMS key. A former primary may use a key that the region
     /// that took over does not know.
-    var keepsExistingKey: Bool { kmsKeyID == nil && promotionEpoch > 0 }
+    var keepsExistingKey: Bool { kmsKeyID == nil && promotionEpoch > 0 && !isByRule }
 }
 
 extension DeliveryResult {

@@ -23,21 +23,27 @@ package struct ReplicasSecretObserver: SecretObserver {
         throws
     {
         guard !record.annexes.isEmpty else { return }
-        if let refusal = record.readOnlyRefusal { throw refusal }
+        try transition.checkWritable(record.replication)
         if let link = record.annexes[AccountLink.self] {
             try transition.checkLinkAllowsMutation(link, of: record, in: txn)
         }
     }
 
-    /// A secret can be deleted only after its replicas are removed (behaviour 3.10).
+    /// A secret can be deleted only after its requested replicas are removed (behaviour 3.10).
     package func checkDeletion(of record: SecretRecord, in transition: Transition) throws(StoreFailure) {
-        guard let replicas = record.replication?.replicas, !replicas.isEmpty else { return }
+        guard let replicas = record.replication?.requestedReplicas, !replicas.isEmpty else { return }
         throw .region(.hasReplicas(transition.arn(record), regions: replicas.map(\.region)))
     }
 
     package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction)
         -> Outcome?
     { nil }
+
+    package func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws
+    {
+        try transition.enroll(record.localResource, in: &txn)
+    }
 
     package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
@@ -57,7 +63,7 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
     {
-        try transition.delete(transition.tables.replication, key: StateKeys.number(record.number).span.bytes, in: &txn)
+        try transition.removeReplication(of: record.localResource, in: &txn)
         try transition.removeLink(record, in: &txn)
     }
 

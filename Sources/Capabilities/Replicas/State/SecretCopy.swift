@@ -47,6 +47,16 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         var rotation: ReplicatedRotation?
         /// The `overwriteDigest` of the existing secret that the caller may overwrite. Since ``FeatureLevel/v0_9``.
         var expectedDigest: Digest?
+        /// See ``SecretReplication/Replica/isByRule``. Since ``FeatureLevel/v0_10``.
+        var isByRule = false
+
+        /// What the copy says about the sender's role.
+        func claim(of region: String) -> PrimaryClaim {
+            let origin = SecretReplication.Origin(
+                region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch,
+                otherReplicas: otherReplicas, isByRule: isByRule)
+            return PrimaryClaim(origin: origin, conflictPolicy: conflictPolicy)
+        }
     }
 
     package struct Version: Sendable {
@@ -71,7 +81,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     /// The lowest feature level at which a region understands this copy.
     var level: FeatureLevel {
         switch change {
-        case .stored(let content): content.expectedDigest == nil ? .v0_5 : .v0_9
+        case .stored(let content): content.isByRule ? .v0_10 : content.expectedDigest == nil ? .v0_5 : .v0_9
         case .values, .removed, .detached, .resendRequested: .v0_5
         case .read: .v0_7
         case .accessAttributes: .v0_9
@@ -135,7 +145,7 @@ extension SecretCopy {
                         kmsKeyID: content.kmsKeyID, description: content.description, type: content.type,
                         tags: content.tags, policy: content.policy,
                         versions: try map(content.versions), rotation: content.rotation,
-                        expectedDigest: content.expectedDigest))
+                        expectedDigest: content.expectedDigest, isByRule: content.isByRule))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
             case .detached(let requestIndex): .detached(requestIndex: requestIndex)
@@ -172,7 +182,7 @@ extension ByteWriter {
         case .stored(let content):
             write((content.expectedDigest == nil ? CopyTag.stored : .storedOverwriting).rawValue)
             write(content.requestIndex)
-            write(content.conflictPolicy.rawValue)
+            write(content.conflictPolicy.rawValue | (content.isByRule ? standbyRuleBit : 0))
             write(content.promotionEpoch)
             write(content.otherReplicas)
             write(optional: content.kmsKeyID) { $0.write($1) }
@@ -225,12 +235,15 @@ extension ByteReader {
         let change: SecretCopy<Value>.Change
         switch tag {
         case .stored, .storedOverwriting:
+            let requestIndex = try number(UInt64.self)
+            let (conflictPolicy, isByRule) = try conflictPolicyAndRuleFlag()
             var content = SecretCopy<Value>.Content(
-                requestIndex: try number(), conflictPolicy: try conflictPolicy(), promotionEpoch: try number(),
+                requestIndex: requestIndex, conflictPolicy: conflictPolicy, promotionEpoch: try number(),
                 otherReplicas: try otherReplicas(),
                 kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax),
                 description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
             )
+            content.isByRule = isByRule
             let attributes = try copiedAccessAttributes()
             content.type = attributes.type
             content.tags = attributes.tags

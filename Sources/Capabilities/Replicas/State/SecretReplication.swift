@@ -2,8 +2,8 @@ import ByteCodec
 import Secrets
 package import State
 
-/// A secret's cross-region replication state. Stored in a separate row, which exists only for secrets that are or were
-/// replicated.
+/// The cross-region replication state of a secret or parameter. Stored in a separate row, which exists only for
+/// resources that are or were replicated.
 package enum SecretReplication: Equatable, Sendable {
     /// The primary, with its replicas in the order in which they were requested.
     ///
@@ -38,6 +38,9 @@ package enum SecretReplication: Equatable, Sendable {
         /// The encoded caller that forced the replica, until it is delivered or refused. The conflict policy becomes
         /// ``ConflictPolicy/replace`` only for a secret that this caller may overwrite.
         var requester: [UInt8]?
+        /// Whether a ``StandbyRule`` created the replica, and no caller has requested it. The API does not show such a
+        /// replica. Since ``FeatureLevel/v0_10``.
+        package var isByRule = false
     }
 
     /// What happens to an existing secret that has the replica's name in the target region. Raw values are stored and
@@ -70,6 +73,8 @@ package enum SecretReplication: Equatable, Sendable {
         /// Versions up to this ``SecretVersion/valueNumber`` predate a promotion or a restore, so the primary may not
         /// have them. They are kept even without a label. Since ``FeatureLevel/v0_9``.
         var retainedUpToValueNumber: UInt64?
+        /// See ``Replica/isByRule``. Stored only for a replica, not for a former primary.
+        var isByRule = false
 
         var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
     }
@@ -107,6 +112,14 @@ package enum SecretReplication: Equatable, Sendable {
     package var replicas: [Replica] {
         guard case .primary(let replicas, _) = self else { return [] }
         return replicas
+    }
+
+    /// The replicas that callers have requested, which are the only ones that the API shows.
+    package var requestedReplicas: [Replica] { replicas.filter { !$0.isByRule } }
+
+    /// The `PrimaryRegion` that the API shows in `localRegion`; nil for a primary that only rules replicate.
+    package func visiblePrimaryRegion(in localRegion: String) -> String? {
+        !replicas.isEmpty && requestedReplicas.isEmpty ? nil : primaryRegion ?? localRegion
     }
 }
 
@@ -164,6 +177,10 @@ extension SecretReplication {
                 if hasAccessedDays { writer.write(optional: replica.lastAccessedDay) { $0.write($1) } }
             }
             writer.write(optional: former) { $0.write($1) }
+        case .replica(let origin) where origin.isByRule:
+            writer.write(UInt8(5))
+            writer.write(origin)
+            writer.write(optional: origin.retainedUpToValueNumber) { $0.write($1) }
         case .replica(let origin):
             writer.write(UInt8(origin.retainedUpToValueNumber == nil ? 0 : 4))
             writer.write(origin)
@@ -176,52 +193,40 @@ extension SecretReplication {
     }
 }
 
-/// The stored row of a replicated secret: `format | account | name | suffix | replication`.
+/// The stored row of a replicated resource: `kind | account | name | suffix | replication`.
 struct ReplicationRow: Equatable {
-    private static let format: UInt8 = 1
-
-    var key: SecretKey
-    var suffix: ARNSuffix
+    var resource: ReplicatedResource
     var replication: SecretReplication
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 192)
-        writer.write(Self.format)
-        writer.write(key.account)
-        writer.write(SecretReference(name: key.name, suffix: suffix))
+        writer.write(resource.kind.rawValue)
+        writer.write(resource)
         replication.encode(to: &writer)
         return writer
-    }
-
-    init(key: SecretKey, suffix: ARNSuffix, replication: SecretReplication) {
-        self.key = key
-        self.suffix = suffix
-        self.replication = replication
     }
 
     /// Decodes only the replication state. Skips the name, since validating it takes as long as decrypting the row, and
     /// this runs on every write of a replicated secret.
     static func replication(decoding bytes: RawSpan) throws(DecodingFailure) -> SecretReplication {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(format)
-            _ = try reader.account()
-            try reader.skipField(max: StateLimits.nameBytesMax)
-            try reader.skipField(max: ARNSuffix.characterCount)
+            try reader.skipResource(of: try reader.enumCase())
             return try reader.replication()
         }
     }
+}
 
+extension ReplicationRow {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
-            let account = try reader.account()
-            let secret = try reader.reference()
-            return ReplicationRow(
-                key: SecretKey(account: account, name: secret.name), suffix: secret.suffix,
-                replication: try reader.replication())
+            ReplicationRow(
+                resource: try reader.resource(of: try reader.enumCase()), replication: try reader.replication())
         }
     }
 }
+
+/// Set in the conflict policy byte of a replica or a copy that a ``StandbyRule`` has created.
+let standbyRuleBit: UInt8 = 0x40
 
 /// Set in a replica's conflict policy byte if a requester field follows.
 private let requesterBit: UInt8 = 0x80
@@ -230,7 +235,8 @@ extension ByteWriter {
     fileprivate mutating func write(_ replica: SecretReplication.Replica) {
         write(replica.region)
         write(optional: replica.kmsKeyID) { $0.write($1) }
-        write(replica.conflictPolicy.rawValue | (replica.requester == nil ? 0 : requesterBit))
+        let flags = (replica.requester == nil ? 0 : requesterBit) | (replica.isByRule ? standbyRuleBit : 0)
+        write(replica.conflictPolicy.rawValue | flags)
         if let requester = replica.requester { write(field: requester) }
         write(replica.requestIndex)
         write(optional: replica.deliveredUpToValueNumber) { $0.write($1) }
@@ -263,6 +269,11 @@ extension ByteReader {
             }
             return .primary(replicas, former: try optional { reader throws(DecodingFailure) in try reader.origin() })
         case 2: return .superseded(by: try replica(), promotion: try number())
+        case 5:
+            var origin = try origin()
+            origin.isByRule = true
+            if try flag() { origin.retainedUpToValueNumber = try number(UInt64.self) }
+            return .replica(origin)
         case 4:
             var origin = try origin()
             origin.retainedUpToValueNumber = try number(UInt64.self)
@@ -275,19 +286,24 @@ extension ByteReader {
         let region = try regionName()
         let kmsKeyID = try optionalText(max: StateLimits.kmsKeyIDBytesMax)
         let byte = try number(UInt8.self)
-        guard let conflictPolicy = SecretReplication.ConflictPolicy(rawValue: byte & ~requesterBit) else {
+        guard let conflictPolicy = SecretReplication.ConflictPolicy(rawValue: byte & ~(requesterBit | standbyRuleBit))
+        else {
             throw .unknownValue
         }
         let requester: [UInt8]? = byte & requesterBit == 0 ? nil : try field()
         return SecretReplication.Replica(
             region: region, kmsKeyID: kmsKeyID, conflictPolicy: conflictPolicy, requestIndex: try number(),
             deliveredUpToValueNumber: try optional { reader throws(DecodingFailure) in try reader.number() },
-            status: try replicaStatus(), requester: requester)
+            status: try replicaStatus(), requester: requester, isByRule: byte & standbyRuleBit != 0)
     }
 
-    mutating func conflictPolicy() throws(DecodingFailure) -> SecretReplication.ConflictPolicy {
-        guard let policy = SecretReplication.ConflictPolicy(rawValue: try number()) else { throw .unknownValue }
-        return policy
+    /// Reads a copy's conflict policy byte.
+    mutating func conflictPolicyAndRuleFlag() throws(DecodingFailure) -> (SecretReplication.ConflictPolicy, Bool) {
+        let byte = try number(UInt8.self)
+        guard let policy = SecretReplication.ConflictPolicy(rawValue: byte & ~standbyRuleBit) else {
+            throw .unknownValue
+        }
+        return (policy, byte & standbyRuleBit != 0)
     }
 
     private mutating func replicaStatus() throws(DecodingFailure) -> SecretReplication.Status {

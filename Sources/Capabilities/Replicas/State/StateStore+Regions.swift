@@ -74,7 +74,7 @@ extension StateStore {
             try forEachReplication(in: txn) { row in
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
                 highestEpoch = max(highestEpoch, origin.promotionEpoch)
-                plan.replicas.append((row.key.account, SecretReference(name: row.key.name, suffix: row.suffix)))
+                if let (key, reference) = row.resource.secret { plan.replicas.append((key.account, reference)) }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
             otherRegions.remove(scope.region)
@@ -179,8 +179,10 @@ extension StateStore {
         return try decode(tables.deliveries) { try DeliveryRow(decoding: row) }
     }
 
+    /// Visits the pending changes of one kind of resource. Rows of other kinds are skipped without being decoded.
     func forEachDelivery(
-        to region: String, after number: UInt64 = 0, in txn: borrowing ReadTransaction,
+        to region: String, of kind: ReplicatedResource.Kind = .secret, after number: UInt64 = 0,
+        in txn: borrowing ReadTransaction,
         _ body: (UInt64, DeliveryRow) throws -> Step
     ) throws {
         let prefix = StateKeys.deliveries(to: region)
@@ -188,6 +190,11 @@ extension StateStore {
         try tables.deliveries.raw.forEach(prefix: prefix.span.bytes, from: .after(start.array), in: txn) { key, row in
             guard let number = StateKeys.number(decoding: key.extracting(droppingFirst: prefix.count)) else {
                 throw StoreError.corrupted(table: tables.deliveries.name)
+            }
+            if !row.isEmpty, let rowKind = ReplicatedResource.Kind(rawValue: row.unsafeLoad(as: UInt8.self)),
+                rowKind != kind
+            {
+                return .continue
             }
             return try body(number, try decode(tables.deliveries) { try DeliveryRow(decoding: row) })
         }
@@ -201,11 +208,12 @@ extension StateStore {
         of row: DeliveryRow, _ secretNumber: UInt64, to region: String, in txn: borrowing ReadTransaction,
         opening buffer: inout [UInt8]
     ) throws -> PendingDelivery? {
+        guard let (key, reference) = row.resource.secret else { return nil }
         func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, requestIndex: UInt64 = 0) -> PendingDelivery {
             PendingDelivery(
                 secretNumber: secretNumber,
                 copy: SecretCopy(
-                    account: row.key.account, secret: SecretReference(name: row.key.name, suffix: row.suffix),
+                    account: key.account, secret: reference,
                     change: change),
                 logIndex: row.logIndex, requestIndex: requestIndex)
         }
@@ -215,7 +223,7 @@ extension StateStore {
         case .resendRequested: return makeDelivery(.resendRequested)
         case .read(let day): return makeDelivery(.read(day))
         case .changed, .behind:
-            guard let record = try record(row.key, in: txn, opening: &buffer), record.number == secretNumber,
+            guard let record = try record(key, in: txn, opening: &buffer), record.number == secretNumber,
                 let replication = try replication(of: secretNumber, in: txn, opening: &buffer),
                 var replica = replication.replicas.first(where: { $0.region == region })
             else { throw StoreError.corrupted(table: tables.deliveries.name) }
@@ -228,7 +236,8 @@ extension StateStore {
             content.requestIndex = replica.requestIndex
             content.conflictPolicy = replica.conflictPolicy
             content.promotionEpoch = replication.promotionEpoch
-            content.kmsKeyID = replica.kmsKeyID
+            content.isByRule = replica.isByRule
+            content.kmsKeyID = replica.isByRule ? try standbyKeyName(of: record, in: txn) : replica.kmsKeyID
             for otherReplica in replication.replicas where otherReplica.region != region {
                 content.otherReplicas.append(
                     ReplicaRequest.Target(region: otherReplica.region, kmsKeyID: otherReplica.kmsKeyID))
@@ -237,6 +246,7 @@ extension StateStore {
             delivery.deliveredUpToValueNumber = max(
                 replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester
+            delivery.isByRule = replica.isByRule
             delivery.accessAttributes = content.accessAttributes
             guard delivery.copy.byteCount > StateLimits.deliveryBytesMax else { return delivery }
             return partialDelivery(of: delivery, content, record, replica)

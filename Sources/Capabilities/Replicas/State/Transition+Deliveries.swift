@@ -56,7 +56,8 @@ extension Transition {
                 }
             }
             if let localRecord, localRecord.suffix == copy.secret.suffix,
-                let result = try resolvePrimaryConflict(content, of: region, localRecord, &replication, in: &txn)
+                let result = try resolvePrimaryConflict(
+                    content.claim(of: region), localRecord.localResource, &replication, in: &txn)
             {
                 return result
             }
@@ -71,31 +72,25 @@ extension Transition {
         case .removed:
             guard let localRecord, localRecord.suffix == copy.secret.suffix else { break }
             if replication?.isReplica(of: region) == true {
-                // Retain a replica that has history, since no other region has those versions.
-                if replication?.retainedUpToValueNumber != nil {
+                // Retain a replica that has history, since no other region has those versions. Retain a rule's replica,
+                // since the deletion of its primary may have been a mistake.
+                if case .replica(let origin)? = replication, origin.retainedUpToValueNumber != nil || origin.isByRule {
                     try retainReplacedSecret(localRecord, replacedBy: region, in: &txn)
                 } else {
                     try remove(localRecord, in: &txn)
                 }
             }
             if replication?.successor?.region == region {
-                try movePrimary(localRecord, to: .primary([], former: nil), in: &txn)
+                try movePrimary(localRecord.localResource, to: .primary([], former: nil), in: &txn)
             }
         case .detached(let requestIndex):
-            guard let localRecord, localRecord.suffix == copy.secret.suffix,
-                replication?.replicas.contains(where: {
-                    $0.region == region
-                        && ($0.requestIndex == requestIndex || (requestIndex == 0 && $0.conflictPolicy == .takeOver))
-                }) == true
-            else { break }
-            try removeReplicaEntry(of: localRecord, in: region, &replication, in: &txn)
-            // Queue a removal, in case a delivery recreated the replica after it was promoted and deleted.
-            try enqueueDelivery(region, .removed, of: localRecord.number, key, localRecord.suffix, in: &txn)
+            guard let localRecord, localRecord.suffix == copy.secret.suffix else { break }
+            try detachReplica(of: localRecord.localResource, in: region, requestIndex: requestIndex, in: &txn)
         case .resendRequested:
             guard let localRecord, localRecord.suffix == copy.secret.suffix, replication != nil else {
                 return missingReplicaResult
             }
-            return try requeueReplica(localRecord, replication, to: region, in: &txn)
+            return try requeueReplica(localRecord.localResource, replication, to: region, in: &txn)
         case .read(let day):
             guard let localRecord, localRecord.suffix == copy.secret.suffix, let replication else { break }
             try recordReplicaRead(of: localRecord, replication, in: region, on: day, in: &txn)
@@ -109,109 +104,17 @@ extension Transition {
         return .done
     }
 
-    private var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
-
-    private mutating func requeueReplica(
-        _ record: SecretRecord, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
-    ) throws -> DeliveryResult {
-        guard case .primary(var replicas, let formerPrimary)? = replication else { return .done }
-        guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
-            return missingReplicaResult
-        }
-        // Skip an in-sync replica with no pending delivery. If its region lost it in a restore from backup, that
-        // region's new history ID already triggers a comparison of all its replicas.
-        if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync,
-            try store.deliveryRow(to: region, record.number, in: txn) == nil
-        {
-            return .done
-        }
-        replicas[replicaIndex] = try updatingDeliveredWatermark(replicas[replicaIndex], of: record.number, in: txn)
-        replicas[replicaIndex].status = .inProgress
-        try save(.primary(replicas, former: formerPrimary), of: record.number, record.key, record.suffix, in: &txn)
-        try enqueueDelivery(region, .changed, of: record.number, record.key, record.suffix, in: &txn)
-        return .done
-    }
-
-    /// Resolves the conflict when `region` claims to be the secret's primary, but the local secret is not a replica,
-    /// because one or both sides have been promoted.
-    ///
-    /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the secret.
-    private mutating func resolvePrimaryConflict(
-        _ content: SecretCopy<ReplicaValue>.Content, of region: String, _ localRecord: SecretRecord,
-        _ replication: inout SecretReplication?,
-        in txn: inout WriteTransaction
-    ) throws -> DeliveryResult? {
-        let remoteRank = PromotionRank(promotionEpoch: content.promotionEpoch, region: region)
-        if case .superseded(var successor, let promotion)? = replication {
-            if content.conflictPolicy == .takeOver,
-                remoteRank > PromotionRank(promotionEpoch: promotion, region: successor.region)
-            {
-                // Resets the delivered value number, because it applied to the region that took over before.
-                if successor.region != region { successor.deliveredUpToValueNumber = nil }
-                successor.region = region
-                try movePrimary(
-                    localRecord, to: .superseded(by: successor, promotion: content.promotionEpoch), in: &txn)
-            }
-            return successor.region == region && content.conflictPolicy != .replace ? .superseded : nil
-        }
-        guard case .primary(let replicas, let formerPrimary)? = replication else { return nil }
-        let replica = replicas.first { $0.region == region }
-        let hasTakenOver = replica?.conflictPolicy == .takeOver
-        if formerPrimary?.region == region, formerPrimary?.requestIndex == content.requestIndex {
-            return hasTakenOver ? .takenOver : .detached
-        }
-        // Only a region that was given a replica can take over.
-        if let replica, content.conflictPolicy == .takeOver || hasTakenOver {
-            guard
-                remoteRank
-                    > PromotionRank(promotionEpoch: formerPrimary?.promotionEpoch ?? 0, region: store.scope.region)
-            else {
-                return .takenOver
-            }
-            let successor = try updatingDeliveredWatermark(replica, of: localRecord.number, in: txn)
-            try markSuperseded(localRecord, by: successor, promotionEpoch: content.promotionEpoch, in: &txn)
-            return .superseded
-        }
-        try removeReplicaEntry(of: localRecord, in: region, &replication, in: &txn)
-        return nil
-    }
-
-    private mutating func removeReplicaEntry(
-        of record: SecretRecord, in region: String, _ replication: inout SecretReplication?,
-        in txn: inout WriteTransaction
-    ) throws {
-        guard case .primary(var replicas, let formerPrimary)? = replication,
-            let replicaIndex = replicas.firstIndex(where: { $0.region == region })
-        else { return }
-        replicas.remove(at: replicaIndex)
-        let updatedReplication = SecretReplication.primary(replicas, former: formerPrimary)
-        replication = updatedReplication
-        try save(updatedReplication, of: record.number, record.key, record.suffix, in: &txn)
-        try delete(tables.deliveries, key: StateKeys.delivery(to: region, secret: record.number).span.bytes, in: &txn)
-    }
-
     // MARK: Replicas
-
-    /// What the local secret with a delivered secret's name is to the region that sent it.
-    private enum LocalRelation {
-        case unrelated
-        case replica
-        /// A replica of the same secret, whose primary was in a third region until the sender took over.
-        case replicaOfFormerPrimary
-        /// The former primary, from which the sender took over.
-        case superseded
-    }
 
     private mutating func storeReplica(
         _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String,
         _ localRecord: SecretRecord?, _ replication: SecretReplication?, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
-        var origin = SecretReplication.Origin(
-            region: region, requestIndex: content.requestIndex, promotionEpoch: content.promotionEpoch,
-            otherReplicas: content.otherReplicas)
+        var origin = content.claim(of: region).origin
         // A secret that was deleted and recreated under the same name is a different secret.
         let isSameSecret = localRecord?.suffix == suffix
-        let relation = relation(of: replication, to: origin, isSameSecret: isSameSecret, policy: content.conflictPolicy)
+        let relation = relation(
+            of: replication, to: origin, isSameResource: isSameSecret, policy: content.conflictPolicy)
         if let localRecord, relation == .unrelated {
             // Never overwrite a secret that has or is a replica, in another region or another account.
             guard content.conflictPolicy == .replace, replication?.isReplicated != true,
@@ -219,6 +122,9 @@ extension Transition {
             else { return .nameTaken }
         }
         let existingReplica = relation != .unrelated && isSameSecret ? localRecord : nil
+        if origin.isByRule, existingReplica == nil, try !store.isAccount(key.account, sharedWith: region, in: txn) {
+            return .noAccount
+        }
         var record =
             existingReplica ?? SecretRecord(number: position.nextResourceNumber, key, suffix: suffix, at: mutation.at)
         try store.loadVersions(into: &record, in: txn)
@@ -259,27 +165,9 @@ extension Transition {
             try save(&record, replacing: existingReplica.map { SecretSortKeys($0) }, in: &txn)
         }
         if existingReplica == nil || replication != .replica(origin) {
-            try save(.replica(origin), of: record.number, key, suffix, in: &txn)
+            try save(.replica(origin), of: record.localResource, in: &txn)
         }
         return .done
-    }
-
-    private func relation(
-        of replication: SecretReplication?, to sender: SecretReplication.Origin, isSameSecret: Bool,
-        policy: SecretReplication.ConflictPolicy
-    ) -> LocalRelation {
-        switch replication {
-        case .replica(let storedOrigin)? where storedOrigin.region == sender.region: return .replica
-        case .replica(let storedOrigin)?:
-            let wasPromoted =
-                sender.promotionEpoch > 0 && sender.rank > storedOrigin.rank
-                && storedOrigin.otherReplicas.contains { $0.region == sender.region }
-            return isSameSecret && wasPromoted && policy != .none ? .replicaOfFormerPrimary : .unrelated
-        case .superseded(let successor, _)?:
-            let isSuperseded = successor.region == sender.region && (mutation.level < .v0_9 || isSameSecret)
-            return isSuperseded ? .superseded : .unrelated
-        case .primary?, nil: return .unrelated
-        }
     }
 
     /// Whether the local secret has versions that may exist nowhere else, and must be kept.

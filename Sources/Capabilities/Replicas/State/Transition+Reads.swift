@@ -13,7 +13,7 @@ extension Transition {
         else { return }
         // A secret has one delivery row per region, and any other pending change takes priority.
         guard try store.deliveryRow(to: origin.region, record.number, in: txn)?.changedSince == nil else { return }
-        try enqueueDelivery(origin.region, .read(day), of: record.number, record.key, record.suffix, in: &txn)
+        try enqueueDelivery(origin.region, .read(day), of: record.localResource, in: &txn)
     }
 
     /// Stores the day on which `region` last read its own replica. The stored day never decreases, so a day from a
@@ -27,6 +27,6 @@ extension Transition {
         else { return }
         guard day <= mutation.at.adding(days: 1).day else { return }
         replicas[replicaIndex].lastAccessedDay = day.later(than: replicas[replicaIndex].lastAccessedDay)
-        try save(.primary(replicas, former: formerPrimary), of: record.number, record.key, record.suffix, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: record.localResource, in: &txn)
     }
 }

@@ -125,11 +125,12 @@ extension Transition {
             guard case .primary(var replicas, let formerPrimary) = row.replication else { continue }
             replicas.removeAll { $0.region == name }
             row.replication = .primary(replicas, former: formerPrimary)
-            try save(row.replication, of: row.number, row.key, row.suffix, in: &txn)
+            try save(row.replication, of: row.resource, in: &txn)
         }
         for key in try deliveryKeys(to: name, in: txn) { try delete(tables.deliveries, key: key.span.bytes, in: &txn) }
         try delete(tables.regions, key: StateKeys.region(name).span.bytes, in: &txn)
         try removeLevel(ofRegion: name, in: &txn)
+        try removeStandbyRows(of: name, in: &txn)
         try stopSharingAccounts(with: name, in: &txn)
         return .done
     }
@@ -140,6 +141,7 @@ extension Transition {
         let promotion = Promotion(epoch: epoch, at: mutation.at)
         _ = try updateRegion(name, in: &txn) { $0.lastPromotion = promotion }
         try takeOverAccounts(from: name, promotionEpoch: epoch, in: &txn)
+        try adoptStandbyRules(of: name, in: &txn)
         return .done
     }
 
@@ -174,7 +176,7 @@ extension Transition {
         try save(record, in: &txn)
         for row in try replicationRows(with: name, in: txn) {
             for replica in row.replication.replicas where replica.region == name {
-                try enqueueDelivery(replica, of: row.number, row.key, row.suffix, in: &txn)
+                try enqueueDelivery(replica, of: row.resource, in: &txn)
             }
         }
         return .done
@@ -197,7 +199,7 @@ extension Transition {
             // report that again.
             let name = record.region.name
             for row in try replicationRows(in: txn, where: { $0.isReplica(of: name) }) {
-                try enqueueDelivery(name, .resendRequested, of: row.number, row.key, row.suffix, in: &txn)
+                try enqueueDelivery(name, .resendRequested, of: row.resource, in: &txn)
             }
         }
     }
@@ -232,20 +234,22 @@ extension Transition {
     /// The secrets that have a replica in a region.
     private func replicationRows(
         with region: String, in txn: borrowing WriteTransaction
-    ) throws -> [(number: UInt64, key: SecretKey, suffix: ARNSuffix, replication: SecretReplication)] {
+    ) throws -> [(resource: LocalResource, replication: SecretReplication)] {
         try replicationRows(in: txn) { $0.replicas.contains { $0.region == region } }
     }
 
     func replicationRows(
         in txn: borrowing WriteTransaction, where isIncluded: (SecretReplication) -> Bool
-    ) throws -> [(number: UInt64, key: SecretKey, suffix: ARNSuffix, replication: SecretReplication)] {
-        var rows: [(number: UInt64, key: SecretKey, suffix: ARNSuffix, replication: SecretReplication)] = []
+    ) throws -> [(resource: LocalResource, replication: SecretReplication)] {
+        var rows: [(resource: LocalResource, replication: SecretReplication)] = []
         let table = tables.replication
         try table.raw.forEach(in: txn) { key, sealed in
             let plaintext = try store.keyring.openRecord(sealed, table: table.name, key: key)
             let row = try store.decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
             guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
-            if isIncluded(row.replication) { rows.append((number, row.key, row.suffix, row.replication)) }
+            if isIncluded(row.replication) {
+                rows.append((LocalResource(number: number, id: row.resource), row.replication))
+            }
             return .continue
         }
         return rows

@@ -14,7 +14,9 @@ extension Transition {
         let isNew = try find(command.secret.name, in: txn) == nil
         if isNew { try validateReplicaRequest(request, existing: [], in: txn) }
         let outcome = try createSecret(command, in: &txn)
-        guard isNew, let record = try find(command.secret.name, in: txn) else { return outcome }
+        guard isNew, var record = try find(command.secret.name, in: txn) else { return outcome }
+        // A standby rule may have added replicas already.
+        record.replication = try store.replication(of: record.number, in: txn)
         try replicate(record, request, in: &txn)
         return outcome
     }
@@ -61,13 +63,14 @@ extension Transition {
                 replica.conflictPolicy = .none
             }
             replica.requester = request.requester
+            replica.isByRule = false
             replica.kmsKeyID = target.kmsKeyID?.nonEmpty
             replica.status = .inProgress
             if let replicaIndex { replicas[replicaIndex] = replica } else { replicas.append(replica) }
         }
         // Notify all replicas, since each stores the list of the other replicas.
-        try enqueueDeliveries(replicas, of: record, in: &txn)
-        try save(.primary(replicas, former: formerPrimary), of: record.number, record.key, record.suffix, in: &txn)
+        try enqueueDeliveries(replicas, of: record.localResource, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: record.localResource, in: &txn)
     }
 
     mutating func removeReplicas(of secret: SecretReference, in regions: [String], in txn: inout WriteTransaction)
@@ -79,12 +82,23 @@ extension Transition {
         else {
             return .secret(arn(record))
         }
+        // A replica that a rule covers stays, as that rule's.
+        let standbyRegions = try store.standbyRegions(covering: record.localResource.id, in: txn)
+        for replicaIndex in replicas.indices {
+            let region = replicas[replicaIndex].region
+            guard regions.contains(region), standbyRegions.contains(region) else { continue }
+            replicas[replicaIndex].isByRule = true
+            replicas[replicaIndex].kmsKeyID = nil
+            replicas[replicaIndex].requester = nil
+            if replicas[replicaIndex].conflictPolicy == .replace { replicas[replicaIndex].conflictPolicy = .none }
+        }
+        let regions = regions.filter { !standbyRegions.contains($0) }
         for replica in replicas where regions.contains(replica.region) {
-            try enqueueDelivery(replica.region, .removed, of: record.number, record.key, record.suffix, in: &txn)
+            try enqueueDelivery(replica.region, .removed, of: record.localResource, in: &txn)
         }
         replicas.removeAll { regions.contains($0.region) }
-        try enqueueDeliveries(replicas, of: record, in: &txn)
-        try save(.primary(replicas, former: formerPrimary), of: record.number, record.key, record.suffix, in: &txn)
+        try enqueueDeliveries(replicas, of: record.localResource, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: record.localResource, in: &txn)
         return .secret(arn(record))
     }
 
@@ -92,15 +106,20 @@ extension Transition {
     mutating func promote(_ secret: SecretReference, takingOver: Bool, in txn: inout WriteTransaction) throws -> Outcome
     {
         guard let record = try find(secret, in: txn) else { throw StoreFailure.secretNotFound }
+        try promote(record.localResource, takingOver: takingOver, in: &txn)
+        return .secret(arn(record))
+    }
+
+    mutating func promote(_ resource: LocalResource, takingOver: Bool, in txn: inout WriteTransaction) throws {
         var replicas: [SecretReplication.Replica] = []
         var formerPrimary: SecretReplication.Origin? = nil
-        switch try store.replication(of: record.number, in: txn) {
+        switch try store.replication(of: resource.number, in: txn) {
         case nil: throw RegionFailure.notReplica.asFailure
         case .primary(let replicas, _)?: throw (replicas.isEmpty ? RegionFailure.notReplica : .isPrimary).asFailure
         case .superseded(let successor, _)?:
             guard try store.region(successor.region, in: txn) != nil else { break }
             try enqueueDelivery(
-                successor.region, .detached(requestIndex: 0), of: record.number, record.key, record.suffix, in: &txn)
+                successor.region, .detached(requestIndex: 0), of: resource, in: &txn)
         case .replica(let origin)? where takingOver && origin.requestIndex != 0:
             let epoch = max(
                 origin.rank.nextPromotionEpoch, try store.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
@@ -114,49 +133,42 @@ extension Transition {
                     SecretReplication.Replica(
                         region: target.region, kmsKeyID: target.kmsKeyID, conflictPolicy: .takeOver,
                         requestIndex: index,
-                        status: .inProgress))
+                        status: .inProgress, isByRule: origin.isByRule && target.region == origin.region))
             }
-            try enqueueDeliveries(replicas, of: record, in: &txn)
+            try enqueueDeliveries(replicas, of: resource, in: &txn)
         case .replica(let origin)?:
             formerPrimary = SecretReplication.Origin(region: origin.region, requestIndex: origin.requestIndex)
             // A region that is no longer paired cannot be notified.
             guard try store.region(origin.region, in: txn) != nil else { break }
             try enqueueDelivery(
-                origin.region, .detached(requestIndex: origin.requestIndex), of: record.number, record.key,
-                record.suffix,
+                origin.region, .detached(requestIndex: origin.requestIndex), of: resource,
                 in: &txn)
         }
-        try movePrimary(record, to: .primary(replicas, former: formerPrimary), in: &txn)
-        return .secret(arn(record))
+        try movePrimary(resource, to: .primary(replicas, former: formerPrimary), in: &txn)
     }
 
-    /// Stores a change of the primary's region. Also touches the secret, which invalidates cached data about it, and
-    /// stops its rotation.
+    /// Stores a change of the primary's region.
     mutating func movePrimary(
-        _ originalRecord: SecretRecord, to replication: SecretReplication, in txn: inout WriteTransaction
-    )
-        throws
-    {
-        var record = originalRecord
-        let originalSortKeys = SecretSortKeys(record)
-        record.touch(at: mutation.at)
-        try stopRotation(of: record, in: &txn)
-        try save(&record, replacing: originalSortKeys, in: &txn)
-        try save(replication, of: record.number, record.key, record.suffix, in: &txn)
+        _ resource: LocalResource, to replication: SecretReplication, in txn: inout WriteTransaction
+    ) throws {
+        for adapter in ReplicasState.adapters where adapter.kind == resource.id.kind {
+            try adapter.primaryWillMove(of: resource, in: &self, &txn)
+        }
+        try save(replication, of: resource, in: &txn)
     }
 
     /// Handles a replica that took over while this region was lost. The local secret stays unchanged and read-only
     /// until the operator decides.
     mutating func markSuperseded(
-        _ record: SecretRecord, by successor: SecretReplication.Replica, promotionEpoch: UInt32,
+        _ resource: LocalResource, by successor: SecretReplication.Replica, promotionEpoch: UInt32,
         in txn: inout WriteTransaction
     ) throws {
-        for replica in try store.replication(of: record.number, in: txn)?.replicas ?? [] {
+        for replica in try store.replication(of: resource.number, in: txn)?.replicas ?? [] {
             try delete(
-                tables.deliveries, key: StateKeys.delivery(to: replica.region, secret: record.number).span.bytes,
+                tables.deliveries, key: StateKeys.delivery(to: replica.region, secret: resource.number).span.bytes,
                 in: &txn)
         }
-        try movePrimary(record, to: .superseded(by: successor, promotion: promotionEpoch), in: &txn)
+        try movePrimary(resource, to: .superseded(by: successor, promotion: promotionEpoch), in: &txn)
     }
 
     mutating func rejoin(_ region: String, as plan: Digest, keepingHistory: Bool, in txn: inout WriteTransaction) throws
@@ -174,9 +186,10 @@ extension Transition {
             // A request index of 0 marks a replica that has not yet received a delivery from its new primary.
             let origin = SecretReplication.Origin(
                 region: region, requestIndex: 0, promotionEpoch: row.replication.promotionEpoch,
-                retainedUpToValueNumber: keepingHistory ? lastValueNumber : nil)
-            try save(.replica(origin), of: row.number, row.key, row.suffix, in: &txn)
-            try enqueueDelivery(region, .resendRequested, of: row.number, row.key, row.suffix, in: &txn)
+                retainedUpToValueNumber: keepingHistory ? lastValueNumber : nil,
+                isByRule: row.replication.successor?.isByRule == true)
+            try save(.replica(origin), of: row.resource, in: &txn)
+            try enqueueDelivery(region, .resendRequested, of: row.resource, in: &txn)
         }
         try rejoinAccounts(region, in: &txn)
         return .done
@@ -187,29 +200,29 @@ extension Transition {
     /// Queues a delivery for every region that has a replica. The caller must have loaded `record.replication`.
     mutating func enqueueForReplicas(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         guard let replicas = record.replication?.replicas else { return }
-        try enqueueDeliveries(replicas, of: record, in: &txn)
+        try enqueueDeliveries(replicas, of: record.localResource, in: &txn)
     }
 
-    private mutating func enqueueDeliveries(
-        _ replicas: [SecretReplication.Replica], of record: SecretRecord, in txn: inout WriteTransaction
+    mutating func enqueueDeliveries(
+        _ replicas: [SecretReplication.Replica], of resource: LocalResource, in txn: inout WriteTransaction
     ) throws {
-        for replica in replicas { try enqueueDelivery(replica, of: record.number, record.key, record.suffix, in: &txn) }
+        for replica in replicas { try enqueueDelivery(replica, of: resource, in: &txn) }
     }
 
     mutating func enqueueDelivery(
-        _ replica: SecretReplication.Replica, of secretNumber: UInt64, _ key: SecretKey, _ suffix: ARNSuffix,
+        _ replica: SecretReplication.Replica, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
-        let pendingRow = try store.deliveryRow(to: replica.region, secretNumber, in: txn)
+        let pendingRow = try store.deliveryRow(to: replica.region, resource.number, in: txn)
         let kind =
             deliveredWatermark(of: replica, pending: pendingRow).map {
                 DeliveryRow.Kind.behind(deliveredUpToValueNumber: $0)
             }
             ?? .changed
         let row = DeliveryRow(
-            logIndex: index, pendingSince: pendingRow?.changedSince ?? mutation.at, key: key, suffix: suffix, kind: kind
+            logIndex: index, pendingSince: pendingRow?.changedSince ?? mutation.at, resource: resource.id, kind: kind
         )
-        try save(row, to: replica.region, of: secretNumber, in: &txn)
+        try save(row, to: replica.region, of: resource.number, in: &txn)
     }
 
     /// Returns the replica's entry with `deliveredUpToValueNumber` brought up to date. Call this before the replica
@@ -234,13 +247,13 @@ extension Transition {
     }
 
     mutating func enqueueDelivery(
-        _ region: String, _ kind: DeliveryRow.Kind, of secretNumber: UInt64, _ key: SecretKey, _ suffix: ARNSuffix,
+        _ region: String, _ kind: DeliveryRow.Kind, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
-        let since = try store.deliveryRow(to: region, secretNumber, in: txn)?.changedSince ?? mutation.at
+        let since = try store.deliveryRow(to: region, resource.number, in: txn)?.changedSince ?? mutation.at
         try save(
-            DeliveryRow(logIndex: index, pendingSince: since, key: key, suffix: suffix, kind: kind), to: region,
-            of: secretNumber,
+            DeliveryRow(logIndex: index, pendingSince: since, resource: resource.id, kind: kind), to: region,
+            of: resource.number,
             in: &txn)
     }
 
@@ -253,11 +266,11 @@ extension Transition {
     }
 
     mutating func save(
-        _ replication: SecretReplication, of secretNumber: UInt64, _ key: SecretKey, _ suffix: ARNSuffix,
+        _ replication: SecretReplication, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
-        let row = ReplicationRow(key: key, suffix: suffix, replication: replication).encode()
+        let row = ReplicationRow(resource: resource.id, replication: replication).encode()
         try seal(
-            tables.replication, key: StateKeys.number(secretNumber).span.bytes, plaintext: row.span.bytes, in: &txn)
+            tables.replication, key: StateKeys.number(resource.number).span.bytes, plaintext: row.span.bytes, in: &txn)
     }
 }

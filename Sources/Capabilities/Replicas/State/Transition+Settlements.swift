@@ -1,3 +1,4 @@
+internal import AuditRecords
 import ByteCodec
 import LMDB
 import Secrets
@@ -35,14 +36,14 @@ extension Transition {
             settlement.result == .done
             ? settlement.isFinalPart : settlement.result != .incomplete && !settlement.result.isRetryable
         if isFinal || settlement.result.isRetryable, mutation.origin != nil, originalRow.changedSince != nil {
-            let secret = store.scope.arn(
-                account: originalRow.key.account,
-                SecretReference(name: originalRow.key.name, suffix: originalRow.suffix))
-            recordDeliveryEvent(.replicationSent, on: secret, region: region, settlement.result)
+            let resource = originalRow.resource
+            auditEvent(
+                .replicationSent, on: resource, region: region,
+                error: settlement.result == .done ? nil : "\(settlement.result)")
             // An orphaned replica is kept, since it may be the last copy: it was promoted after the snapshot, or the
             // primary's region was restored too.
             if originalRow.kind == .resendRequested, settlement.result == .detached {
-                auditSecretEvent(ReplicasAuditAction.replicaOrphaned, on: secret, ["region": region])
+                auditEvent(.replicaOrphaned, on: resource, region: region, error: nil)
             }
         }
         var row = originalRow
@@ -78,9 +79,10 @@ extension Transition {
         else { return }
         let originalReplicas = replicas
         if case .behind(let valueNumber) = row.kind { replicas[replicaIndex].deliveredUpToValueNumber = valueNumber }
-        if settlement.result == .takenOver, let record = try find(row.key, in: txn) {
+        let resource = LocalResource(number: settlement.secretNumber, id: row.resource)
+        if settlement.result == .takenOver {
             return try markSuperseded(
-                record, by: replicas[replicaIndex], promotionEpoch: formerPrimary?.promotionEpoch ?? 0, in: &txn)
+                resource, by: replicas[replicaIndex], promotionEpoch: formerPrimary?.promotionEpoch ?? 0, in: &txn)
         }
         if settlement.result == .detached {
             replicas.remove(at: replicaIndex)
@@ -96,7 +98,21 @@ extension Transition {
             }
         }
         guard replicas != originalReplicas else { return }
-        try save(.primary(replicas, former: formerPrimary), of: settlement.secretNumber, row.key, row.suffix, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
+    }
+
+    mutating func auditEvent(
+        _ action: ReplicasAuditAction, on resource: ReplicatedResource, region: String, error: String?
+    ) {
+        let scope = store.scope
+        if let (key, reference) = resource.secret {
+            return auditSecretEvent(
+                action, on: scope.arn(account: key.account, reference), ["region": region], error: error)
+        }
+        recordSystemEvent(action, of: "ssm", ["region": region, "error": error]) {
+            $0.add(.account, resource.account.description)
+            $0.add(.resource, resource.arn(in: scope))
+        }
     }
 }
 

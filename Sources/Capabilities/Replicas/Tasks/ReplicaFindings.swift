@@ -94,6 +94,8 @@ struct ReplicaFindings: Sendable {
                                 "The region is back, and still serves its old values of the secrets that this region took over: \(entries.count). "
                                 + "Run the command on a node of \(region).",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
+                case .failedByRule(let region, let result):
+                    findings.append(.failedStandbyReplicas(count: entries.count, in: region, result))
                 case .failed:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) {
                         try failedReplicaFinding(row: $0, in: txn)
@@ -107,16 +109,18 @@ struct ReplicaFindings: Sendable {
     private func failedReplicaFinding(row key: [UInt8], in txn: borrowing ReadTransaction) throws -> Finding? {
         guard let plaintext = try store.open(store.tables.replication, key: key.span.bytes, in: txn) else { return nil }
         let row = try ReplicationRow(decoding: plaintext.span.bytes)
-        let arn = store.scope.arn(account: row.key.account, SecretReference(name: row.key.name, suffix: row.suffix))
-        for replica in row.replication.replicas {
+        let arn = row.resource.arn(in: store.scope)
+        for replica in row.replication.requestedReplicas {
             guard case .failed(let result) = replica.status, result != .superseded else { continue }
             let key = replica.kmsKeyID == nil ? "" : ",KmsKeyId=KEY"
             let retryCommand = AWSCommand.text(
-                "secretsmanager", "replicate-secret-to-regions", "--secret-id", "\(arn)", "--add-replica-regions",
+                "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
                 "Region=\(replica.region)\(key)")
             return Finding(
-                "replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
-                text: "The replica in \(replica.region) has failed: \(result.reason(for: replica, of: row.key))",
+                "replica-failed", .warning, subject: arn, owner: .secret(row.resource.account, arn: arn),
+                text:
+                    "The replica in \(replica.region) has failed: "
+                    + result.reason(for: replica, of: row.resource.secret?.key),
                 advice: result.isRetryable ? Self.waitAdvice : retryCommand, gracePeriod: Self.gracePeriod)
         }
         return nil
@@ -139,9 +143,9 @@ struct ReplicaFindings: Sendable {
         guard let value = try store.tables.deliveries.raw.get(key.span.bytes, in: txn) else { return nil }
         let row = try DeliveryRow(decoding: value)
         guard let association = try store.failedAssociation(of: row, in: txn) else { return nil }
-        let arn = store.scope.arn(account: row.key.account, SecretReference(name: row.key.name, suffix: row.suffix))
+        let arn = row.resource.arn(in: store.scope)
         return Finding(
-            "account-replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
+            "account-replica-failed", .warning, subject: arn, owner: .secret(row.resource.account, arn: arn),
             text: "The replica \(association.replica) has failed: \(association.result.reason(key: nil, at: ""))",
             advice: Self.waitAdvice,
             since: row.pendingSince, gracePeriod: Self.gracePeriod)

@@ -19,6 +19,8 @@ package struct RotationSecretObserver: SecretObserver {
         return try transition.execute(.abandon, on: move.secret, in: &txn)
     }
 
+    package func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) {}
+
     package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
     {

@@ -27,6 +27,9 @@ package protocol SecretObserver: Sendable {
 
     // MARK: After a change
 
+    /// Called after CreateSecret has stored a new record.
+    func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
+
     /// Called after the record was stored with a later `changedAt`.
     func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 

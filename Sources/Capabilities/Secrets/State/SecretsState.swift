@@ -22,7 +22,7 @@ package enum SecretsState {
 }
 
 extension StateTables {
-    var secrets: StateTable { self[.secrets] }
+    package var secrets: StateTable { self[.secrets] }
     package var values: StateTable { self[.values] }
     package var policies: StateTable { self[.policies] }
     var listing: StateTable { self[.listing] }

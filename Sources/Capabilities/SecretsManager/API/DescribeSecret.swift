@@ -37,7 +37,7 @@ struct SecretDescription: OutputStructure {
 
     init(_ record: SecretRecord, _ call: Call, versionsMember: StaticString) {
         arn = call.arn(of: record).description
-        primaryRegion = record.replication.map { $0.primaryRegion ?? call.services.scope.region }
+        primaryRegion = record.replication?.visiblePrimaryRegion(in: call.services.scope.region)
         self.record = record
         self.versionsMember = versionsMember
     }

@@ -14,7 +14,7 @@ extension Call {
         return try list(query, token: token, scope) { [region = services.scope.region] record in
             filters.matches(
                 name: record.name.rawValue, description: record.description, tags: record.tags ?? [],
-                primaryRegion: record.replication.map { $0.primaryRegion ?? region })
+                primaryRegion: record.replication?.visiblePrimaryRegion(in: region))
         }
     }
 }

@@ -155,7 +155,7 @@ struct RegionFormatTests {
         let deliveries = [DeliveryRow.Kind.changed, .removed, .detached(requestIndex: 4), .resendRequested].map {
             kind in
             DeliveryRow(
-                logIndex: 1, pendingSince: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix,
+                logIndex: 1, pendingSince: StoreFixture.start, resource: .secret(key, SecretReference.of("n").suffix),
                 kind: kind)
         }
         for row in deliveries { #expect(try DeliveryRow(decoding: row.encode().span.bytes) == row) }
@@ -172,7 +172,7 @@ struct RegionFormatTests {
             .superseded(by: replicas[0], promotion: 2),
         ]
         .map { replication in
-            ReplicationRow(key: key, suffix: SecretReference.of("n").suffix, replication: replication)
+            ReplicationRow(resource: .secret(key, SecretReference.of("n").suffix), replication: replication)
         }
         for row in rows { #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row) }
         #expect(
@@ -192,7 +192,7 @@ struct RegionFormatTests {
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
         let suffix = SecretReference.of("n").suffix
         let waiting = DeliveryRow(
-            logIndex: 1, pendingSince: StoreFixture.start, key: key, suffix: suffix, kind: .read(day))
+            logIndex: 1, pendingSince: StoreFixture.start, resource: .secret(key, suffix), kind: .read(day))
         #expect(try DeliveryRow(decoding: waiting.encode().span.bytes) == waiting)
         #expect(Array(waiting.encode().suffix(5)) == [6] + dayBytes)
 
@@ -200,7 +200,7 @@ struct RegionFormatTests {
             SecretReplication.Replica(
                 region: "r", conflictPolicy: .none, requestIndex: 6, status: .inSync, lastAccessedDay: $0)
         }
-        let row = ReplicationRow(key: key, suffix: suffix, replication: .primary(replicas, former: nil))
+        let row = ReplicationRow(resource: .secret(key, suffix), replication: .primary(replicas, former: nil))
         #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
         let replica: [UInt8] = [1, 114, 0, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 1]
         let expected: [[UInt8]] = [[3, 2], replica, [0], replica, [1], dayBytes, [0]]

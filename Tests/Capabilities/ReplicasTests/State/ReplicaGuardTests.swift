@@ -224,7 +224,7 @@ struct ReplicaGuardFormatTests {
             (.replica(origin), [[4, 1, 114], Self.uint64Bytes(6), [0, 0, 0, 0, 0], Self.uint64Bytes(9)]),
         ]
         for (replication, parts) in cases {
-            let row = ReplicationRow(key: key, suffix: secret.suffix, replication: replication)
+            let row = ReplicationRow(resource: .secret(key, secret.suffix), replication: replication)
             let end = Array(parts.joined())
             #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
             #expect(Array(row.encode().suffix(end.count)) == end)

@@ -65,8 +65,8 @@ struct RegionRestoreTests {
         let expected: [UInt8] = [1] + name + digest.digest.bytes
         #expect(CopyDigest.encode([digest]).withUnsafeBytes { $0.elementsEqual(expected) })
         let row = DeliveryRow(
-            logIndex: 1, pendingSince: StoreFixture.start, key: SecretKey(account: account, name: secret.name),
-            suffix: secret.suffix,
+            logIndex: 1, pendingSince: StoreFixture.start,
+            resource: .secret(SecretKey(account: account, name: secret.name), secret.suffix),
             kind: .behind(deliveredUpToValueNumber: 7))
         #expect(Array(row.encode().dropFirst(17)) == name + [5, 0, 0, 0, 0, 0, 0, 0, 7])
     }

@@ -14,7 +14,7 @@ extension RegionHandler {
         guard let record = try localCluster.store.region(region), try !isStoredLevelUpgraded(region),
             let (account, policy) = try additionalPolicyInUse()
         else { return }
-        guard try await !checkUpgradeByGreeting(record.region) else { return }
+        guard try await refreshLevel(of: record.region) ?? .v0_1 < .v0_9 else { return }
         throw RegionAdminFailure(
             description:
                 "the accounts are not shared: account \(account) uses the policy \(policy), which release 0.8.0 lacks, and region "
@@ -26,23 +26,24 @@ extension RegionHandler {
         (try localCluster.store.level(ofRegion: region) ?? .v0_1) >= .v0_9
     }
 
-    /// Returns whether the region reports feature level 0.9 or later in a greeting. The stored level is not enough: it
+    /// Returns the feature level that the region reports in a greeting, if any. The stored level is not enough: it
     /// is missing right after pairing, and stale right after an upgrade.
-    private func checkUpgradeByGreeting(_ region: Region) async throws -> Bool {
+    @discardableResult
+    func refreshLevel(of region: Region) async throws -> FeatureLevel? {
         guard region.endpoints.isEmpty else {
             guard
                 let level = try? await RegionDialer(localCluster: localCluster, region: region, group: group).connect()
                     .greeting
                     .level
-            else { return false }
+            else { return nil }
             try await localCluster.updateLevel(level, ofRegion: region.name)
-            return level >= .v0_9
+            return level
         }
         let deadline = ContinuousClock.now + Self.greetingTimeout
         while ContinuousClock.now < deadline, try localCluster.store.level(ofRegion: region.name) == nil {
             try await Task.sleep(for: .milliseconds(100))
         }
-        return try isStoredLevelUpgraded(region.name)
+        return try localCluster.store.level(ofRegion: region.name)
     }
 
     /// Finds an account that uses an AWS-managed policy that release 0.8.0 does not have.

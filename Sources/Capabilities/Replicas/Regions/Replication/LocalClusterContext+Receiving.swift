@@ -32,7 +32,15 @@ extension LocalClusterContext {
         case .accounts:
             try await answer(
                 try AccountsRequest(decoding: delivery.batch.bytes), from: region, session: delivery.session)
+        default: try await answerOnChannel(delivery, from: region)
         }
+    }
+
+    private func answerOnChannel(_ delivery: Delivery, from region: String) async throws -> ByteBuffer {
+        guard let channel = Outbox.channelTypes.first(where: { $0.kind == delivery.kind }) else {
+            throw RegionRefusal.malformed
+        }
+        return try await channel.answer(delivery.batch, from: region, session: delivery.session, in: self)
     }
 
     /// Compares the digests with the local replicas. Writes nothing to the log.

@@ -12,10 +12,10 @@ struct Outbox: Sendable {
     /// if any, is settled.
     private typealias BlockedDelivery = (delivery: PendingDelivery, result: DeliveryResult?)
 
-    /// The position in the protocol. Accounts go first, then one batch of secrets, which takes only those of the later
-    /// steps that it needs:
+    /// The position in the protocol. Accounts go first, then one request of each channel, then one batch of secrets,
+    /// which takes only those of the later steps that it needs:
     ///
-    ///     idle → accounts (repeated) → digests → name conflicts (repeated) → copies → attributes → idle
+    ///     idle → accounts (repeated) → channels → digests → name conflicts (repeated) → copies → attributes → idle
     ///
     /// ``nextDelivery()`` sends a request and enters an `awaiting` state, which ``handleResponse(_:)`` leaves.
     private enum State {
@@ -23,6 +23,8 @@ struct Outbox: Sendable {
         case awaitingAccountsResponse
         /// The current round of accounts continues without a delay.
         case sendingAccounts
+        case awaitingChannelResponse(index: Int)
+        case sendingChannels(fromIndex: Int)
         /// The digests of `compared`, a subset of `batch`, were sent. Deliveries whose digest matches are not sent.
         case awaitingDigestResults(batch: [PendingDelivery], compared: [PendingDelivery])
         /// The region was asked which secrets the forced replicas at these indices of `batch` would overwrite.
@@ -53,6 +55,11 @@ struct Outbox: Sendable {
     /// Whether the region's release accepts the author of a version.
     private let supportsAuthors: Bool
     private var accountsOutbox: AccountsOutbox
+    /// Whether both regions support standby rules. If not, there are no channels, and a rule's replicas wait.
+    private let supportsStandby: Bool
+    private var channels: [any DeliveryChannel]
+    /// Whether a channel has sent a request in this pass. It may have more, so the next round starts without a delay.
+    private var isChannelBusy = false
     private var state = State.idle
     /// The number of the last secret read in this round; 0 between rounds. A round sends each secret once, so a
     /// constantly written secret cannot starve the others.
@@ -83,6 +90,8 @@ struct Outbox: Sendable {
         supportsAttributeUpdates = level >= .v0_9
         supportsAuthors = level >= .v0_9
         accountsOutbox = AccountsOutbox(to: region, of: localCluster)
+        supportsStandby = min(level, try localCluster.store.level()) >= .v0_10
+        channels = supportsStandby ? Self.channelTypes.map { $0.init(to: region, of: localCluster) } : []
         if let refusal = RegionRefusal(
             try await localCluster.proposeAndWait(.setHistoryID(of: region, to: start.historyID)))
         {
@@ -98,11 +107,14 @@ struct Outbox: Sendable {
         switch state {
         case .idle:
             if cursor == 0 { try await waitForNextRound() }
+            isChannelBusy = false
             return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: true)
         case .sendingAccounts: return try await nextAccountsOrSecretsDelivery(canStartAccountsRound: false)
+        case .sendingChannels(let index): return try await nextChannelOrSecretsDelivery(fromIndex: index)
         case .sendingBatch(let batch): return try await prepareDelivery(batch)
         case .sendingAttributes(let blocked): return attributesDelivery(of: blocked)
-        case .awaitingAccountsResponse, .awaitingDigestResults, .awaitingNameConflicts, .awaitingCopyResults,
+        case .awaitingAccountsResponse, .awaitingChannelResponse, .awaitingDigestResults, .awaitingNameConflicts,
+            .awaitingCopyResults,
             .awaitingAttributeResults:
             // The last request is unanswered, so the session must start over.
             throw RegionRefusal.sessionEnded
@@ -112,14 +124,26 @@ struct Outbox: Sendable {
     /// Sends accounts first, since a replica needs its account to exist.
     private mutating func nextAccountsOrSecretsDelivery(canStartAccountsRound: Bool) async throws -> Delivery? {
         guard let request = try await accountsOutbox.nextRequest(canStartRound: canStartAccountsRound) else {
-            return try await nextSecretsDelivery()
+            return try await nextChannelOrSecretsDelivery(fromIndex: 0)
         }
         state = .awaitingAccountsResponse
         return Delivery(session: session, kind: .accounts, batch: request.encode())
     }
 
+    private mutating func nextChannelOrSecretsDelivery(fromIndex start: Int) async throws -> Delivery? {
+        for index in start..<channels.count where try localCluster.store.region(region)?.isPaused == false {
+            guard let request = try await channels[index].nextRequest() else { continue }
+            isChannelBusy = true
+            state = .awaitingChannelResponse(index: index)
+            return Delivery(session: session, kind: type(of: channels[index]).kind, batch: request)
+        }
+        return try await nextSecretsDelivery()
+    }
+
     private mutating func waitForNextRound() async throws {
-        try await Task.sleep(for: sentCount > Self.busySecretCount ? Self.busyPollInterval : Self.pollInterval)
+        if !isChannelBusy {
+            try await Task.sleep(for: sentCount > Self.busySecretCount ? Self.busyPollInterval : Self.pollInterval)
+        }
         let index = try localCluster.store.committedIndex()
         if index != lastCommit.index { lastCommit = (index, .now) }
         // Wait for a commit after a round that sent changes, because the next round would otherwise read them as still
@@ -131,8 +155,9 @@ struct Outbox: Sendable {
     }
 
     private mutating func nextSecretsDelivery() async throws -> Delivery? {
-        let pending = try localCluster.store.pendingDeliveries(to: region, after: cursor, skipping: backoff)
+        var pending = try localCluster.store.pendingDeliveries(to: region, after: cursor, skipping: backoff)
         cursor = pending.last.map { $0.isLast ? 0 : $0.secretNumber } ?? 0
+        if !supportsStandby { pending.removeAll(where: \.isByRule) }
         sentCount += pending.count
         let deliveriesWithDigests =
             comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
@@ -203,6 +228,9 @@ struct Outbox: Sendable {
         case .awaitingAccountsResponse:
             try accountsOutbox.handleResponse(response)
             state = .sendingAccounts
+        case .awaitingChannelResponse(let index):
+            try await channels[index].handleResponse(response)
+            state = .sendingChannels(fromIndex: index + 1)
         case .awaitingDigestResults(let batch, let compared):
             let remaining = try await settleMatchingDigests(try results(of: compared, in: response), of: batch)
             state = remaining.isEmpty ? .idle : .sendingBatch(remaining)
@@ -216,7 +244,7 @@ struct Outbox: Sendable {
             _ = try results(of: blocked.map(\.delivery), in: response)
             try await proposeSettlements(blocked.compactMap { delivery, result in result.map { (delivery, $0) } })
             state = .idle
-        case .idle, .sendingAccounts, .sendingBatch, .sendingAttributes:
+        case .idle, .sendingAccounts, .sendingChannels, .sendingBatch, .sendingAttributes:
             // A region that fetches its deliveries sends an empty response first, and after each empty fetch.
             _ = try results(of: [], in: response)
         }

@@ -129,6 +129,8 @@ struct Delivery {
         case digests = 3
         /// Asks which existing secrets have the names of forced replicas. Since `FeatureLevel.v0_9`.
         case nameConflicts = 4
+        /// See ``StandbyRulesChannel``. This and all later kinds belong to a ``DeliveryChannel``.
+        case standbyRules = 5
     }
 
     var session: UInt64

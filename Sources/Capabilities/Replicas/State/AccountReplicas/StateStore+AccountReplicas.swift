@@ -68,7 +68,9 @@ extension StateStore {
             var copies: [PendingCopy] = []
             try forEachDelivery(to: AccountLink.queueName, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
-                guard let record = try record(row.key, in: txn), let pair = try accountPair(of: record, in: txn) else {
+                guard let key = row.resource.secret?.key, let record = try record(key, in: txn),
+                    let pair = try accountPair(of: record, in: txn)
+                else {
                     throw StoreError.corrupted(table: tables.deliveries.name)
                 }
                 let copy = SecretCopy(

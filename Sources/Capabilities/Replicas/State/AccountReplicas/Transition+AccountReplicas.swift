@@ -169,7 +169,7 @@ extension Transition {
     /// Queues a copy to the replica, if the secret is the primary of a cross-account pair.
     mutating func enqueueForAccountReplica(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         guard try store.accountPair(of: record, in: txn)?.primary.number == record.number else { return }
-        try enqueueDelivery(AccountLink.queueName, .changed, of: record.number, record.key, record.suffix, in: &txn)
+        try enqueueDelivery(AccountLink.queueName, .changed, of: record.localResource, in: &txn)
     }
 
     /// Removes the secret's link, which detaches the other secret.

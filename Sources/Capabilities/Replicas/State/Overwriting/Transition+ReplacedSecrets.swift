@@ -45,6 +45,7 @@ extension Transition {
         record.touch(at: mutation.at)
         _ = try setPolicy(newestMatch.policy, of: record.number, in: &txn)
         try save(&record, replacing: nil, in: &txn)
+        try enroll(record.localResource, in: &txn)
         return .secret(arn(record))
     }
 

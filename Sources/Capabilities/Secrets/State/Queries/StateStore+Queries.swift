@@ -94,7 +94,7 @@ extension StateStore {
     }
 
     /// The record in a row of the table of secrets.
-    func record(row: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> SecretRecord? {
+    package func record(row: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> SecretRecord? {
         guard let plaintext = try open(tables.secrets, key: row.span.bytes, in: txn) else { return nil }
         return try decode(tables.secrets) { try SecretRecord(decoding: plaintext.span.bytes) }
     }

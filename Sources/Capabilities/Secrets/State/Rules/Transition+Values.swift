@@ -35,6 +35,7 @@ extension Transition {
         var record = newRecord
         _ = takeResourceNumber()
         try save(&record, replacing: nil, in: &txn)
+        for observer in store.secretObservers { try observer.didCreate(record, in: &self, &txn) }
     }
 
     /// Handles CreateSecret for a name that already exists: either a retry of the request that created one of its

@@ -1,0 +1,32 @@
+internal import NIOCore
+internal import Crypto
+internal import State
+
+/// One subject of a delivery session besides accounts and secrets. Since ``FeatureLevel/v0_10``.
+///
+/// A channel is created for each session, and must start from the replicated state alone. Its requests reach the other
+/// region whichever side dials, and never while that region is paused. Any error ends the session.
+protocol DeliveryChannel: Sendable {
+    static var kind: Delivery.Kind { get }
+
+    init(to region: String, of localCluster: LocalClusterContext)
+
+    /// Returns nil if there is nothing to send. Called before each batch of secrets, and at least every second.
+    mutating func nextRequest() async throws -> SecretBytes?
+
+    /// Processes the response to the last request.
+    mutating func handleResponse(_ response: ByteBuffer) async throws
+
+    /// Handles a request in the receiving region. A command that it proposes must check `session`.
+    static func answer(
+        _ request: SecretBytes, from region: String, session: UInt64, in localCluster: LocalClusterContext
+    )
+        async throws -> ByteBuffer
+}
+
+extension Outbox {
+    /// In the order in which they send.
+    static let channelTypes: [any DeliveryChannel.Type] = [
+        StandbyRulesChannel.self
+    ]
+}

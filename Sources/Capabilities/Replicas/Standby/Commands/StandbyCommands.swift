@@ -1,0 +1,80 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Encodings
+internal import Operator
+
+/// `conclave region standby ...`: keeps another region ready to take over.
+struct StandbyCommands: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "standby", abstract: "Replicate all present and future secrets and parameters to another region.",
+        subcommands: [Add.self, List.self, Remove.self])
+
+    struct RuleOptions: ParsableArguments {
+        @Argument(help: "The standby region.")
+        var region: String
+
+        @Option(help: ArgumentHelp("Only this account, 12 digits.", valueName: "id"))
+        var account: String?
+
+        @Option(
+            name: .customLong("prefix"),
+            help: ArgumentHelp("Only names that start with this. Repeatable.", valueName: "prefix"))
+        var prefixes: [String] = []
+    }
+
+    struct Add: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "add", abstract: "Add a rule that replicates secrets and parameters to a paired region.",
+            discussion: """
+                The regions must share their accounts. Nothing that the standby has is overwritten.
+
+                Example:
+                  conclave region standby add eu-west-1 --prefix prod/ --data-dir /var/lib/conclave
+                """)
+
+        @OptionGroup var node: LocalNodeOptions
+        @OptionGroup var rule: RuleOptions
+
+        func run() async throws {
+            try node.sendAndPrint(
+                standby: .add(region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: rule.prefixes))
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "Show the rules, and how far their replication is.",
+            discussion: "Example:\n  conclave region standby list --data-dir /var/lib/conclave")
+
+        @OptionGroup var node: LocalNodeOptions
+
+        func run() async throws { try node.sendAndPrint(standby: .list) }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "remove", abstract: "Remove a rule, or without options all rules of a region.",
+            discussion: """
+                Nothing is deleted. Existing replicas keep following their primaries; no new ones are created.
+
+                Example:
+                  conclave region standby remove eu-west-1 --prefix prod/ --data-dir /var/lib/conclave
+                """)
+
+        @OptionGroup var node: LocalNodeOptions
+        @OptionGroup var rule: RuleOptions
+
+        func run() async throws {
+            try node.sendAndPrint(
+                standby: .remove(region: rule.region.trimmed, account: rule.account?.trimmed, prefixes: rule.prefixes))
+        }
+    }
+}
+
+extension LocalNodeOptions {
+    fileprivate func sendAndPrint(standby request: StandbyRequest) throws {
+        let answer = try sendRequest(request)
+        guard format != .json else { return FileHandles.print(answer) }
+        FileHandles.print(try JSONText.value(StandbyList.self, from: answer).text)
+    }
+}

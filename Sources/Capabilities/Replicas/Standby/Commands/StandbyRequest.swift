@@ -1,0 +1,120 @@
+internal import AuditRecords
+internal import CommandLine
+internal import Encodings
+internal import Operator
+internal import Secrets
+internal import State
+
+/// The requests that `conclave region standby add`, `list` and `remove` send to a running node. The response body of
+/// each is a ``StandbyList``.
+enum StandbyRequest: AdminRequest {
+    case add(region: String, account: String?, prefixes: [String])
+    /// Without an account and prefixes, removes all rules of the region.
+    case remove(region: String, account: String?, prefixes: [String])
+    case list
+
+    static var jsonWrapperKey: String? { "standby" }
+    var timeoutSeconds: Int { 60 }
+
+    var auditFields: AuditFields? {
+        func fields(_ action: ReplicasAuditAction, _ region: String, _ account: String?, _ prefixes: [String])
+            -> AuditFields
+        {
+            let prefixList = prefixes.isEmpty ? nil : prefixes.joined(separator: ",")
+            return AuditFields(.write, action, ["region": region, "account": account, "prefixes": prefixList])
+        }
+        return switch self {
+        case .add(let region, let account, let prefixes): fields(.addStandbyRule, region, account, prefixes)
+        case .remove(let region, let account, let prefixes): fields(.removeStandbyRule, region, account, prefixes)
+        case .list: nil
+        }
+    }
+
+    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
+        guard let handler else { throw CommandFailure.notServingYet }
+        do {
+            switch self {
+            case .add(let region, let account, let prefixes):
+                try await handler.addStandbyRules(try Self.rules(account, prefixes), for: region)
+            case .remove(let region, let account, let prefixes):
+                let rules = account == nil && prefixes.isEmpty ? [] : try Self.rules(account, prefixes)
+                try await handler.removeStandbyRules(rules, for: region)
+            case .list: try await handler.localCluster.handle.catchUp()
+            }
+            return AdminHandler.Response(json: try StandbyList(handler.localCluster.store))
+        } catch let failure as RegionAdminFailure {
+            return AdminHandler.Response(error: "\(failure)")
+        }
+    }
+
+    private static func rules(_ accountText: String?, _ prefixes: [String]) throws -> [StandbyRule] {
+        let account = try accountText.map {
+            guard let account = AccountID($0) else {
+                throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
+            }
+            return account
+        }
+        guard prefixes.count <= StandbyRule.countMax else {
+            throw RegionAdminFailure(
+                description: "a region has at most \(StandbyRule.countMax) rules; use shorter prefixes")
+        }
+        // A parameter's name has no characters that a secret's name lacks.
+        guard prefixes.allSatisfy({ SecretName($0) != nil }) else {
+            throw RegionAdminFailure(
+                description:
+                    "invalid prefix: give the start of a name, with up to \(StandbyRule.prefixBytesMax) "
+                    + "letters, digits and /_+=.@- and without wildcards")
+        }
+        return (prefixes.isEmpty ? [""] : prefixes).map { StandbyRule(account: account, prefix: $0) }
+    }
+}
+
+/// The response body for a ``StandbyRequest``.
+struct StandbyList: Codable, Sendable {
+    struct Rule: Codable, Sendable {
+        var primary: String
+        var standby: String
+        /// Nil for all accounts.
+        var account: String?
+        /// Nil for all names.
+        var prefix: String?
+    }
+
+    struct Progress: Codable, Sendable {
+        var region: String
+        /// How many existing resources have been checked against the rules; nil once all have.
+        var checked: UInt64?
+        var pendingChanges: Int
+    }
+
+    var rules: [Rule] = []
+    var progress: [Progress] = []
+
+    init(_ store: StateStore) throws {
+        func append(_ rules: [StandbyRule], from primary: String, to standby: String) {
+            self.rules += rules.map {
+                Rule(primary: primary, standby: standby, account: $0.account?.description, prefix: $0.prefix.nonEmpty)
+            }
+        }
+        for record in try store.standbyRecords(.outgoing) {
+            append(record.rules, from: store.scope.region, to: record.region)
+            progress.append(
+                Progress(
+                    region: record.region, checked: record.backfill?.visitedCount,
+                    pendingChanges: try store.backlog(of: record.region).count))
+        }
+        for record in try store.standbyRecords(.incoming) {
+            append(record.rules, from: record.region, to: store.scope.region)
+        }
+    }
+
+    var text: String {
+        guard !rules.isEmpty else { return "There is no standby rule.\n" }
+        let rows = rules.map { [$0.primary, $0.standby, $0.account ?? "all", $0.prefix ?? "all"] }
+        let lines = progress.map { row in
+            let backfill = row.checked.map { " Existing secrets and parameters checked so far: \($0)." } ?? ""
+            return "Changes waiting for \(row.region): \(row.pendingChanges).\(backfill)\n"
+        }
+        return TextTable.text(["PRIMARY", "STANDBY", "ACCOUNT", "PREFIX"], rows) + lines.joined()
+    }
+}

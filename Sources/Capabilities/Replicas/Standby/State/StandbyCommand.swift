@@ -1,0 +1,120 @@
+internal import API
+internal import AuditRecords
+internal import ByteCodec
+internal import Crypto
+internal import LMDB
+internal import State
+
+/// Commands for standby rules. They ignore the mutation's account.
+enum StandbyCommand: Equatable, Sendable {
+    /// Adds the rules that are new, and restarts the backfill, which also retries failed replicas.
+    case addRules(region: String, [StandbyRule])
+    /// Removes these rules, or all if the list is empty. Their replicas keep following their primaries.
+    case removeRules(region: String, [StandbyRule])
+    /// Enrolls the next batch of existing resources.
+    case backfill(region: String)
+    /// Stores the rules by which `region` replicates to this one.
+    case storeIncomingRules(region: String, session: UInt64, [StandbyRule])
+}
+
+extension Command {
+    static func standby(_ command: StandbyCommand) -> Command { Command(command) }
+}
+
+/// Encoded as `37 | case | region | members`.
+extension StandbyCommand: StateCommand {
+    /// Numbers are never reused.
+    private enum Case: UInt8 {
+        case addRules = 1
+        case removeRules = 2
+        case backfill = 3
+        case storeIncomingRules = 4
+    }
+
+    static let tags = [37]
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        let kind: Case = try reader.enumCase()
+        let region = try reader.regionName()
+        self =
+            switch kind {
+            case .addRules: .addRules(region: region, try reader.standbyRules())
+            case .removeRules: .removeRules(region: region, try reader.standbyRules())
+            case .backfill: .backfill(region: region)
+            case .storeIncomingRules:
+                .storeIncomingRules(region: region, session: try reader.number(), try reader.standbyRules())
+            }
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        func writeHeader(_ kind: Case, _ region: String) {
+            bytes.write(UInt8(Self.tags[0]))
+            bytes.write(kind.rawValue)
+            bytes.write(region)
+        }
+        switch self {
+        case .addRules(let region, let rules):
+            writeHeader(.addRules, region)
+            bytes.write(rules)
+        case .removeRules(let region, let rules):
+            writeHeader(.removeRules, region)
+            bytes.write(rules)
+        case .backfill(let region): writeHeader(.backfill, region)
+        case .storeIncomingRules(let region, let session, let rules):
+            writeHeader(.storeIncomingRules, region)
+            bytes.write(session)
+            bytes.write(rules)
+        }
+    }
+
+    var level: FeatureLevel { .v0_10 }
+    var requiresConfirmedTime: Bool { true }
+
+    var lowDiskExemption: Revocation? {
+        switch self {
+        case .removeRules: .policy
+        case .storeIncomingRules: .pairedLink
+        case .addRules, .backfill: nil
+        }
+    }
+
+    func effects(in schema: Schema) -> CommandEffects {
+        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
+    }
+
+    func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+
+    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+        return .done
+    }
+
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}
+
+/// Why a ``StandbyCommand`` is refused. Encoded as `41 | case`.
+enum StandbyFailure: UInt8, StateRefusal {
+    /// The region has not reported ``FeatureLevel/v0_10``.
+    case regionNeedsUpgrade = 1
+    case accountsNotShared = 2
+    case tooManyRules = 3
+    case ruleNotFound = 4
+
+    static let tags = [41]
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.enumCase() }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        bytes.write(rawValue)
+    }
+
+    var asFailure: StoreFailure { .refusal(self) }
+}
+
+extension StandbyFailure: APIRefusal {
+    /// These failures come only from operator commands, never from an API call.
+    var apiError: APIError { .internalFailure }
+}

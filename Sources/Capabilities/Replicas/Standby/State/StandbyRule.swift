@@ -1,0 +1,107 @@
+internal import ByteCodec
+internal import LMDB
+internal import ParameterStore
+internal import Secrets
+internal import State
+
+/// Selects the present and future resources that are replicated to a standby region. Since ``FeatureLevel/v0_10``.
+struct StandbyRule: Equatable, Sendable {
+    /// Maximum number of rules for one region.
+    static let countMax = 200
+    static let prefixBytesMax = 512
+
+    /// Nil for all accounts.
+    var account: AccountID?
+    /// The start of the names; empty for all names.
+    var prefix: String
+
+    /// As everywhere else, a parameter's name matches with or without its leading slash.
+    func covers(_ resource: ReplicatedResource) -> Bool {
+        guard account == nil || account == resource.account else { return false }
+        return switch resource {
+        case .secret(let key, _): key.name.rawValue.utf8.starts(with: prefix.utf8)
+        case .parameter(let id, _):
+            id.name.path.utf8.starts(with: prefix.utf8) || id.name.path.utf8.dropFirst().starts(with: prefix.utf8)
+        }
+    }
+}
+
+/// A region's rules, and how far they have been applied to existing resources. Sealed, in the table `regions`.
+struct StandbyRecord: Equatable, Sendable {
+    /// The first byte of the row's key, which the region's name follows.
+    enum Direction: UInt8 {
+        /// The named region is a standby of this one.
+        case outgoing = 19
+        /// This region is a standby of the named one, which has announced these rules.
+        case incoming = 20
+
+        var keyPrefix: ShortBytes { ShortBytes { $0.write(rawValue) } }
+
+        func key(of region: String) -> ShortBytes {
+            var key = keyPrefix
+            key.write(region)
+            return key
+        }
+    }
+
+    /// The position of the scan that enrolls existing resources.
+    struct Backfill: Equatable, Sendable {
+        var kind = ReplicatedResource.Kind.secret
+        /// The row key of the last resource of that kind that was visited.
+        var lastKey: [UInt8]?
+        var visitedCount: UInt64 = 0
+    }
+
+    private static let format: UInt8 = 1
+
+    var region: String
+    var rules: [StandbyRule] = []
+    /// Nil once all existing resources are enrolled, and for incoming rules.
+    var backfill: Backfill?
+
+    func covers(_ resource: ReplicatedResource) -> Bool { rules.contains { $0.covers(resource) } }
+
+    func encode(to writer: inout [UInt8]) {
+        writer.write(Self.format)
+        writer.write(region)
+        writer.write(rules)
+        writer.write(optional: backfill) {
+            $0.write($1.kind.rawValue)
+            $0.write(optional: $1.lastKey) { $0.write(field: $1) }
+            $0.write($1.visitedCount)
+        }
+    }
+}
+
+extension StandbyRecord {
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            var record = StandbyRecord(region: try reader.regionName(), rules: try reader.standbyRules())
+            guard try reader.flag() else { return record }
+            record.backfill = Backfill(
+                kind: try reader.enumCase(), lastKey: try reader.flag() ? try reader.field() : nil,
+                visitedCount: try reader.number())
+            return record
+        }
+    }
+}
+
+extension ByteWriter {
+    mutating func write(_ rules: [StandbyRule]) {
+        write(list: rules) {
+            $0.write(optional: $1.account) { $0.write($1) }
+            $0.write($1.prefix)
+        }
+    }
+}
+
+extension ByteReader {
+    mutating func standbyRules() throws(DecodingFailure) -> [StandbyRule] {
+        try list(max: StandbyRule.countMax) { reader throws(DecodingFailure) in
+            StandbyRule(
+                account: try reader.flag() ? try reader.account() : nil,
+                prefix: try reader.text(max: StandbyRule.prefixBytesMax))
+        }
+    }
+}

@@ -1,0 +1,47 @@
+internal import ByteCodec
+internal import LMDB
+internal import State
+
+/// Queries about standby rules.
+extension StateStore {
+    func standbyRecords(_ direction: StandbyRecord.Direction) throws -> [StandbyRecord] {
+        try environment.read { txn in try standbyRecords(direction, in: txn) }
+    }
+
+    func standbyRecords(_ direction: StandbyRecord.Direction, in txn: borrowing some Transaction & ~Copyable) throws
+        -> [StandbyRecord]
+    {
+        try regionRows(prefix: direction.keyPrefix, in: txn).map { _, row in
+            try decode(tables.regions) { try StandbyRecord(decoding: row.span.bytes) }
+        }
+    }
+
+    /// Returns a record without rules if none is stored.
+    func standbyRecord(
+        _ direction: StandbyRecord.Direction, of region: String, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> StandbyRecord {
+        try standbyRecords(direction, in: txn).first { $0.region == region } ?? StandbyRecord(region: region)
+    }
+
+    /// The regions to which a rule replicates the resource.
+    func standbyRegions(covering resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+        -> [String]
+    {
+        try standbyRecords(.outgoing, in: txn).filter { $0.covers(resource) }.map(\.region)
+    }
+
+    /// Whether this region's operator has agreed to have the same accounts as `region`.
+    func sharesAccounts(with region: String, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        guard let home = try accountsHome(in: txn), !home.isSuperseded else { return false }
+        return home.region == region || home.sharedWithRegions.contains(region)
+    }
+
+    /// Whether the account is one that this region has in common with `region`, and not just one with the same number.
+    func isAccount(_ account: AccountID, sharedWith region: String, in txn: borrowing some Transaction & ~Copyable)
+        throws -> Bool
+    {
+        guard try sharesAccounts(with: region, in: txn) else { return false }
+        if try accountsHome(in: txn)?.region == scope.region { return true }
+        return try accountSyncState(of: account, in: txn) == .follows
+    }
+}

@@ -1,0 +1,133 @@
+internal import ByteCodec
+internal import LMDB
+internal import Secrets
+internal import State
+
+/// Applies standby rules. To enroll a resource is to give it the replicas that the rules require.
+extension Transition {
+    /// The number of resources that one ``StandbyCommand/backfill(region:)`` visits.
+    private static let backfillBatchSize = 256
+
+    mutating func execute(_ command: StandbyCommand, in txn: inout WriteTransaction) throws {
+        switch command {
+        case .addRules(let region, let rules): try addStandbyRules(rules, for: region, in: &txn)
+        case .removeRules(let region, let rules):
+            _ = try requireRegion(region, in: txn)
+            var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+            guard !record.rules.isEmpty, rules.allSatisfy(record.rules.contains) else {
+                throw StandbyFailure.ruleNotFound.asFailure
+            }
+            record.rules.removeAll { rules.isEmpty || rules.contains($0) }
+            try save(record, .outgoing, in: &txn)
+        case .backfill(let region): try backfill(region, in: &txn)
+        case .storeIncomingRules(let region, let session, let rules):
+            try requireCurrentSession(session: session, of: region, in: txn)
+            try save(StandbyRecord(region: region, rules: rules), .incoming, in: &txn)
+        }
+    }
+
+    // MARK: Rules
+
+    private mutating func addStandbyRules(_ rules: [StandbyRule], for region: String, in txn: inout WriteTransaction)
+        throws
+    {
+        _ = try requireRegion(region, in: txn)
+        guard try store.level(ofRegion: region, in: txn) ?? .v0_1 >= .v0_10 else {
+            throw StandbyFailure.regionNeedsUpgrade.asFailure
+        }
+        guard try store.sharesAccounts(with: region, in: txn) else { throw StandbyFailure.accountsNotShared.asFailure }
+        for case let account? in rules.map(\.account) where try store.accountRevision(of: account, in: txn) == nil {
+            throw StoreFailure.accountNotFound
+        }
+        let record = try outgoingRecord(of: region, adding: rules, in: txn)
+        guard record.rules.count <= StandbyRule.countMax else { throw StandbyFailure.tooManyRules.asFailure }
+        try save(record, .outgoing, in: &txn)
+    }
+
+    /// Reverses the rules of a region that this one takes over from, so that it becomes the standby when it returns.
+    mutating func adoptStandbyRules(of region: String, in txn: inout WriteTransaction) throws {
+        let rules = try store.standbyRecord(.incoming, of: region, in: txn).rules
+        guard !rules.isEmpty, try store.sharesAccounts(with: region, in: txn) else { return }
+        var record = try outgoingRecord(of: region, adding: rules, in: txn)
+        // A promotion must not fail, so rules beyond the limit are dropped.
+        record.rules = Array(record.rules.prefix(StandbyRule.countMax))
+        try save(record, .outgoing, in: &txn)
+    }
+
+    mutating func removeStandbyRows(of region: String, in txn: inout WriteTransaction) throws {
+        for direction in [StandbyRecord.Direction.outgoing, .incoming] {
+            try save(StandbyRecord(region: region), direction, in: &txn)
+        }
+    }
+
+    private func outgoingRecord(of region: String, adding rules: [StandbyRule], in txn: borrowing WriteTransaction)
+        throws -> StandbyRecord
+    {
+        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+        for rule in rules where !record.rules.contains(rule) { record.rules.append(rule) }
+        record.backfill = StandbyRecord.Backfill()
+        return record
+    }
+
+    /// Deletes the row if the record has no rules.
+    private mutating func save(
+        _ record: StandbyRecord, _ direction: StandbyRecord.Direction, in txn: inout WriteTransaction
+    ) throws {
+        let key = direction.key(of: record.region)
+        guard !record.rules.isEmpty else { return try deleteRegionRows(key, in: &txn) }
+        try seal(tables.regions, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
+    }
+
+    // MARK: Resources
+
+    /// Enrolls a resource that has just been created or restored.
+    mutating func enroll(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
+        guard mutation.level >= .v0_10 else { return }
+        for region in try store.standbyRegions(covering: resource.id, in: txn) {
+            try enroll(resource, for: region, in: &txn)
+        }
+    }
+
+    /// Deletes the replication row of a removed resource, and queues the removal of its remaining replicas.
+    mutating func removeReplication(of resource: LocalResource, in txn: inout WriteTransaction) throws {
+        for replica in try store.replication(of: resource.number, in: txn)?.replicas ?? [] where replica.isByRule {
+            try enqueueDelivery(replica.region, .removed, of: resource, in: &txn)
+        }
+        try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
+    }
+
+    private mutating func backfill(_ region: String, in txn: inout WriteTransaction) throws {
+        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+        guard var position = record.backfill else { return }
+        let adapters = ReplicasState.adapters.drop { $0.kind != position.kind }
+        let batch =
+            try adapters.first?.resources(after: position.lastKey, limit: Self.backfillBatchSize, in: self, txn) ?? []
+        for (_, resource) in batch where record.covers(resource.id) { try enroll(resource, for: region, in: &txn) }
+        position.visitedCount += UInt64(batch.count)
+        position.lastKey = batch.last?.key
+        record.backfill =
+            batch.count == Self.backfillBatchSize
+            ? position
+            : adapters.dropFirst().first.map {
+                StandbyRecord.Backfill(kind: $0.kind, visitedCount: position.visitedCount)
+            }
+        try save(record, .outgoing, in: &txn)
+    }
+
+    /// Adds a rule's replica, or retries a failed one. Does nothing if the primary is in another region.
+    private mutating func enroll(_ resource: LocalResource, for region: String, in txn: inout WriteTransaction) throws {
+        let replication = try store.replication(of: resource.number, in: txn) ?? .primary([], former: nil)
+        guard case .primary(var replicas, let formerPrimary) = replication else { return }
+        if let replica = replicas.first(where: { $0.region == region }) {
+            if replica.isByRule, case .failed = replica.status { try enqueueDelivery(replica, of: resource, in: &txn) }
+            return
+        }
+        guard replicas.count < StateLimits.replicasPerSecretMax else { return }
+        replicas.append(
+            SecretReplication.Replica(
+                region: region, conflictPolicy: .none, requestIndex: index, status: .inProgress, isByRule: true))
+        // Notifies all replicas, since each stores the list of the other replicas.
+        try enqueueDeliveries(replicas, of: resource, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
+    }
+}

@@ -1,0 +1,22 @@
+internal import Operator
+
+extension Finding {
+    /// One finding for all of a rule's replicas that have failed for the same reason.
+    static func failedStandbyReplicas(count: Int, in region: String, _ result: DeliveryResult) -> Finding {
+        let reason =
+            switch result {
+            case .nameTaken: "it has its own with the same names"
+            case .noAccount: "it does not follow their accounts"
+            case .diskLow: "one of its disks is low"
+            case .unreadable: "their KMS keys cannot be used here"
+            case .keyNotFound: "it has no KMS key with the same alias"
+            case .keyDisabled: "its KMS key is disabled"
+            case .keyPendingDeletion: "its KMS key is pending deletion"
+            default: "it answered '\(result)'"
+            }
+        return Finding(
+            "standby-replica-failed", .warning, subject: "region \(region): \(result)",
+            text: "Secrets and parameters that region \(region) lacks, because \(reason): \(count).",
+            advice: "Fix the cause, and repeat the rule's 'conclave region standby add'.", gracePeriod: .seconds(8))
+    }
+}

@@ -1,0 +1,141 @@
+internal import ByteCodec
+internal import LMDB
+internal import Secrets
+internal import State
+
+/// A region's claim to be the primary of a resource, which comes with each copy.
+struct PrimaryClaim: Equatable, Sendable {
+    var origin: SecretReplication.Origin
+    var conflictPolicy: SecretReplication.ConflictPolicy
+}
+
+/// Decides which region is the primary, and so may write. The rules are the same for every kind of resource.
+extension Transition {
+    /// Refuses a caller's change to a resource unless this region is its primary.
+    func checkWritable(_ replication: SecretReplication?) throws {
+        guard replication?.primaryRegion == nil else { throw RegionFailure.isReplica.asFailure }
+    }
+
+    /// Handles the notice that `region` has promoted its replica, or declines to follow this region.
+    mutating func detachReplica(
+        of resource: LocalResource, in region: String, requestIndex: UInt64, in txn: inout WriteTransaction
+    ) throws {
+        var replication = try store.replication(of: resource.number, in: txn)
+        guard let replica = replication?.replicas.first(where: { $0.region == region }),
+            replica.requestIndex == requestIndex || (requestIndex == 0 && replica.conflictPolicy == .takeOver)
+        else { return }
+        try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
+        // Queue a removal, in case a delivery recreated the replica after it was promoted and deleted.
+        try enqueueDelivery(region, .removed, of: resource, in: &txn)
+    }
+
+    var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
+
+    mutating func requeueReplica(
+        _ resource: LocalResource, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
+    ) throws -> DeliveryResult {
+        guard case .primary(var replicas, let formerPrimary)? = replication else { return .done }
+        guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
+            return missingReplicaResult
+        }
+        // Skip an in-sync replica with no pending delivery. If its region lost it in a restore from backup, that
+        // region's new history ID already triggers a comparison of all its replicas.
+        if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync,
+            try store.deliveryRow(to: region, resource.number, in: txn) == nil
+        {
+            return .done
+        }
+        replicas[replicaIndex] = try updatingDeliveredWatermark(replicas[replicaIndex], of: resource.number, in: txn)
+        replicas[replicaIndex].status = .inProgress
+        try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
+        try enqueueDelivery(region, .changed, of: resource, in: &txn)
+        return .done
+    }
+
+    /// Resolves the conflict when `region` claims to be the resource's primary, but the local one is not a replica,
+    /// because one or both sides have been promoted.
+    ///
+    /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the resource.
+    mutating func resolvePrimaryConflict(
+        _ claim: PrimaryClaim, _ resource: LocalResource,
+        _ replication: inout SecretReplication?,
+        in txn: inout WriteTransaction
+    ) throws -> DeliveryResult? {
+        let region = claim.origin.region
+        let remoteRank = claim.origin.rank
+        if case .superseded(var successor, let promotion)? = replication {
+            if claim.conflictPolicy == .takeOver,
+                remoteRank > PromotionRank(promotionEpoch: promotion, region: successor.region)
+            {
+                // Resets the delivered value number, because it applied to the region that took over before.
+                if successor.region != region { successor.deliveredUpToValueNumber = nil }
+                successor.region = region
+                try movePrimary(
+                    resource, to: .superseded(by: successor, promotion: claim.origin.promotionEpoch), in: &txn)
+            }
+            return successor.region == region && claim.conflictPolicy != .replace ? .superseded : nil
+        }
+        guard case .primary(let replicas, let formerPrimary)? = replication else { return nil }
+        let replica = replicas.first { $0.region == region }
+        let hasTakenOver = replica?.conflictPolicy == .takeOver
+        if formerPrimary?.region == region, formerPrimary?.requestIndex == claim.origin.requestIndex {
+            return hasTakenOver ? .takenOver : .detached
+        }
+        // Only a region that was given a replica can take over.
+        if let replica, claim.conflictPolicy == .takeOver || hasTakenOver {
+            guard
+                remoteRank
+                    > PromotionRank(promotionEpoch: formerPrimary?.promotionEpoch ?? 0, region: store.scope.region)
+            else {
+                return .takenOver
+            }
+            let successor = try updatingDeliveredWatermark(replica, of: resource.number, in: txn)
+            try markSuperseded(resource, by: successor, promotionEpoch: claim.origin.promotionEpoch, in: &txn)
+            return .superseded
+        }
+        try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
+        return nil
+    }
+
+    private mutating func removeReplicaEntry(
+        of resource: LocalResource, in region: String, _ replication: inout SecretReplication?,
+        in txn: inout WriteTransaction
+    ) throws {
+        guard case .primary(var replicas, let formerPrimary)? = replication,
+            let replicaIndex = replicas.firstIndex(where: { $0.region == region })
+        else { return }
+        replicas.remove(at: replicaIndex)
+        let updatedReplication = SecretReplication.primary(replicas, former: formerPrimary)
+        replication = updatedReplication
+        try save(updatedReplication, of: resource, in: &txn)
+        try delete(tables.deliveries, key: StateKeys.delivery(to: region, secret: resource.number).span.bytes, in: &txn)
+    }
+
+    /// What the local resource with a delivered resource's name is to the region that sent it.
+    enum LocalRelation {
+        case unrelated
+        case replica
+        /// A replica of the same resource, whose primary was in a third region until the sender took over.
+        case replicaOfFormerPrimary
+        /// The former primary, from which the sender took over.
+        case superseded
+    }
+
+    func relation(
+        of replication: SecretReplication?, to sender: SecretReplication.Origin, isSameResource: Bool,
+        policy: SecretReplication.ConflictPolicy
+    ) -> LocalRelation {
+        switch replication {
+        case .replica(let storedOrigin)? where storedOrigin.region == sender.region: return .replica
+        case .replica(let storedOrigin)?:
+            let wasPromoted =
+                sender.promotionEpoch > 0 && sender.rank > storedOrigin.rank
+                && storedOrigin.otherReplicas.contains { $0.region == sender.region }
+            return isSameResource && wasPromoted && policy != .none ? .replicaOfFormerPrimary : .unrelated
+        case .superseded(let successor, _)?:
+            let isSuperseded = successor.region == sender.region && (mutation.level < .v0_9 || isSameResource)
+            return isSuperseded ? .superseded : .unrelated
+        case .primary?, nil: return .unrelated
+        }
+    }
+}
