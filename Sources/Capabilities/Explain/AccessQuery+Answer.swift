@@ -121,7 +121,7 @@ extension AccessQuery {
         _ caller: QueriedCaller, _ action: QueriedAction, _ resource: QueriedResource, _ services: Services,
         within account: AccountID?
     ) throws -> AccessAnswer {
-        let notes = resource.note.map { [$0] } ?? []
+        var notes = resource.note.map { [$0] } ?? []
         guard let permissions = CallerPermissions(caller.principal, in: caller.account, person: caller.person) else {
             throw OperatorError(
                 "a policy of \(caller.displayName) cannot be read, so all its calls are refused; write its policies again"
@@ -151,16 +151,26 @@ extension AccessQuery {
             caller: caller, permissions: permissions, contextOverrides: overrides, services: services,
             onlyAccount: account)
         if let key = resource.key { return try keyEvaluator.answer(action.action, on: key, alias: resource.alias) }
-        let conditionValue = { (key: ConditionKey) in
-            overrides[key] ?? resource.conditionValue(key) ?? requestAttributes.value(key)
+        func explain(_ resource: QueriedResource, in region: String?) -> DecisionExplainer {
+            let conditionValue = { (key: ConditionKey) in
+                overrides[key] ?? resource.conditionValue(key) ?? requestAttributes.inRegion(region).value(key)
+            }
+            let explanation = permissions.policies.explain(
+                AccessRequest(caller: permissions.caller, action: action.action, resource: resource.name),
+                resourcePolicy: resource.policy, context: conditionValue)
+            return DecisionExplainer(
+                caller: caller, action: action.action, resource: resource, explanation: explanation,
+                callerARN: permissions.arn, conditionValue: conditionValue)
         }
-        let explanation = permissions.policies.explain(
-            AccessRequest(caller: permissions.caller, action: action.action, resource: resource.name),
-            resourcePolicy: resource.policy, context: conditionValue)
-        let explainer = DecisionExplainer(
-            caller: caller, action: action.action, resource: resource, explanation: explanation,
-            callerARN: permissions.arn,
-            conditionValue: conditionValue)
+        var explainer = explain(resource, in: nil)
+        if let primary = resource.asPrimary {
+            notes.append("This is a standby replica, so policies must also allow the call on \(primary.text).")
+            let primaryExplainer = explain(primary, in: resource.primaryRegion)
+            if primaryExplainer.explanation.decision.isStricter(than: explainer.explanation.decision) {
+                explainer = primaryExplainer
+            }
+        }
+        let explanation = explainer.explanation
         let typoNotes = explainer.typoNotes(try services.state.store.signInSettings())
         let isLockoutExemption =
             !explanation.decision.isAllowed

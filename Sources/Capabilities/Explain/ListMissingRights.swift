@@ -170,9 +170,8 @@ private struct CallerPermissionChecker: Sendable {
             call: call, permissions: permissions, resource: resource.secretAttributes
         ) { _ in nil }
         var dependsOnRequest = false
-        let request = AccessRequest(caller: permissions.caller, action: permission, resource: resource.name)
-        let decision = permissions.policies.decide(request, resourcePolicy: policy ?? resource.policy) { key in
-            let value = resource.conditionValue(key) ?? requestAttributes.value(key)
+        func value(_ key: ConditionKey, in region: String?) -> ContextValue? {
+            let value = resource.conditionValue(key) ?? requestAttributes.inRegion(region).value(key)
             if value == nil, key.mayBeSetByRequest(hasUnknownTags: action.createsResource || resource.key != nil) {
                 dependsOnRequest = true
             }
@@ -182,7 +181,15 @@ private struct CallerPermissionChecker: Sendable {
             }
             return value
         }
-        return (decision, dependsOnRequest)
+        func decide(on name: ResourceName, in region: String?) -> Decision {
+            let request = AccessRequest(caller: permissions.caller, action: permission, resource: name)
+            return permissions.policies.decide(request, resourcePolicy: policy ?? resource.policy) {
+                value($0, in: region)
+            }
+        }
+        let decision = decide(on: resource.name, in: nil)
+        let primaryDecision = resource.asPrimary.map { decide(on: $0.name, in: resource.primaryRegion) } ?? decision
+        return (primaryDecision.isStricter(than: decision) ? primaryDecision : decision, dependsOnRequest)
     }
 }
 

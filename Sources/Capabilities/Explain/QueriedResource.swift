@@ -13,9 +13,9 @@ internal import State
 struct QueriedResource {
     static let secretPolicyLabel = "the secret's own policy"
 
-    let name: ResourceName
+    private(set) var name: ResourceName
     /// The name to show to users: the full ARN, or `*`.
-    let text: String
+    private(set) var text: String
     /// If the resource is a secret: the attributes that policy evaluation needs.
     private(set) var secretAttributes: ParsedSecretAttributes?
     /// The attributes of a resource other than a secret, such as a role.
@@ -188,6 +188,18 @@ struct QueriedResource {
         case .known(.secretName): newSecretName.map { .text($0) }
         default: nil
         }
+    }
+
+    /// For a standby replica, the region of its primary, for which policies must also allow the call.
+    var primaryRegion: String? { secretAttributes?.standbyPrimaryRegion ?? explainerDetails?.primaryRegion }
+
+    /// Returns a standby replica with the name of its primary; nil for any other resource.
+    var asPrimary: QueriedResource? {
+        guard let primaryRegion else { return nil }
+        var resource = self
+        resource.name = name.inRegion(primaryRegion)
+        resource.text = resource.name.text
+        return resource
     }
 
     /// Returns the resource as it would appear if the secret did not exist. Nil unless the resource is an existing

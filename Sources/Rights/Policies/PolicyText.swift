@@ -8,6 +8,22 @@ package enum PolicyText {
         document.unicodeScalars.count { $0 != " " && $0 != "\t" && $0 != "\n" && $0 != "\r" }
     }
 
+    /// Returns a text that is equal for documents that differ only in white space, in the order of members and list
+    /// elements, and in brackets around a single value. Invalid JSON is returned unchanged.
+    package static func canonicalForm(of document: String) -> String {
+        func text(of json: JSONValue) -> String {
+            switch json {
+            case .string(let text): "\"\(JSONEscape.escaped(text))\""
+            case .array(let elements) where elements.count == 1: text(of: elements[0])
+            case .array(let elements): "[\(elements.map(text).sorted().joined(separator: ","))]"
+            case .object(let members):
+                "{\(members.map { "\(text(of: .string($0.name))):\(text(of: $0.value))" }.sorted().joined(separator: ","))}"
+            case .null, .bool, .number, .secret: "\(json)"
+            }
+        }
+        return (try? JSONReader.read(document.utf8.span.bytes)).map(text) ?? document
+    }
+
     /// Rewrites the `AWS` principals: ARNs to unique IDs when a policy is stored, and back when it is read (iam.md
     /// section 1). All other bytes are preserved.
     ///

@@ -93,6 +93,7 @@ extension FuzzTarget {
             try? [DeliveryResult](decoding: body),
             try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input),
             try? AccountsRequest(decoding: bytes),
+            try? KeyComparisonRequest(decoding: bytes),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
         ]
         return decoded.contains { $0 != nil }

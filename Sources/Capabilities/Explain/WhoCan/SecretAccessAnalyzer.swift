@@ -123,11 +123,14 @@ struct SecretAccessAnalyzer {
         }
         var allReasons = principal.crossAccountCondition
         for requiredAction in [action.action] + (action.additionalAction.map { [Action($0)] } ?? []) {
-            let evaluation = conditionalAccess(of: requiredAction, by: principal)
-            guard evaluation.isPossible else { return nil }
-            allReasons.add(principal.reasons(evaluation, resourcePolicy: QueriedResource.secretPolicyLabel))
+            for evaluation in conditionalAccess(of: requiredAction, by: principal) {
+                guard evaluation.isPossible else { return nil }
+                allReasons.add(principal.reasons(evaluation, resourcePolicy: QueriedResource.secretPolicyLabel))
+            }
         }
-        if let counterpart = action.awsCounterpart, conditionalAccess(of: counterpart, by: principal).isAlwaysDenied {
+        if let counterpart = action.awsCounterpart,
+            conditionalAccess(of: counterpart, by: principal).contains(where: \.isAlwaysDenied)
+        {
             return nil
         }
         guard action.needsValue else { return allReasons }
@@ -147,15 +150,20 @@ struct SecretAccessAnalyzer {
         return nil
     }
 
-    private func conditionalAccess(of action: Action, by principal: AnalyzedPrincipal) -> ConditionalAccess {
+    /// Returns the evaluations that must all allow the action: for this region, and for a standby replica's primary.
+    private func conditionalAccess(of action: Action, by principal: AnalyzedPrincipal) -> [ConditionalAccess] {
         let requestAttributes = RequestAttributes(
             call: principal, permissions: principal.permissions, resource: secretAttributes
         ) { _ in nil }
-        return principal.permissions.policies.conditionalAccess(
-            of: AccessRequest(caller: principal.permissions.caller, action: action, resource: secretAttributes.name),
-            resourcePolicy: secretAttributes.policy,
-            isUnknown: { principal.isUndetermined($0) || $0.isSetByCaller(inCallOf: action) },
-            context: requestAttributes.value)
+        let regions: [String?] = secretAttributes.standbyPrimaryRegion.map { [nil, $0] } ?? [nil]
+        return regions.map { region in
+            let name = region.map(secretAttributes.name.inRegion) ?? secretAttributes.name
+            return principal.permissions.policies.conditionalAccess(
+                of: AccessRequest(caller: principal.permissions.caller, action: action, resource: name),
+                resourcePolicy: secretAttributes.policy,
+                isUnknown: { principal.isUndetermined($0) || $0.isSetByCaller(inCallOf: action) },
+                context: requestAttributes.inRegion(region).value)
+        }
     }
 
     private func reasons(for keyActions: [Action], on versionKey: VersionKey, of principal: AnalyzedPrincipal) throws

@@ -58,7 +58,7 @@ extension StateStore {
                 let record = try record(
                     SecretKey(account: remoteDigest.account, name: remoteDigest.secret.name), in: txn),
                 case .replica(let origin)? = try replication(of: record.number, in: txn), origin.region == region,
-                case .usable(let key) = try replicaKey(of: record, in: txn)
+                !record.areValuesWithheld, case .usable(let key) = try replicaKey(of: record, in: txn)
             else { return .incomplete }
             var content = try copyContent(of: record, in: txn) { _ in false }
             for version in content.versions

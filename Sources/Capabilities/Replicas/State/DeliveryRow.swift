@@ -125,6 +125,8 @@ package struct PendingDelivery: Sendable {
     var overwriteRefusal: DeliveryResult?
     /// Whether the delivery changes a replica that a ``StandbyRule`` has created.
     var isByRule = false
+    /// Why a rule's replica has no key. The copy then names a key that the standby cannot find, and has no values.
+    var keyRefusal: DeliveryResult?
     /// The secret's type, tags and policy. Nil unless the delivery is a change to the secret.
     var accessAttributes: CopiedAccessAttributes?
 

@@ -90,7 +90,10 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func addPolicyAttributes(
         _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,
         _ txn: borrowing some Transaction & ~Copyable
-    ) {}
+    ) throws {
+        guard attributes.primaryRegion != store.scope.region else { return }
+        attributes.isRuleReplica = try store.replication(of: record.number, in: txn)?.followsByRule == true
+    }
 
     package func dueDeletions(
         after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction

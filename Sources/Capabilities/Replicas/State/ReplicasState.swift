@@ -8,7 +8,8 @@ package import State
 /// secrets.
 package enum ReplicasState {
     package static let description = StateDescription(
-        commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self], answers: [RegionAnswer.self],
+        commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, StandbyKeysCommand.self],
+        answers: [RegionAnswer.self],
         refusals: [RegionFailure.self, StandbyFailure.self],
         tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
         salvage: { try $0.salvageReplicas() })

@@ -43,12 +43,13 @@ struct SecretAdapter: ResourceAdapter {
         return resources
     }
 
-    /// Touches the secret, which invalidates cached data about it, and stops its rotation.
+    /// Touches the secret, which invalidates cached data about it, releases withheld values, and stops its rotation.
     func primaryWillMove(of resource: LocalResource, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
     {
         guard let key = resource.id.secret?.key, var record = try transition.find(key, in: txn) else { return }
         let originalSortKeys = SecretSortKeys(record)
+        record.areValuesWithheld = false
         record.touch(at: transition.mutation.at)
         try transition.stopRotation(of: record, in: &txn)
         try transition.save(&record, replacing: originalSortKeys, in: &txn)

@@ -97,6 +97,11 @@ package enum SecretReplication: Equatable, Sendable {
         }
     }
 
+    /// Whether the resource is a rule's replica, or a former primary whose successor was one.
+    var followsByRule: Bool {
+        if case .replica(let origin) = self { origin.isByRule } else { successor?.isByRule == true }
+    }
+
     var retainedUpToValueNumber: UInt64? {
         guard case .replica(let origin) = self else { return nil }
         return origin.retainedUpToValueNumber
@@ -160,6 +165,14 @@ package enum DeliveryResult: UInt8, Error {
 
     /// The region is low on disk space, and stores no values. Since ``FeatureLevel/v0_9``.
     case diskLow = 15
+
+    // Since ``FeatureLevel/v0_10``. The primary's region produces these itself, for a rule's replica.
+    /// The labelled versions are not all under the secret's own key.
+    case mixedKeys = 18
+    /// The primary's key has no alias in the resource's account.
+    case keyWithoutAlias = 19
+    /// The primary's key is disabled, pending deletion or deleted.
+    case primaryKeyUnusable = 20
 
     var isOverwriteRefusal: Bool { self == .overwriteDenied || self == .overwriteUndecided }
 }

@@ -42,12 +42,14 @@ extension StateStore {
             var deliveries: [PendingDelivery] = []
             var byteCount: Int = 0
             var buffer: [UInt8] = []
+            var keys = StandbyKeyResolver(store: self)
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
                 if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
                 guard deliveries.count < StateLimits.deliveriesPerBatchMax, byteCount < StateLimits.deliveryBytesMax
                 else { return .stop }
-                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer) else {
+                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer, keys: &keys)
+                else {
                     return .continue
                 }
                 // A partial delivery may be followed by its tags and policy alone. Count those too, so that they also
@@ -206,7 +208,7 @@ extension StateStore {
 extension StateStore {
     private func delivery(
         of row: DeliveryRow, _ secretNumber: UInt64, to region: String, in txn: borrowing ReadTransaction,
-        opening buffer: inout [UInt8]
+        opening buffer: inout [UInt8], keys: inout StandbyKeyResolver
     ) throws -> PendingDelivery? {
         guard let (key, reference) = row.resource.secret else { return nil }
         func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, requestIndex: UInt64 = 0) -> PendingDelivery {
@@ -230,14 +232,15 @@ extension StateStore {
             if case .behind(let deliveredUpToValueNumber) = row.kind {
                 replica.deliveredUpToValueNumber = deliveredUpToValueNumber
             }
+            let standbyKey = replica.isByRule ? try keys.key(of: record, in: txn) : nil
             var content = try copyContent(of: record, in: txn) {
-                $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
+                standbyKey?.refusal == nil && $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
             }
             content.requestIndex = replica.requestIndex
             content.conflictPolicy = replica.conflictPolicy
             content.promotionEpoch = replication.promotionEpoch
             content.isByRule = replica.isByRule
-            content.kmsKeyID = replica.isByRule ? try standbyKeyName(of: record, in: txn) : replica.kmsKeyID
+            content.kmsKeyID = replica.isByRule ? standbyKey?.name : replica.kmsKeyID
             for otherReplica in replication.replicas where otherReplica.region != region {
                 content.otherReplicas.append(
                     ReplicaRequest.Target(region: otherReplica.region, kmsKeyID: otherReplica.kmsKeyID))
@@ -247,6 +250,7 @@ extension StateStore {
                 replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester
             delivery.isByRule = replica.isByRule
+            delivery.keyRefusal = standbyKey?.refusal
             delivery.accessAttributes = content.accessAttributes
             guard delivery.copy.byteCount > StateLimits.deliveryBytesMax else { return delivery }
             return partialDelivery(of: delivery, content, record, replica)

@@ -137,6 +137,10 @@ extension Transition {
             if mutation.level >= .v0_9, let existingReplica {
                 try setAccessAttributes(content.accessAttributes, of: existingReplica, in: &txn)
             }
+            // The replica's values are under a key that the primary has left, which may allow more callers.
+            if origin.isByRule, let existingReplica, existingReplica.kmsKeyID != content.kmsKeyID {
+                try withholdValues(of: key, in: &txn)
+            }
             return result
         }
         guard try hasAllValues(content.versions, with: previousRecord, under: keyID, in: txn) else {
@@ -198,6 +202,7 @@ extension Transition {
         _ content: SecretCopy<ReplicaValue>.Content, of record: inout SecretRecord, under keyID: KeyID?,
         keeping retainedUpToValueNumber: UInt64?, in txn: inout WriteTransaction
     ) throws -> Bool {
+        record.areValuesWithheld = false
         record.description = content.description
         record.type = content.type
         record.tags = content.tags

@@ -129,7 +129,7 @@ extension SecretReplication.Replica {
         case .incomplete: deliveredUpToValueNumber = deliveredUpToValueNumber == 0 ? nil : 0
         case .nameTaken, .keyNotFound, .noAccount, .superseded, .keyDisabled, .keyPendingDeletion, .unreadable,
             .keyDenied, .overwriteDenied,
-            .overwriteUndecided, .diskLow:
+            .overwriteUndecided, .diskLow, .mixedKeys, .keyWithoutAlias, .primaryKeyUnusable:
             status = .failed(settlement.result)
         case .detached, .takenOver: break
         }

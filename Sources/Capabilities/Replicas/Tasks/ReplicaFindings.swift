@@ -26,6 +26,7 @@ struct ReplicaFindings: Sendable {
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
+            + (try store.keyDifferenceFindings())
     }
 
     // MARK: Regions
@@ -96,6 +97,8 @@ struct ReplicaFindings: Sendable {
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
                 case .failedByRule(let region, let result):
                     findings.append(.failedStandbyReplicas(count: entries.count, in: region, result))
+                    findings += try store.standbyKeyFindings(
+                        for: result, in: region, rows: entries.lazy.map(\.key), txn)
                 case .failed:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) {
                         try failedReplicaFinding(row: $0, in: txn)

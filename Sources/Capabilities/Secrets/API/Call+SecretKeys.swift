@@ -87,6 +87,7 @@ extension Call {
     /// Checks that the caller may use a version's key, and returns the material that decrypts it; nil for the default
     /// key.
     package func material(of storedVersion: StoredVersion) throws(APIError) -> KeyMaterial? {
+        guard !storedVersion.isWithheld else { throw .valuesWithheld }
         guard let generation = KeyGeneration(reference: storedVersion.keyReference) else {
             try checkDefaultKeyAccess(
                 keyID: storedVersion.hasOwnKey ? nil : storedVersion.kmsKeyID, of: storedVersion.arn.account)
@@ -143,6 +144,10 @@ extension Call {
 
 extension APIError {
     package static let keyNotAllowed = APIError(.accessDenied, "Access to KMS is not allowed")
+    fileprivate static let valuesWithheld = APIError(
+        .decryptionFailure,
+        "Secrets Manager can't decrypt the secret value: This standby replica has no usable counterpart of its "
+            + "primary's KMS key. 'conclave status' in the primary's region shows the cause.")
 }
 
 extension AccountView {

@@ -17,12 +17,15 @@ package final class ParsedSecretAttributes: ResourceAttributes, Sendable {
     private let tagValues = Mutex<[String: [String]]?>(nil)
     package let policy: Policy?
     let rotationFunction: String?
+    /// The primary's region if the secret is a standby replica; see ``SecretAccessAttributes/isRuleReplica``.
+    package let standbyPrimaryRegion: String?
 
     /// - Parameter policy: The secret's parsed resource policy.
     convenience init(_ stored: SecretAccessAttributes, _ policy: Policy?) {
         self.init(
             arn: stored.arn.description, account: stored.arn.account, region: stored.primaryRegion, type: stored.type,
-            tags: stored.tags, policy: policy, rotationFunction: stored.rotationFunction)
+            tags: stored.tags, policy: policy, rotationFunction: stored.rotationFunction,
+            isRuleReplica: stored.isRuleReplica)
     }
 
     /// Creates placeholder attributes, without tags or policy, for a secret that does not exist. Its suffix matches
@@ -39,8 +42,9 @@ package final class ParsedSecretAttributes: ResourceAttributes, Sendable {
 
     private init(
         arn: String, account: AccountID, region: String, type: String?, tags: [Tag], policy: Policy?,
-        rotationFunction: String?
+        rotationFunction: String?, isRuleReplica: Bool = false
     ) {
+        standbyPrimaryRegion = isRuleReplica ? region : nil
         self.rotationFunction = rotationFunction
         guard let name = ResourceName(arn: arn) else { preconditionFailure("a secret's ARN is always valid") }
         self.arn = arn

@@ -129,6 +129,7 @@ final class SecretResource: CapabilityResource {
         else { throw .invalidName }
         return ResourceDescription(
             name: name, displayName: id, policy: effectiveAttributes?.policy, attributes: effectiveAttributes,
+            primaryRegion: effectiveAttributes?.standbyPrimaryRegion,
             conditions: try call.addingKeyARN(to: inputConditions, of: effectiveAttributes))
     }
 

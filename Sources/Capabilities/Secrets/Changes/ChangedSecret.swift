@@ -51,9 +51,11 @@ extension StateStore {
 /// default key | versions`.
 extension ChangedSecret {
     private static let format: UInt8 = 1
+    /// The same layout, for a replica under a standby rule. Since ``FeatureLevel/v0_10``.
+    private static let ruleReplicaFormat: UInt8 = 2
 
     package func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
+        writer.write(accessAttributes.isRuleReplica ? Self.ruleReplicaFormat : Self.format)
         writer.write(index)
         writer.write(changedAt)
         writer.write(arn)
@@ -72,16 +74,18 @@ extension ChangedSecret {
 
     package init(decodingRemoved bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            let format = try reader.number(UInt8.self)
+            guard format == Self.format || format == Self.ruleReplicaFormat else { throw .unknownValue }
             let index = try reader.number(UInt64.self)
             let time = try reader.timestamp()
-            let accessAttributes = SecretAccessAttributes(
+            var accessAttributes = SecretAccessAttributes(
                 arn: try reader.arn(), primaryRegion: try reader.text(max: StateLimits.regionBytesMax),
                 type: try reader.optionalText(max: StateLimits.typeBytesMax),
                 tags: try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in
                     try reader.tag()
                 },
                 policy: try reader.optionalText(max: .max), rotationFunction: try reader.optionalText(max: .max))
+            accessAttributes.isRuleReplica = format == Self.ruleReplicaFormat
             return ChangedSecret(
                 index: index, changedAt: time, isDeleted: true, accessAttributes: accessAttributes,
                 defaultKeyName: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax),

@@ -9,6 +9,7 @@ package struct AccessCheck {
     private let name: ResourceName
     private let displayName: String?
     private let customDecision: ((Action) throws(APIError) -> Decision)?
+    private let primaryRegion: String?
     /// The resource-based policy.
     package var policy: Policy?
 
@@ -31,6 +32,7 @@ package struct AccessCheck {
         displayName = description.displayName
         policy = description.policy
         customDecision = description.customDecision
+        primaryRegion = description.primaryRegion
         attributes = RequestAttributes(
             call: call, permissions: permissions, resource: description.attributes,
             inputConditions: description.conditions)
@@ -95,8 +97,11 @@ package struct AccessCheck {
     package func refusal(of action: Action) throws(APIError) -> String? {
         let principal = attributes.call.principal
         guard !isLockoutExemption(action),
-            let refusal = try decide(action).refusal(of: action, to: principal.arn, on: displayName)
+            var refusal = try decide(action).refusal(of: action, to: principal.arn, on: displayName)
         else { return nil }
+        if let primaryRegion, decide(action, in: nil).isAllowed {
+            refusal += " (evaluated for the primary of this standby replica, in \(primaryRegion))"
+        }
         return attributes.call.services.authorizer.runnerSessions?.clarify(refusal, of: action, to: principal)
             ?? refusal
     }
@@ -108,7 +113,17 @@ package struct AccessCheck {
 
     private func decide(_ action: Action) throws(APIError) -> Decision {
         if let customDecision { return try customDecision(action) }
-        let request = AccessRequest(caller: attributes.permissions.caller, action: action, resource: name)
+        let decision = decide(action, in: nil)
+        guard let primaryRegion else { return decision }
+        let primaryDecision = decide(action, in: primaryRegion)
+        return primaryDecision.isStricter(than: decision) ? primaryDecision : decision
+    }
+
+    /// - Parameter region: Nil for this cluster's region.
+    private func decide(_ action: Action, in region: String?) -> Decision {
+        let attributes = attributes.inRegion(region)
+        let request = AccessRequest(
+            caller: attributes.permissions.caller, action: action, resource: region.map(name.inRegion) ?? name)
         return attributes.permissions.policies.decide(request, resourcePolicy: policy) { attributes.value($0) }
     }
 

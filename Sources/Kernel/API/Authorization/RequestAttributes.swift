@@ -28,6 +28,8 @@ package struct RequestAttributes<Origin: RequestOrigin> {
     let resource: (any ResourceAttributes)?
     /// The condition keys that the operation derives from its input.
     let inputConditions: ConditionValues
+    /// Replaces the region of the request and of its resource.
+    private var regionOverride: String?
 
     package init(
         call: Origin, permissions: CallerPermissions, resource: (any ResourceAttributes)?,
@@ -37,6 +39,13 @@ package struct RequestAttributes<Origin: RequestOrigin> {
         self.permissions = permissions
         self.resource = resource
         self.inputConditions = inputConditions
+    }
+
+    /// Returns the attributes that the same request would have in another region.
+    package func inRegion(_ region: String?) -> Self {
+        var attributes = self
+        attributes.regionOverride = region
+        return attributes
     }
 
     package func value(_ key: ConditionKey) -> ContextValue? {
@@ -65,7 +74,11 @@ package struct RequestAttributes<Origin: RequestOrigin> {
         case .secureTransport: return .text("true")
         case .userAgent: return call.userAgent.map { .text($0) }
         case .referer: return call.referer.map { .text($0) }
-        case .requestedRegion: return .text(call.region)
+        case .requestedRegion: return .text(regionOverride ?? call.region)
+        case .secretID:
+            let value = resource?.value(.known(key))
+            guard let regionOverride, case .text(let arn)? = value else { return value }
+            return ResourceName(arn: arn).map { .text($0.inRegion(regionOverride).text) }
         case .principalARN: return principal.kind == .anonymous ? nil : .text(permissions.arn)
         case .principalAccount: return principal.kind == .anonymous ? nil : .text(principal.account)
         case .principalType: return .text(principal.typeName)

@@ -87,16 +87,19 @@ package struct ResourceDescription {
     /// Custom evaluation for a resource that more than one policy governs, such as a key with grants. If set, it
     /// replaces `policy`, `attributes` and `conditions`.
     let customDecision: ((Action) throws(APIError) -> Decision)?
+    /// For a standby replica, the region of its primary. Policies must then also allow the same request there.
+    let primaryRegion: String?
 
     package init(
         name: ResourceName?, displayName: String?, policy: Policy? = nil, attributes: (any ResourceAttributes)? = nil,
-        conditions: @escaping ConditionValues,
+        primaryRegion: String? = nil, conditions: @escaping ConditionValues,
         customDecision: ((Action) throws(APIError) -> Decision)? = nil
     ) {
         self.name = name
         self.displayName = displayName
         self.policy = policy
         self.attributes = attributes
+        self.primaryRegion = primaryRegion
         self.conditions = conditions
         self.customDecision = customDecision
     }

@@ -40,6 +40,8 @@ package struct ResourceAccessDetails {
     package let requestConditionKeys: Set<ConditionKey>
     /// The resource's tags and other condition keys.
     package var conditions: ConditionValues = { _ in nil }
+    /// For a standby replica, the region of its primary, for which policies must also allow the call.
+    package var primaryRegion: String?
     package var encryptionKey: EncryptionKey?
     /// A permission that the same call needs on another resource.
     package var dependentPermission: (action: String, resource: String)?

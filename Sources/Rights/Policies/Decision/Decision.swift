@@ -35,6 +35,11 @@ package enum Decision: Hashable, Sendable {
         }
     }
 
+    /// Orders decisions from allowed over implicitly denied to forbidden.
+    package func isStricter(than other: Decision) -> Bool {
+        other.isAllowed && !isAllowed || isForbidden && !other.isForbidden
+    }
+
     package var isAllowed: Bool {
         switch self {
         case .allowed: true

@@ -38,6 +38,16 @@ package struct ResourceName: Hashable, Sendable {
         optionalSuffixByteCount = optionalSuffix.utf8.count
     }
 
+    /// Returns the name that the resource has in another region.
+    package func inRegion(_ region: String) -> ResourceName {
+        var fields = text.split(separator: ":", maxSplits: 4, omittingEmptySubsequences: false)
+        guard fields.count == 5 else { return self }
+        fields[3] = region[...]
+        guard var name = ResourceName(arn: fields.joined(separator: ":"), owner: account) else { return self }
+        name.optionalSuffixByteCount = optionalSuffixByteCount
+        return name
+    }
+
     private init(anyOf account: String) {
         text = "*"
         headByteCount = 0

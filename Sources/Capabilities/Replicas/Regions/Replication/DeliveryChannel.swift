@@ -27,6 +27,7 @@ protocol DeliveryChannel: Sendable {
 extension Outbox {
     /// In the order in which they send.
     static let channelTypes: [any DeliveryChannel.Type] = [
-        StandbyRulesChannel.self
+        StandbyRulesChannel.self,
+        StandbyKeysChannel.self,
     ]
 }

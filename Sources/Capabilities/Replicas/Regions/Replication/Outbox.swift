@@ -256,7 +256,7 @@ struct Outbox: Sendable {
     {
         let results = try [DeliveryResult](decoding: response)
         guard results.count == deliveries.count else { throw DecodingFailure.unknownValue }
-        return Array(zip(deliveries, results))
+        return zip(deliveries, results).map { ($0, $1 == .keyNotFound ? $0.keyRefusal ?? $1 : $1) }
     }
 
     /// Returns the batch with its forced replicas authorized against the conflicting secrets in the response. Names

@@ -33,15 +33,19 @@ enum StandbyRequest: AdminRequest {
     func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
         guard let handler else { throw CommandFailure.notServingYet }
         do {
+            var warnings: [String]?
             switch self {
             case .add(let region, let account, let prefixes):
                 try await handler.addStandbyRules(try Self.rules(account, prefixes), for: region)
+                warnings = try await handler.policyWarningsAfterKeyComparison(with: region)
             case .remove(let region, let account, let prefixes):
                 let rules = account == nil && prefixes.isEmpty ? [] : try Self.rules(account, prefixes)
                 try await handler.removeStandbyRules(rules, for: region)
             case .list: try await handler.localCluster.handle.catchUp()
             }
-            return AdminHandler.Response(json: try StandbyList(handler.localCluster.store))
+            var list = try StandbyList(handler.localCluster.store)
+            list.warnings = warnings
+            return AdminHandler.Response(json: list)
         } catch let failure as RegionAdminFailure {
             return AdminHandler.Response(error: "\(failure)")
         }
@@ -89,6 +93,8 @@ struct StandbyList: Codable, Sendable {
 
     var rules: [Rule] = []
     var progress: [Progress] = []
+    /// The keys and policies that differ between the regions. Only `add` reports them.
+    var warnings: [String]?
 
     init(_ store: StateStore) throws {
         func append(_ rules: [StandbyRule], from primary: String, to standby: String) {
@@ -116,5 +122,6 @@ struct StandbyList: Codable, Sendable {
             return "Changes waiting for \(row.region): \(row.pendingChanges).\(backfill)\n"
         }
         return TextTable.text(["PRIMARY", "STANDBY", "ACCOUNT", "PREFIX"], rows) + lines.joined()
+            + (warnings ?? []).map { "Warning: \($0)\n" }.joined()
     }
 }

@@ -57,6 +57,7 @@ extension Transition {
     mutating func removeStandbyRows(of region: String, in txn: inout WriteTransaction) throws {
         for direction in [StandbyRecord.Direction.outgoing, .incoming] {
             try save(StandbyRecord(region: region), direction, in: &txn)
+            try deleteRegionRows(KeyReport.rowKey(direction, of: region), in: &txn)
         }
     }
 

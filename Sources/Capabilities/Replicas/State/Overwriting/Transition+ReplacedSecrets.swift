@@ -42,6 +42,7 @@ extension Transition {
         try delete(tables.regions, key: key.span.bytes, in: &txn)
         var record = newestMatch.record
         record.deletion = nil
+        record.areValuesWithheld = false
         record.touch(at: mutation.at)
         _ = try setPolicy(newestMatch.policy, of: record.number, in: &txn)
         try save(&record, replacing: nil, in: &txn)

@@ -13,6 +13,8 @@ package struct SecretAccessAttributes: Equatable, Sendable {
     /// The text of the resource policy.
     package var policy: String?
     package var rotationFunction: String?
+    /// Whether the secret is a replica under a standby rule, so that policies must also allow access to its primary.
+    package var isRuleReplica = false
 
     package init(
         arn: SecretARN, primaryRegion: String, type: String?, tags: [Tag], policy: String?, rotationFunction: String?

@@ -20,6 +20,8 @@ package struct StoredVersion: Equatable, Sendable {
     /// The stored last-access days, for ``AccessRecorder``.
     package var secretLastAccessedDay: UTCDay?
     package var versionLastAccessedDay: UTCDay?
+    /// See ``SecretRecord/areValuesWithheld``.
+    var isWithheld = false
 }
 
 /// A version with a copy of its value, still encrypted.
@@ -131,7 +133,8 @@ extension StateStore {
                     arn: arn(of: head), versionID: version.id, labels: version.labels, createdAt: version.createdAt,
                     kind: version.kind,
                     kmsKeyID: head.kmsKeyID, hasOwnKey: head.hasOwnKey, keyReference: value.keyReference,
-                    secretLastAccessedDay: head.lastAccessedDay, versionLastAccessedDay: version.lastAccessedDay)
+                    secretLastAccessedDay: head.lastAccessedDay, versionLastAccessedDay: version.lastAccessedDay,
+                    isWithheld: head.areValuesWithheld)
                 return .success(body(storedVersion, value))
             }
         }

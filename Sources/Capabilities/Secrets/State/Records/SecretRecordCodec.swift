@@ -15,6 +15,8 @@ extension SecretRecord {
     static let format: UInt8 = 3
     /// A bit in the format byte, set if ``changeIndex`` follows that byte.
     fileprivate static let changeIndexFlag: UInt8 = 0x80
+    /// A bit in the format byte for ``areValuesWithheld``.
+    fileprivate static let withheldFlag: UInt8 = 0x40
 
     /// Precedes the `KmsKeyId`. `defaultKey` marks a key ID that resolves to the default key, such as a legacy key ID;
     /// `ownKey` marks the secret's own KMS key.
@@ -28,7 +30,8 @@ extension SecretRecord {
     /// that were not loaded (``others``).
     package func encode(to writer: inout some ByteWriter) {
         let format = if case .separateRows = others { Self.format } else { Self.formatWithInlineVersions }
-        writer.write(changeIndex == 0 ? format : format | Self.changeIndexFlag)
+        writer.write(
+            format | (changeIndex == 0 ? 0 : Self.changeIndexFlag) | (areValuesWithheld ? Self.withheldFlag : 0))
         if changeIndex != 0 { writer.write(changeIndex) }
         writer.write(number)
         writer.write(account)
@@ -127,7 +130,8 @@ extension SecretVersion {
 extension ByteReader {
     /// Reads the members before `description`, and leaves the rest empty.
     mutating func recordHead(expecting expectedName: SecretName? = nil) throws(DecodingFailure) -> SecretRecord {
-        let formatByte: UInt8 = try number()
+        let firstByte: UInt8 = try number()
+        let formatByte = firstByte & ~SecretRecord.withheldFlag
         let format = formatByte & ~SecretRecord.changeIndexFlag
         let changeIndex: UInt64 = formatByte == format ? 0 : try number()
         // Rejects non-canonical encodings, so that each record has exactly one.
@@ -149,6 +153,7 @@ extension ByteReader {
         let setting: SecretRecord.KeySetting = try enumCase()
         if setting != .absent { head.kmsKeyID = try text(max: StateLimits.kmsKeyIDBytesMax) }
         head.hasOwnKey = setting == .ownKey
+        head.areValuesWithheld = firstByte != formatByte
         return head
     }
 

@@ -1,0 +1,88 @@
+internal import ByteCodec
+internal import Crypto
+internal import KMS
+internal import LMDB
+internal import State
+
+/// How the standby's key with an alias compares with the primary's. Raw values are stored and sent.
+enum KeyComparison: UInt8, Sendable {
+    case matches = 1
+    /// The standby has no enabled key with the alias.
+    case unusable = 2
+    case policyDiffers = 3
+    /// The policies are equal, but treat the two regions differently.
+    case policyNamesRegion = 4
+    case grantsDiffer = 5
+    /// The primary's key is disabled or pending deletion.
+    case enabledOnlyInStandby = 6
+}
+
+struct KeyDifference: Equatable, Sendable {
+    var account: AccountID
+    var alias: String
+    var comparison: KeyComparison
+}
+
+/// The result of the last comparison of keys between a primary and its standby. Both store it, sealed, in the table
+/// `regions`. Since ``FeatureLevel/v0_10``.
+struct KeyReport: Equatable, Sendable {
+    static let differencesMax = 20
+    private static let format: UInt8 = 1
+
+    /// The hash of the rules that selected the compared accounts.
+    var rulesDigest: Digest
+    /// The hash of the keys' aliases and states for which the primary has requeued its replicas.
+    var bindingsDigest: Digest
+    var differences: [KeyDifference] = []
+    /// The number of differences beyond ``differencesMax``.
+    var omittedCount: UInt64 = 0
+
+    static func rowKey(_ direction: StandbyRecord.Direction, of region: String) -> ShortBytes {
+        ShortBytes {
+            $0.write(UInt8(23))
+            $0.write(direction.rawValue)
+            $0.write(region)
+        }
+    }
+
+    static func digest(of rules: [StandbyRule]) -> Digest {
+        var bytes: [UInt8] = []
+        bytes.write(rules)
+        return SHA256.hash(bytes.span.bytes)
+    }
+
+    func encode(to writer: inout [UInt8]) {
+        writer.write(Self.format)
+        writer.write(rulesDigest)
+        writer.write(bindingsDigest)
+        writer.write(list: differences) {
+            $0.write($1.account)
+            $0.write($1.alias)
+            $0.write($1.comparison.rawValue)
+        }
+        writer.write(omittedCount)
+    }
+}
+
+extension KeyReport {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(rulesDigest: try reader.digest(), bindingsDigest: try reader.digest())
+        differences = try reader.list(max: Self.differencesMax) { reader throws(DecodingFailure) in
+            KeyDifference(
+                account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
+                comparison: try reader.enumCase())
+        }
+        omittedCount = try reader.number()
+    }
+}
+
+extension StateStore {
+    func keyReport(_ direction: StandbyRecord.Direction, of region: String) throws -> KeyReport? {
+        let key = KeyReport.rowKey(direction, of: region)
+        return try environment.read { txn -> KeyReport? in
+            guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return nil }
+            return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, KeyReport.init(from:)) }
+        }
+    }
+}

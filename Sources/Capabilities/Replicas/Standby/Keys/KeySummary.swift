@@ -1,0 +1,101 @@
+internal import ByteCodec
+internal import Crypto
+internal import KMS
+internal import LMDB
+internal import Policies
+internal import State
+
+/// What a standby needs to compare its key with the primary's key of the same alias.
+struct KeySummary: Equatable, Sendable {
+    var account: AccountID
+    var alias: String
+    var isEnabled: Bool
+    var policyDigest: Digest
+    /// The hash of the policy with the names of the two regions exchanged.
+    var swappedPolicyDigest: Digest
+    var grantsDigest: Digest
+}
+
+/// A request of ``StandbyKeysChannel``.
+struct KeyComparisonRequest: Equatable, Sendable {
+    static let keysMax = 256
+
+    var keys: [KeySummary] = []
+    /// The result of a finished comparison, for the standby to store.
+    var report: KeyReport?
+
+    func encode() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.write(list: keys) {
+            $0.write($1.account)
+            $0.write($1.alias)
+            $0.write($1.isEnabled)
+            for digest in [$1.policyDigest, $1.swappedPolicyDigest, $1.grantsDigest] { $0.write(digest) }
+        }
+        bytes.write(optional: report) { $1.encode(to: &$0) }
+        return bytes
+    }
+}
+
+extension KeyComparisonRequest {
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            let keys = try reader.list(max: Self.keysMax) { reader throws(DecodingFailure) in
+                KeySummary(
+                    account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
+                    isEnabled: try reader.flag(), policyDigest: try reader.digest(),
+                    swappedPolicyDigest: try reader.digest(), grantsDigest: try reader.digest())
+            }
+            return KeyComparisonRequest(keys: keys, report: try reader.optional(KeyReport.init(from:)))
+        }
+    }
+}
+
+extension StateStore {
+    func summary(of key: KeyRecord, alias: String, for otherRegion: String) throws -> KeySummary {
+        func digest(_ text: String) -> Digest { SHA256.hash(text.utf8.span.bytes) }
+        func swapRegions(in text: String) -> String {
+            // Splits at the longer name, since it may contain the shorter one.
+            let names = [scope.region, otherRegion].sorted { $0.count > $1.count }
+            return text.split(separator: names[0], omittingEmptySubsequences: false)
+                .map { $0.replacing(names[1], with: names[0]) }.joined(separator: names[1])
+        }
+        let grants = try grants(on: key.id).map { grant in
+            let constraint = grant.scope.constraint.map { "\($0.isExact) \($0.context.flattenedPairs)" } ?? ""
+            return "\(grant.grantee) \(grant.scope.operations.sorted()) \(constraint.replacing(scope.region, with: ""))"
+        }
+        return KeySummary(
+            account: key.id.account, alias: alias, isEnabled: key.state == .enabled,
+            policyDigest: digest(PolicyText.canonicalForm(of: key.policy)),
+            swappedPolicyDigest: digest(PolicyText.canonicalForm(of: swapRegions(in: key.policy))),
+            grantsDigest: digest(Set(grants).sorted().joined(separator: "\n")))
+    }
+
+    /// Compares a key of the primary `region` with this region's. Keys of accounts that are not shared stay hidden.
+    func compare(_ remote: KeySummary, of region: String) throws -> KeyComparison {
+        guard try environment.read({ txn in try isAccount(remote.account, sharedWith: region, in: txn) }),
+            let key = try key(.alias(remote.account, remote.alias))?.record, key.state == .enabled
+        else { return .unusable }
+        guard remote.isEnabled else { return .enabledOnlyInStandby }
+        let local = try summary(of: key, alias: remote.alias, for: region)
+        if local.policyDigest != remote.swappedPolicyDigest {
+            guard local.policyDigest == remote.policyDigest else { return .policyDiffers }
+            if (try? Policy(stored: key.policy, for: .key))?.distinguishes(region, from: scope.region) ?? true {
+                return .policyNamesRegion
+            }
+        }
+        return local.grantsDigest == remote.grantsDigest ? .matches : .grantsDiffer
+    }
+
+    /// A number that changes whenever a key, an alias, a grant or the sharing of an account does.
+    func keyRevision(for region: String) throws -> UInt64 {
+        let accounts = try accounts()
+        return try environment.read { txn in
+            var sum: UInt64 = 0
+            for account in accounts where try isAccount(account, sharedWith: region, in: txn) {
+                sum &+= try accountRevision(of: account, in: txn) ?? 0
+            }
+            return sum
+        }
+    }
+}

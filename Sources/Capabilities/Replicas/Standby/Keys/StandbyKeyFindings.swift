@@ -1,0 +1,145 @@
+internal import CommandLine
+internal import KMS
+internal import LMDB
+internal import Operator
+internal import Secrets
+internal import State
+
+/// Findings about the keys of a rule's replicas.
+extension StateStore {
+    /// Bounds the cost of a status check. Further keys appear once the first ones are fixed.
+    private static let examinedReplicasMax = 256
+    private static let listedKeysMax = 20
+
+    /// Names the keys and secrets behind the replicas that have failed with `result`.
+    ///
+    /// - Parameter rows: The keys of their rows in the table `replication`.
+    func standbyKeyFindings(
+        for result: DeliveryResult, in region: String, rows: some Sequence<[UInt8]>, _ txn: borrowing ReadTransaction
+    ) throws -> [Finding] {
+        guard [.keyNotFound, .keyWithoutAlias, .mixedKeys].contains(result) else { return [] }
+        var resolver = StandbyKeyResolver(store: self)
+        var findings: [String: Finding] = [:]
+        for row in rows.prefix(Self.examinedReplicasMax) where findings.count < Self.listedKeysMax {
+            guard let resource = try replicationRow(at: row, in: txn)?.resource else { continue }
+            for key in try resolver.keys(of: resource, in: txn) {
+                guard let finding = finding(about: key, of: resource, in: region) else { continue }
+                findings[finding.subject] = finding
+            }
+        }
+        return findings.values.sorted { $0.subject < $1.subject }
+    }
+
+    private func finding(about key: StandbyKey, of resource: ReplicatedResource, in region: String) -> Finding? {
+        guard let name = key.name else { return nil }
+        let account = resource.account
+        let arn = resource.arn(in: scope)
+        switch key.refusal {
+        case nil:
+            let createKey = standbyCommand(in: region, "create-key", "--policy", "file://key-policy.json")
+            let createAlias = standbyCommand(in: region, "create-alias", "--alias-name", name)
+            return Finding(
+                "standby-key-missing", .warning, subject: subject(name, of: account, in: region),
+                owner: .account(account),
+                text: "Region \(region) has no KMS key with the alias \(name), so what that key encrypts here waits. "
+                    + "In the commands, replace STANDBY_URL with that region's endpoint.",
+                advice: "\(savePolicyCommand(of: name, account, for: region)) && "
+                    + "key=$(\(createKey) --query KeyMetadata.KeyId --output text) && "
+                    + "\(createAlias) --target-key-id \"$key\"",
+                gracePeriod: .seconds(8))
+        case .keyWithoutAlias?:
+            return Finding(
+                "standby-key-unmatched", .warning, subject: "\(arn) in \(region)", owner: .account(account),
+                text: "The replica waits, because its KMS key has no alias in account \(account). A standby finds its "
+                    + "own key by that alias.",
+                advice: "Give the key an alias with 'aws kms create-alias', or use a key of the account that has one.",
+                gracePeriod: .seconds(8))
+        case .mixedKeys?:
+            return Finding(
+                "standby-key-unmatched", .warning, subject: "\(arn) in \(region)", owner: .account(account),
+                text:
+                    "The replica waits, because the secret's labelled versions are not all under its current KMS key.",
+                advice: "Repeat 'aws secretsmanager update-secret --kms-key-id' as a caller who may use both keys, "
+                    + "and remove your own labels from older versions.",
+                gracePeriod: .seconds(8))
+        default: return nil
+        }
+    }
+
+    /// Reports the standbys' keys that may let in other callers than this region's keys of the same alias.
+    func keyDifferenceFindings() throws -> [Finding] {
+        try standbyRecords(.outgoing).flatMap { record -> [Finding] in
+            guard let report = try keyReport(.outgoing, of: record.region) else { return [] }
+            let findings = report.differences.map { difference in
+                Finding(
+                    "standby-key-policy-differs", .warning,
+                    subject: subject(difference.alias, of: difference.account, in: record.region),
+                    owner: .account(difference.account),
+                    text: difference.text(primary: scope.region, standby: record.region)
+                        + " In the commands, replace STANDBY_URL with the endpoint of \(record.region).",
+                    advice: advice(for: difference, in: record.region), gracePeriod: .seconds(8))
+            }
+            guard let last = findings.last, report.omittedCount > 0 else { return findings }
+            return findings + [last.overflow(Int(clamping: report.omittedCount))]
+        }
+    }
+
+    private func advice(for difference: KeyDifference, in region: String) -> String {
+        let findKey =
+            "key=$(\(standbyCommand(in: region, "describe-key", "--key-id", difference.alias)) "
+            + "--query KeyMetadata.KeyId --output text)"
+        func run(_ operation: String) -> String {
+            "\(findKey) && \(standbyCommand(in: region, operation)) --key-id \"$key\""
+        }
+        return switch difference.comparison {
+        case .enabledOnlyInStandby: "With a key of account \(difference.account): \(run("disable-key"))"
+        case .grantsDiffer:
+            "Give both keys the same grants. With a key of account \(difference.account): \(run("list-grants"))"
+        case .matches, .unusable, .policyDiffers, .policyNamesRegion:
+            "\(savePolicyCommand(of: difference.alias, difference.account, for: region)) && "
+                + "\(run("put-key-policy")) --policy-name default --policy file://key-policy.json"
+        }
+    }
+
+    private func subject(_ alias: String, of account: AccountID, in region: String) -> String {
+        ARNScope(partition: scope.partition, region: region).kmsARN(account: account, alias)
+    }
+
+    /// The command that saves the policy of this region's key, with the two regions' names exchanged.
+    private func savePolicyCommand(of alias: String, _ account: AccountID, for region: String) -> String {
+        let keyID = (try? key(.alias(account, alias)))?.record.id.uuid ?? alias
+        let getPolicy = [
+            "kms", "get-key-policy", "--key-id", keyID, "--policy-name", "default", "--query", "Policy", "--output",
+            "text",
+        ]
+        let names = [scope.region, region].sorted { $0.count > $1.count }
+        let swap = "s/\(names[0])/@REGION@/g; s/\(names[1])/\(names[0])/g; s/@REGION@/\(names[1])/g"
+        return "\(AWSCommand.text(in: account, getPolicy)) | sed \(swap.asShellWord) > key-policy.json"
+    }
+
+    private func standbyCommand(in region: String, _ arguments: String...) -> String {
+        (["aws", "kms"] + arguments.map(\.asShellWord) + ["--region", region, "--endpoint-url", "STANDBY_URL"])
+            .joined(separator: " ")
+    }
+}
+
+extension StandbyKeyResolver {
+    fileprivate mutating func keys(of resource: ReplicatedResource, in txn: borrowing ReadTransaction) throws
+        -> [StandbyKey]
+    {
+        guard let secret = resource.secret, let record = try store.record(secret.key, in: txn) else { return [] }
+        return [try key(of: record, in: txn)]
+    }
+}
+
+extension KeyDifference {
+    func text(primary: String, standby: String) -> String {
+        let subject = "The KMS key \(alias) of account \(account)"
+        return switch comparison {
+        case .enabledOnlyInStandby: "\(subject) is enabled in \(standby), but not in \(primary)."
+        case .grantsDiffer: "\(subject) has other grants in \(standby) than in \(primary)."
+        case .policyNamesRegion: "\(subject) has a policy that treats \(primary) and \(standby) differently."
+        case .matches, .unusable, .policyDiffers: "\(subject) has another policy in \(standby) than in \(primary)."
+        }
+    }
+}

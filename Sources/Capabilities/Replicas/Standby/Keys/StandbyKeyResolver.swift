@@ -1,0 +1,77 @@
+internal import KMS
+internal import Keyring
+internal import LMDB
+internal import Secrets
+internal import State
+
+/// The key of a rule's replica: the standby's key with the same alias as the primary's key.
+struct StandbyKey: Equatable {
+    /// The alias; nil for the default key. With a ``refusal``, it is a name that no other region resolves, so the
+    /// replica waits instead of falling back to the default key.
+    var name: String?
+    /// Why no key of the standby may be used.
+    var refusal: DeliveryResult?
+}
+
+/// Chooses the keys of a rule's replicas. It caches each account's aliases, so use it within one transaction only.
+struct StandbyKeyResolver {
+    let store: StateStore
+    private var aliasesByAccount: [AccountID: [KeyID: [String]]] = [:]
+
+    init(store: StateStore) { self.store = store }
+
+    /// - Parameter text: The name that the resource has for the key. It is preferred among several aliases.
+    /// - Parameter account: The resource's account.
+    mutating func key(
+        matching key: KeyID, named text: String?, for account: AccountID,
+        in txn: borrowing some Transaction & ~Copyable
+    ) throws -> StandbyKey {
+        let arn = key.arn(in: store.scope)
+        guard try store.key(key, in: txn)?.state == .enabled else {
+            return StandbyKey(name: arn, refusal: .primaryKeyUnusable)
+        }
+        if aliasesByAccount[account] == nil {
+            aliasesByAccount[account] = Dictionary(grouping: try store.aliases(of: account, in: txn), by: \.key)
+                .mapValues { $0.map(\.name) }
+        }
+        let names = aliasesByAccount[account]?[key] ?? []
+        let name = names.first { text == $0 || text == store.scope.kmsARN(account: account, $0) } ?? names.first
+        return name.map { StandbyKey(name: $0) } ?? StandbyKey(name: arn, refusal: .keyWithoutAlias)
+    }
+
+    /// A replica has one key for all its versions, so the secret and its labelled versions must agree on it.
+    mutating func key(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> StandbyKey {
+        var keys: Set<KeyID?> = []
+        for version in record.versions {
+            guard let value = try store.encryptedValue(of: version, in: txn) else { continue }
+            keys.insert(KeyGeneration(reference: value.keyReference)?.key)
+        }
+        let ownKey = try store.ownKey(of: record, in: txn)
+        if ownKey != nil || !record.hasOwnKey { keys.insert(ownKey) }
+        guard keys.count == 1, let sharedKey = keys.first, sharedKey != nil || !record.hasOwnKey else {
+            return StandbyKey(
+                name: store.scope.kmsARN(account: record.account, "key/none"),
+                refusal: keys.count > 1 ? .mixedKeys : .keyWithoutAlias)
+        }
+        guard let sharedKey else { return StandbyKey() }
+        return try key(matching: sharedKey, named: record.kmsKeyID, for: record.account, in: txn)
+    }
+}
+
+extension StateStore {
+    /// Returns ``StandbyKey/name`` for a single use of a customer's key.
+    func standbyKeyName(
+        of key: KeyID, named text: String?, for account: AccountID, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> String {
+        var resolver = StandbyKeyResolver(store: self)
+        return try resolver.key(matching: key, named: text, for: account, in: txn).name ?? key.arn(in: scope)
+    }
+
+    /// Returns nil for a secret under the default key, and for one whose alias was deleted.
+    func ownKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> KeyID? {
+        guard record.hasOwnKey, let text = record.kmsKeyID,
+            let name = try? KeyName(text, for: record.account, in: scope)
+        else { return nil }
+        return try keyID(name, in: txn)
+    }
+}

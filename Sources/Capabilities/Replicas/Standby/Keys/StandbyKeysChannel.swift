@@ -1,0 +1,214 @@
+internal import ByteCodec
+internal import Crypto
+internal import KMS
+internal import LMDB
+internal import NIOCore
+internal import Secrets
+internal import State
+
+/// Compares this region's keys with the standby's by alias, and requeues the replicas whose keys have changed.
+///
+/// An empty request polls the standby's ``StateStore/keyRevision(for:)``. When either region's revision or the rules
+/// have changed, a pass sends all aliases, requeues, and stores the ``KeyReport`` in both regions. The response is
+/// `revision | one KeyComparison per key`.
+struct StandbyKeysChannel: DeliveryChannel {
+    static let kind = Delivery.Kind.standbyKeys
+    private static let pollInterval = Duration.seconds(1)
+
+    /// The state that a pass depends on.
+    private struct Inputs: Equatable {
+        var rules: [StandbyRule]
+        var localRevision: UInt64
+        var remoteRevision: UInt64
+    }
+
+    /// For each key, the facts that decide where its replicas go: its aliases, and whether it and their counterparts
+    /// are usable.
+    private typealias Bindings = [KeyID: [String]]
+
+    private struct Pass {
+        let inputs: Inputs
+        var unsentAliases: ArraySlice<KeyAlias>
+        var sentKeys: [(id: KeyID, summary: KeySummary)] = []
+        var differences: [KeyDifference] = []
+        var bindings: Bindings = [:]
+        /// The last resource that was checked for a changed key.
+        var requeueCursor: UInt64 = 0
+    }
+
+    private let region: String
+    private let localCluster: LocalClusterContext
+    private var nextPollAt = ContinuousClock.now
+    private var remoteRevision: UInt64?
+    private var pass: Pass?
+    /// Nil until a pass has finished in this session.
+    private var lastPass: (inputs: Inputs, bindings: Bindings)?
+    private var store: StateStore { localCluster.store }
+
+    init(to region: String, of localCluster: LocalClusterContext) {
+        self.region = region
+        self.localCluster = localCluster
+    }
+
+    mutating func nextRequest() async throws -> SecretBytes? {
+        var request: KeyComparisonRequest?
+        if pass == nil { request = try pollOrStartPass() }
+        if var pass {
+            request = pass.unsentAliases.isEmpty ? try await finish(&pass) : try nextPage(of: &pass)
+            self.pass = request?.report == nil ? pass : nil
+        }
+        return request?.encode().withUnsafeBytes { SecretBytes(copying: $0) }
+    }
+
+    /// Alternates between polling the standby, and starting a pass if anything has changed.
+    private mutating func pollOrStartPass() throws -> KeyComparisonRequest? {
+        guard remoteRevision != nil || ContinuousClock.now >= nextPollAt else { return nil }
+        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        guard let revision = remoteRevision.take() else {
+            nextPollAt = .now + Self.pollInterval
+            // Replicas keep following after their rule is removed, so a region that once had a rule is still polled.
+            return try rules.isEmpty && store.keyReport(.outgoing, of: region) == nil ? nil : KeyComparisonRequest()
+        }
+        let inputs = Inputs(rules: rules, localRevision: try store.keyRevision(for: region), remoteRevision: revision)
+        guard inputs != lastPass?.inputs else { return nil }
+        let aliases = try store.accounts().flatMap { account in
+            try store.environment.read { txn in try store.aliases(of: account, in: txn) }
+        }
+        pass = Pass(inputs: inputs, unsentAliases: aliases[...])
+        return nil
+    }
+
+    private func nextPage(of pass: inout Pass) throws -> KeyComparisonRequest {
+        while pass.sentKeys.count < KeyComparisonRequest.keysMax, let alias = pass.unsentAliases.popFirst() {
+            guard let key = try store.key(.key(alias.key))?.record else { continue }
+            pass.sentKeys.append((key.id, try store.summary(of: key, alias: alias.name, for: region)))
+        }
+        return KeyComparisonRequest(keys: pass.sentKeys.map(\.summary))
+    }
+
+    /// Requeues one batch of replicas. After the last, stores the report and returns the request that sends it.
+    private mutating func finish(_ pass: inout Pass) async throws -> KeyComparisonRequest? {
+        let bindingsText = pass.bindings.map { "\($0.key.uuid) \($0.value)" }.sorted().joined()
+        let listed = pass.differences.prefix(KeyReport.differencesMax)
+        let report = KeyReport(
+            rulesDigest: KeyReport.digest(of: pass.inputs.rules),
+            bindingsDigest: SHA256.hash(bindingsText.utf8.span.bytes), differences: Array(listed),
+            omittedCount: UInt64(pass.differences.count - listed.count))
+        let storedReport = try store.keyReport(.outgoing, of: region)
+        if report.bindingsDigest != storedReport?.bindingsDigest {
+            let (numbers, cursor) = try store.replicasWithChangedKeys(in: region, after: pass.requeueCursor) { key in
+                guard let key, let lastPass else { return true }
+                return lastPass.bindings[key] != pass.bindings[key]
+            }
+            if !numbers.isEmpty {
+                try await localCluster.proposeAndWait(.requeue(region: region, resourceNumbers: numbers))
+            }
+            if let cursor {
+                pass.requeueCursor = cursor
+                // An empty request keeps the outbox from sleeping before the next batch.
+                return KeyComparisonRequest()
+            }
+        }
+        if report != storedReport {
+            try await localCluster.proposeAndWait(.storeOutgoingReport(region: region, report))
+        }
+        lastPass = (pass.inputs, pass.bindings)
+        return KeyComparisonRequest(report: report)
+    }
+
+    mutating func handleResponse(_ response: ByteBuffer) throws {
+        let sentKeys = pass?.sentKeys ?? []
+        let (revision, comparisons) = try ByteReader.decode(response.readableBytesSpan) {
+            reader throws(DecodingFailure) -> (UInt64, [KeyComparison]) in
+            let revision = try reader.number(UInt64.self)
+            return (
+                revision,
+                try reader.list(max: sentKeys.count) { reader throws(DecodingFailure) in try reader.enumCase() }
+            )
+        }
+        guard comparisons.count == sentKeys.count else { throw DecodingFailure.unknownValue }
+        guard var pass = pass.take() else { return remoteRevision = revision }
+        for ((id, key), comparison) in zip(sentKeys, comparisons) {
+            pass.bindings[id, default: []].append("\(key.alias) \(key.isEnabled) \(comparison == .unusable)")
+            guard comparison != .matches, comparison != .unusable, pass.inputs.rules.covers(key.account) else {
+                continue
+            }
+            pass.differences.append(KeyDifference(account: key.account, alias: key.alias, comparison: comparison))
+        }
+        pass.sentKeys = []
+        self.pass = pass
+    }
+
+    static func answer(
+        _ bytes: SecretBytes, from region: String, session: UInt64, in localCluster: LocalClusterContext
+    ) async throws -> ByteBuffer {
+        let request = try KeyComparisonRequest(decoding: bytes.bytes)
+        let store = localCluster.store
+        if !request.keys.isEmpty { try await localCluster.handle.catchUp() }
+        if let report = request.report, try report != store.keyReport(.incoming, of: region) {
+            try await localCluster.proposeAndWait(.storeIncomingReport(region: region, session: session, report))
+        }
+        var response: [UInt8] = []
+        response.write(try store.keyRevision(for: region))
+        response.write(list: try request.keys.map { try store.compare($0, of: region) }) { $0.write($1.rawValue) }
+        return ByteBuffer(bytes: response)
+    }
+}
+
+extension [StandbyRule] {
+    /// Whether a rule covers any resource of the account.
+    func covers(_ account: AccountID) -> Bool { contains { $0.account == nil || $0.account == account } }
+}
+
+extension LocalClusterContext {
+    fileprivate func proposeAndWait(_ command: StandbyKeysCommand) async throws {
+        if let refusal = RegionRefusal(try await handle.proposeAndWait(Command(command))) { throw refusal }
+    }
+}
+
+extension StateStore {
+    /// Checks one batch of resources for rule's replicas that wait for a key, and for secrets whose key has changed.
+    ///
+    /// - Parameter hasChanged: Receives nil for a secret whose alias was deleted.
+    /// - Returns: The resources' numbers, and the cursor for the next batch, if there is one.
+    fileprivate func replicasWithChangedKeys(in region: String, after cursor: UInt64, hasChanged: (KeyID?) -> Bool)
+        throws -> (numbers: [UInt64], cursor: UInt64?)
+    {
+        try environment.read { txn in
+            var keys: [[UInt8]] = []
+            try tables.replication.raw.forEach(
+                prefix: RawSpan(), from: .after(StateKeys.number(cursor).array), in: txn
+            ) { key, _ in
+                keys.append(key.withUnsafeBytes { [UInt8]($0) })
+                return keys.count < StandbyKeysCommand.requeuedCountMax ? .continue : .stop
+            }
+            var numbers: [UInt64] = []
+            var lastNumber: UInt64?
+            for key in keys {
+                guard let number = StateKeys.number(decoding: key.span.bytes) else { continue }
+                lastNumber = number
+                guard let row = try replicationRow(at: key, in: txn),
+                    let replica = row.replication.replicas.first(where: { $0.region == region && $0.isByRule })
+                else { continue }
+                if case .failed(let result) = replica.status {
+                    if result.isKeyProblem { numbers.append(number) }
+                } else if let secret = row.resource.secret, let record = try record(secret.key, in: txn),
+                    record.hasOwnKey, hasChanged(try ownKey(of: record, in: txn))
+                {
+                    numbers.append(number)
+                }
+            }
+            return (numbers, keys.count == StandbyKeysCommand.requeuedCountMax ? lastNumber : nil)
+        }
+    }
+}
+
+extension DeliveryResult {
+    fileprivate var isKeyProblem: Bool {
+        [
+            .keyNotFound, .keyDisabled, .keyPendingDeletion, .unreadable, .mixedKeys, .keyWithoutAlias,
+            .primaryKeyUnusable,
+        ]
+        .contains(self)
+    }
+}

@@ -1,0 +1,124 @@
+internal import AuditRecords
+internal import ByteCodec
+internal import Crypto
+internal import LMDB
+internal import Secrets
+internal import State
+
+/// The commands of ``StandbyKeysChannel``. They ignore the mutation's account.
+enum StandbyKeysCommand: Equatable, Sendable {
+    /// Stores the result of comparing this region's keys with those of its standby.
+    case storeOutgoingReport(region: String, KeyReport)
+    /// Stores the report that the primary `region` has sent.
+    case storeIncomingReport(region: String, session: UInt64, KeyReport)
+    /// Delivers the rule's replicas of these resources again, because their keys have changed.
+    case requeue(region: String, resourceNumbers: [UInt64])
+}
+
+/// Encoded as `42 | case | region | members`.
+extension StandbyKeysCommand: StateCommand {
+    /// Numbers are never reused.
+    private enum Case: UInt8 {
+        case storeOutgoingReport = 1
+        case storeIncomingReport = 2
+        case requeue = 3
+    }
+
+    static let tags = [42]
+    static let requeuedCountMax = 256
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        let kind: Case = try reader.enumCase()
+        let region = try reader.regionName()
+        self =
+            switch kind {
+            case .storeOutgoingReport: .storeOutgoingReport(region: region, try KeyReport(from: &reader))
+            case .storeIncomingReport:
+                .storeIncomingReport(region: region, session: try reader.number(), try KeyReport(from: &reader))
+            case .requeue:
+                .requeue(
+                    region: region,
+                    resourceNumbers: try reader.list(max: Self.requeuedCountMax) { reader throws(DecodingFailure) in
+                        try reader.number()
+                    })
+            }
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        func writeHeader(_ kind: Case, _ region: String) {
+            bytes.write(UInt8(Self.tags[0]))
+            bytes.write(kind.rawValue)
+            bytes.write(region)
+        }
+        switch self {
+        case .storeOutgoingReport(let region, let report):
+            writeHeader(.storeOutgoingReport, region)
+            report.encode(to: &bytes)
+        case .storeIncomingReport(let region, let session, let report):
+            writeHeader(.storeIncomingReport, region)
+            bytes.write(session)
+            report.encode(to: &bytes)
+        case .requeue(let region, let numbers):
+            writeHeader(.requeue, region)
+            bytes.write(list: numbers) { $0.write($1) }
+        }
+    }
+
+    var level: FeatureLevel { .v0_10 }
+    var requiresConfirmedTime: Bool { false }
+    /// A refusal would end the delivery session, which also carries revocations.
+    var lowDiskExemption: Revocation? { .pairedLink }
+
+    func effects(in schema: Schema) -> CommandEffects {
+        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
+    }
+
+    func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+
+    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+        return .done
+    }
+
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}
+
+extension Transition {
+    fileprivate mutating func execute(_ command: StandbyKeysCommand, in txn: inout WriteTransaction) throws {
+        switch command {
+        case .storeOutgoingReport(let region, let report):
+            _ = try requireRegion(region, in: txn)
+            let key = KeyReport.rowKey(.outgoing, of: region)
+            try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
+        case .storeIncomingReport(let region, let session, let report):
+            try requireCurrentSession(session: session, of: region, in: txn)
+            let key = KeyReport.rowKey(.incoming, of: region)
+            try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
+        case .requeue(let region, let numbers):
+            for number in numbers {
+                guard let row = try store.replicationRow(at: StateKeys.number(number).array, in: txn),
+                    let replica = row.replication.replicas.first(where: { $0.region == region && $0.isByRule })
+                else { continue }
+                try enqueueDelivery(replica, of: LocalResource(number: number, id: row.resource), in: &txn)
+            }
+        }
+    }
+
+    /// Makes a replica's values unreadable until its next complete delivery, or its promotion.
+    mutating func withholdValues(of key: SecretKey, in txn: inout WriteTransaction) throws {
+        guard var record = try find(key, in: txn), !record.areValuesWithheld else { return }
+        let originalSortKeys = SecretSortKeys(record)
+        record.areValuesWithheld = true
+        record.touch(at: mutation.at)
+        try save(&record, replacing: originalSortKeys, in: &txn)
+    }
+}
+
+extension StateStore {
+    func replicationRow(at key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> ReplicationRow? {
+        guard let plaintext = try open(tables.replication, key: key.span.bytes, in: txn) else { return nil }
+        return try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
+    }
+}

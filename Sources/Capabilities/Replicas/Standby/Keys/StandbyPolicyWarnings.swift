@@ -1,0 +1,109 @@
+internal import ByteCodec
+internal import Identities
+internal import LMDB
+internal import Policies
+internal import Processes
+internal import Secrets
+internal import State
+
+extension StateStore {
+    private static let listedPoliciesMax = 20
+
+    /// Describes the keys that differ between this region and `region`, and the policies that treat the two
+    /// differently. It works in a primary and in a standby, and does not need the other region.
+    ///
+    /// Reads all policies, so call it off the event loop.
+    func standbyPolicyWarnings(for region: String) throws -> [String] {
+        var rules: [StandbyRule] = []
+        var warnings: [String] = []
+        for direction in [StandbyRecord.Direction.outgoing, .incoming] {
+            guard let record = try standbyRecords(direction).first(where: { $0.region == region }) else { continue }
+            rules += record.rules
+            guard let report = try keyReport(direction, of: region),
+                report.rulesDigest == KeyReport.digest(of: record.rules)
+            else {
+                warnings.append("The KMS keys have not been compared with those of \(region) yet.")
+                continue
+            }
+            let (primary, standby) = direction == .outgoing ? (scope.region, region) : (region, scope.region)
+            warnings += report.differences.map { $0.text(primary: primary, standby: standby) }
+            if report.omittedCount > 0 { warnings.append("More KMS keys that differ: \(report.omittedCount).") }
+        }
+        guard !rules.isEmpty else { return [] }
+        let policies = try regionalPolicies(distinguishing: region, under: rules)
+        warnings += policies.prefix(Self.listedPoliciesMax).map {
+            "\($0) treats \(scope.region) and \(region) differently."
+        }
+        if policies.count > Self.listedPoliciesMax {
+            warnings.append(
+                "More policies that treat the regions differently: \(policies.count - Self.listedPoliciesMax).")
+        }
+        let withheldCount = try standbyRecords(.incoming).isEmpty ? 0 : withheldReplicaCount(of: region)
+        if withheldCount > 0 {
+            warnings.append(
+                "Replicas that could not follow their KMS keys in \(region), and that a promotion makes readable under "
+                    + "their earlier keys: \(withheldCount).")
+        }
+        return warnings
+    }
+
+    private func withheldReplicaCount(of region: String) throws -> Int {
+        var count = 0
+        try environment.read { txn in
+            try tables.secrets.raw.forEach(in: txn) { key, _ in
+                if let record = try record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn), record.areValuesWithheld,
+                    try primaryRegion(of: record, in: txn) == region
+                {
+                    count += 1
+                }
+                return .continue
+            }
+        }
+        return count
+    }
+
+    /// Names the identity policies, and the policies of covered secrets, that tell `region` from this one. Identities
+    /// of all accounts count, since they may have access across accounts.
+    private func regionalPolicies(distinguishing region: String, under rules: [StandbyRule]) throws -> [String] {
+        var names: [String] = []
+        for account in try accounts() {
+            for row in try identities(of: account, after: 0)?.changedRows ?? [] {
+                guard let holder = RowPolicies(key: row.key, content: row.content) else { continue }
+                for (label, policy) in holder.policies where policy.distinguishes(region, from: scope.region) {
+                    names.append("In arn:\(scope.partition):iam::\(account):\(holder.resource), \(label)")
+                }
+            }
+        }
+        guard try hasResourcePolicies().exist else { return names }
+        try environment.read { txn in
+            try tables.secrets.raw.forEach(in: txn) { key, _ in
+                guard let record = try record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn),
+                    rules.contains(where: { $0.covers(record.localResource.id) }),
+                    let text = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn),
+                    let policy = try? Policy(stored: String(decoding: text, as: UTF8.self), for: .resource),
+                    policy.distinguishes(region, from: scope.region)
+                else { return .continue }
+                names.append("The policy of \(arn(of: record))")
+                return .continue
+            }
+        }
+        return names
+    }
+}
+
+extension RegionHandler {
+    private static let keyComparisonTimeout = Duration.seconds(5)
+
+    /// Waits for the keys to be compared under the current rules, and returns the warnings about keys and policies.
+    func policyWarningsAfterKeyComparison(with region: String) async throws -> [String] {
+        let store = localCluster.store
+        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        let deadline = ContinuousClock.now + Self.keyComparisonTimeout
+        while ContinuousClock.now < deadline,
+            try store.keyReport(.outgoing, of: region)?.rulesDigest != KeyReport.digest(of: rules)
+        {
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        return try await runBlocking { try store.standbyPolicyWarnings(for: region) }
+    }
+}

@@ -1,0 +1,56 @@
+import ByteCodec
+import Testing
+
+@testable import Crypto
+@testable import Replicas
+@testable import State
+@testable import StateSupport
+
+@Suite("Encodings of the comparison of a standby's keys")
+struct StandbyKeyFormatTests {
+    private static let digest = SHA256.hash(RawSpan())
+    private static let report = KeyReport(
+        rulesDigest: digest, bindingsDigest: digest,
+        differences: [KeyDifference(account: StoreFixture.account, alias: "a", comparison: .grantsDiffer)],
+        omittedCount: 2)
+
+    @Test("a command is its tag, its case, the region and its members")
+    func commands() throws {
+        var region: [UInt8] = []
+        region.write("r")
+        var report: [UInt8] = [1]
+        report.write(Self.digest)
+        report.write(Self.digest)
+        report.write(count: 1)
+        report.write(StoreFixture.account)
+        report.write("a")
+        report.write(UInt8(5))
+        report.write(UInt64(2))
+        var session: [UInt8] = []
+        session.write(UInt64(7))
+        let cases: [(StandbyKeysCommand, [UInt8])] = [
+            (.storeOutgoingReport(region: "r", Self.report), [42, 1] + region + report),
+            (.storeIncomingReport(region: "r", session: 7, Self.report), [42, 2] + region + session + report),
+        ]
+        for (command, expectedBytes) in cases {
+            var bytes: [UInt8] = []
+            command.write(to: &bytes)
+            #expect(bytes == expectedBytes)
+            let decoded = try ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
+                try StandbyKeysCommand(tag: Int(try reader.number(UInt8.self)), from: &reader)
+            }
+            #expect(decoded == command)
+        }
+    }
+
+    @Test("a request decodes to what was encoded")
+    func request() throws {
+        let key = KeySummary(
+            account: StoreFixture.account, alias: "a", isEnabled: true, policyDigest: Self.digest,
+            swappedPolicyDigest: Self.digest, grantsDigest: Self.digest)
+        let request = KeyComparisonRequest(keys: [key], report: Self.report)
+        let bytes = request.encode()
+        let decoded = try KeyComparisonRequest(decoding: bytes.span.bytes)
+        #expect(decoded == request)
+    }
+}

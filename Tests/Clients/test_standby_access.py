@@ -1,0 +1,223 @@
+"""A standby replica is never easier to read than its primary."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+from botocore.exceptions import ClientError
+
+from support.explain import READ, explain
+from support.findings import findings_with_code, wait_for_finding
+from support.identities import client_with_credentials
+from support.marks import LONG
+from support.node import Node, with_options
+from support.operator import conclave
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.standby import secret_value, standby, wait_for_value  # noqa: F401
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("replicas")
+
+ALLOW_ALL = {"Effect": "Allow", "Action": ["secretsmanager:*", "ssm:Get*", "ssm:List*", "conclave:*"], "Resource": "*"}
+
+
+def policy(*statements: dict) -> str:
+    return json.dumps({"Version": "2012-10-17", "Statement": statements})
+
+
+def error_code(call: Callable[..., Any], **members: Any) -> str | None:
+    try:
+        call(**members)
+    except ClientError as error:
+        code: str = error.response["Error"]["Code"]
+        return code
+    return None
+
+
+def create_user(regions: Regions, name: str, *statements: dict) -> dict:
+    """Returns the user's access key once the standby accepts it."""
+    iam = regions.home.client(service="iam")
+    arn = iam.create_user(UserName=name)["User"]["Arn"]
+    iam.put_user_policy(UserName=name, PolicyName="own", PolicyDocument=policy(*statements))
+    key = iam.create_access_key(UserName=name)["AccessKey"]
+    sts = client_with_credentials(regions.away, key, "sts")
+    wait_for(lambda: error_code(sts.get_caller_identity) is None, ARRIVES_SECONDS, "the user")
+    return {**key, "Arn": arn}
+
+
+def call(node: Node, user: dict, operation: str, **members: Any) -> dict:
+    """Calls one of Conclave's own operations."""
+    signer = with_options(
+        node.signer, service="conclave", access_key_id=user["AccessKeyId"], secret_access_key=user["SecretAccessKey"]
+    )
+    answer = node.send(node.sign(None, members, by=signer, signed=[("X-Amz-Target", f"Conclave.{operation}")]).render())
+    assert answer.status == 200, answer.body
+    result: dict = answer.json
+    return result
+
+
+def create_key(node: Node, alias: str | None = None, **members: Any) -> str:
+    kms = node.client(service="kms")
+    key: str = kms.create_key(**members)["KeyMetadata"]["KeyId"]
+    if alias:
+        kms.create_alias(AliasName=alias, TargetKeyId=key)
+    return key
+
+
+def key_policy(node: Node, via_region: str) -> str:
+    root = {"AWS": node.client(service="sts").get_caller_identity()["Arn"]}
+    via = {"StringEquals": {"kms:ViaService": f"secretsmanager.{via_region}.amazonaws.com"}}
+    return policy(
+        {"Effect": "Allow", "Principal": root, "Action": "kms:*", "Resource": "*"},
+        {"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": "kms:Decrypt", "Resource": "*", "Condition": via},
+    )
+
+
+def wait_for_read(node: Node, name: str, code: str | None) -> None:
+    read = node.client().get_secret_value
+    wait_for(lambda: error_code(read, SecretId=name) == code, ARRIVES_SECONDS, f"a read of {name} to give {code}")
+
+
+def run_aws_advice(regions: Regions, finding: dict) -> None:
+    """Runs the AWS CLI commands of a finding. Both regions accept the home's root key and have their own authority."""
+    authorities = regions.directory / "authorities.pem"
+    authorities.write_text("".join(Path(node.ca_file).read_text() for node in regions.nodes))
+    environment = {**regions.home.client_environment(), "AWS_CA_BUNDLE": str(authorities)}
+    environment["PATH"] = f"{Path(sys.executable).parent}:{environment['PATH']}"
+    script = finding["advice"][finding["advice"].index(": ") + 2 :].replace("STANDBY_URL", regions.away.endpoint)
+    script = script.replace("--endpoint-url ENDPOINT", f"--endpoint-url {regions.home.endpoint}")
+    done = subprocess.run(["sh", "-c", script], env=environment, cwd=regions.directory, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
+def test_a_deny_on_the_primary_holds_on_every_read_path(standby: Regions) -> None:  # noqa: F811
+    home = standby.home.client()
+    away = standby.away
+    deny = {"Effect": "Deny", "Action": "*", "Resource": f"arn:aws:secretsmanager:{HOME}:*:secret:denied-*"}
+    user = create_user(standby, "app", ALLOW_ALL, deny)
+    cursor = call(away, user, "WatchSecrets", Prefixes=[""], WaitSeconds=0)["Cursor"]
+    assert f"user/app, the inline policy own treats {HOME} and {AWAY} differently" in standby.region_command(
+        standby.home, "standby", "add", AWAY
+    )
+    for name in ("denied", "denied-gone", "open"):
+        home.create_secret(Name=name, SecretString="1")
+    wait_for_value(away, "open", "1")
+    home.delete_secret(SecretId="denied-gone", ForceDeleteWithoutRecovery=True)
+    wait_for_value(away, "denied-gone", None)
+
+    client = client_with_credentials(away, user)
+    assert client.get_secret_value(SecretId="open")["SecretString"] == "1"
+    with pytest.raises(ClientError, match=f"explicit deny.*primary of this standby replica, in {HOME}"):
+        client.get_secret_value(SecretId="denied")
+    for operation in (client.describe_secret, client.list_secret_version_ids, client.stop_replication_to_replica):
+        assert error_code(operation, SecretId="denied") == "AccessDeniedException"
+    batch = client.batch_get_secret_value(SecretIdList=["denied", "open"])
+    assert [value["Name"] for value in batch["SecretValues"]] == ["open"]
+    ssm = client_with_credentials(away, user, "ssm")
+    assert error_code(ssm.get_parameter, Name="/aws/reference/secretsmanager/open", WithDecryption=True) is None
+    assert error_code(ssm.get_parameter, Name="/aws/reference/secretsmanager/denied", WithDecryption=True)
+    changes = call(away, user, "WatchSecrets", Prefixes=[""], Cursor=cursor, WaitSeconds=0)["Changes"]
+    assert [change["Name"] for change in changes] == ["open"]
+
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    assert client.get_secret_value(SecretId="denied")["SecretString"] == "1"
+
+
+@LONG
+def test_an_allow_must_hold_in_both_regions(standby: Regions) -> None:  # noqa: F811
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    standby.home.client().create_secret(Name="by-rule", SecretString="1")
+    standby.create_replicated("requested", "1")
+    wait_for_value(standby.away, "by-rule", "1")
+    restrictions: list[dict] = [
+        {"Resource": f"arn:aws:secretsmanager:{AWAY}:*:secret:*"},
+        {"Resource": "*", "Condition": {"StringEquals": {"aws:RequestedRegion": AWAY}}},
+        {"Resource": "*", "Condition": {"ArnLike": {"secretsmanager:SecretId": f"arn:aws:secretsmanager:{AWAY}:*:*"}}},
+    ]
+    for number, restriction in enumerate(restrictions):
+        user = create_user(standby, f"user{number}", {"Effect": "Allow", "Action": "secretsmanager:*", **restriction})
+        read = client_with_credentials(standby.away, user).get_secret_value
+        assert error_code(read, SecretId="by-rule") == "AccessDeniedException"
+        assert error_code(read, SecretId="requested") is None
+        found = json.dumps(call(standby.away, user, "SearchSecrets", Text="e"))
+        assert "requested" in found and "by-rule" not in found
+        assert explain(standby.away, user["Arn"], READ, "requested")["decision"] == "allowed"
+        answer = explain(standby.away, user["Arn"], READ, "by-rule")
+        assert answer["decision"] == "implicit_deny" and f":{HOME}:" in answer["notes"][0]
+    for name in ("requested", "by-rule"):
+        readers = conclave("access", "who-can", name, "--data-dir", standby.away.data)
+        assert (readers.returncode, "user/user" in readers.stdout) == (0, name == "requested"), readers.stderr
+    assert len(standby.region_json(standby.home, "standby", "add", AWAY)["warnings"]) == len(restrictions)
+
+
+@LONG
+def test_values_are_withheld_until_the_standby_has_the_new_key(standby: Regions) -> None:  # noqa: F811
+    home = standby.home.client()
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    home.create_secret(Name="db", SecretString="1")
+    wait_for_value(standby.away, "db", "1")
+    key = create_key(standby.home, "alias/prod", Policy=key_policy(standby.home, HOME))
+    home.update_secret(SecretId="db", KmsKeyId=key)
+    wait_for_read(standby.away, "db", "DecryptionFailure")
+
+    run_aws_advice(standby, wait_for_finding(standby.home, "standby-key-missing"))
+    wait_for_read(standby.away, "db", None)
+    assert standby.away.client().describe_secret(SecretId="db")["KmsKeyId"] == "alias/prod"
+    assert standby.region_json(standby.home, "standby", "add", AWAY)["warnings"] == []
+
+    kms = standby.home.client(service="kms")
+    kms.disable_key(KeyId=key)
+    wait_for_read(standby.away, "db", "DecryptionFailure")
+    kms.enable_key(KeyId=key)
+    wait_for_read(standby.away, "db", None)
+    kms.delete_alias(AliasName="alias/prod")
+    wait_for_read(standby.away, "db", "DecryptionFailure")
+    assert "no alias" in wait_for_finding(standby.home, "standby-key-unmatched")["text"]
+    standby.region_command(standby.away, "promote", "--from", HOME, "--accept-data-loss")
+    assert secret_value(standby.away, "db") == "1"
+
+
+@LONG
+def test_versions_under_different_keys_wait(standby: Regions) -> None:  # noqa: F811
+    home = standby.home.client()
+    for node in standby.nodes:
+        create_key(node, "alias/prod")
+    old = home.create_secret(Name="db", SecretString="1", KmsKeyId="alias/prod")["VersionId"]
+    home.update_secret_version_stage(SecretId="db", VersionStage="kept", MoveToVersionId=old)
+    for value in "23":
+        home.put_secret_value(SecretId="db", SecretString=value)
+    home.update_secret(SecretId="db", KmsKeyId="alias/aws/secretsmanager")
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    assert "labelled versions" in wait_for_finding(standby.home, "standby-key-unmatched")["text"]
+    assert secret_value(standby.away, "db") is None
+    home.update_secret_version_stage(SecretId="db", VersionStage="kept", RemoveFromVersionId=old)
+    wait_for_value(standby.away, "db", "3")
+
+
+@LONG
+def test_keys_that_differ_are_reported(standby: Regions) -> None:  # noqa: F811
+    for node in standby.nodes:
+        create_key(node, "alias/counterpart", Policy=key_policy(node, node.region))
+        create_key(node, "alias/copied", Policy=key_policy(node, HOME))
+        create_key(node, "alias/granted")
+    create_key(standby.home, "alias/other", Policy=key_policy(standby.home, HOME))
+    create_key(standby.away, "alias/other")
+    away_kms = standby.away.client(service="kms")
+    granted = away_kms.describe_key(KeyId="alias/granted")["KeyMetadata"]["KeyId"]
+    user = create_user(standby, "app", ALLOW_ALL)
+    away_kms.create_grant(KeyId=granted, GranteePrincipal=user["Arn"], Operations=["Decrypt"])
+
+    warnings = standby.region_json(standby.home, "standby", "add", AWAY)["warnings"]
+    assert [warning.split()[3] for warning in warnings] == ["alias/copied", "alias/granted", "alias/other"]
+    assert "treats" in warnings[0] and "other grants" in warnings[1] and "another policy" in warnings[2]
+
+    code = "standby-key-policy-differs"
+    subject = f"arn:aws:kms:{AWAY}:{user['Arn'].split(':')[4]}:alias/other"
+    run_aws_advice(standby, wait_for_finding(standby.home, code, subject))
+    wait_for(lambda: len(findings_with_code(standby.home, code)) == 2, ARRIVES_SECONDS, "the finding to end", every=0.5)
