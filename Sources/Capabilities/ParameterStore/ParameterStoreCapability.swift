@@ -8,8 +8,10 @@ package import State
 
 /// AWS Systems Manager's Parameter Store: parameters with their versions, labels and policies, and references to
 /// secrets.
-package struct ParameterStoreCapability: SimpleCapability {
-    package static var stateDescription: StateDescription { ParameterState.description }
+package struct ParameterStoreCapability<Main: ParameterObserverProvider>: SimpleCapability {
+    package static var stateDescription: StateDescription {
+        ParameterState.description(observers: Main.parameterObservers)
+    }
     package static var services: [Service] { [.parameterStore, .parameterSearch] }
     package static var auditActions: [any AuditAction] { ParameterStoreAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }

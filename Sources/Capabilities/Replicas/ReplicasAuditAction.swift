@@ -18,6 +18,7 @@ enum ReplicasAuditAction: String, AuditAction {
     case leaveAccounts = "LeaveAccounts"
     case addStandbyRule = "AddStandbyRule"
     case removeStandbyRule = "RemoveStandbyRule"
+    case detachParameter = "DetachParameter"
 
     // System events
     case regionPaired = "RegionPaired"
@@ -27,6 +28,8 @@ enum ReplicasAuditAction: String, AuditAction {
     case replicaTakenOver = "ReplicaTakenOver"
     case replicaOrphaned = "ReplicaOrphaned"
     case secretReplaced = "SecretReplaced"
+    case parameterReplaced = "ParameterReplaced"
+    case replacedParameterPurged = "ReplacedParameterPurged"
     case accountReceived = "AccountReceived"
     case acceptCrossAccountReplication = "AcceptCrossAccountReplication"
 }

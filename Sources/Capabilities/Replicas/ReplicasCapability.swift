@@ -20,6 +20,7 @@ package struct ReplicasCapability: Capability {
         [
             AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            AdminRoute(ParameterReplicaRequest.self) { try await $1.answer(by: $0.listener.handler) },
         ]
     }
 
@@ -61,6 +62,7 @@ package struct ReplicasCapability: Capability {
             AccountReplicator(services),
             replicator,
             StandbyBackfiller(logger: node.logger),
+            ReplacedParameterSweeper(logger: node.logger),
         ]
     }
 

@@ -19,7 +19,7 @@ internal import SecretsManager
 internal import SignIn
 internal import Watch
 
-extension Conclave: Program, SecretObserverProvider, WatchKindProvider {
+extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, WatchKindProvider {
     /// All capabilities of the program. A node starts them in this order and closes them in reverse order.
     static var capabilities: [any Capability.Type] {
         [
@@ -33,7 +33,7 @@ extension Conclave: Program, SecretObserverProvider, WatchKindProvider {
             RotationCapability.self,
             ReplicasCapability.self,
             SecretsManagerCapability.self,
-            ParameterStoreCapability.self,
+            ParameterStoreCapability<Conclave>.self,
             WatchCapability<Conclave>.self,
             BackupsCapability<Conclave>.self,
             SignInCapability.self,
@@ -46,6 +46,7 @@ extension Conclave: Program, SecretObserverProvider, WatchKindProvider {
     static var unsealer: any Unsealer.Type { SealedNode.self }
     static var statusFlags: [StatusFlag] { [RotationCapability.pauseFlag] }
     static var secretObservers: [any SecretObserver] { [RotationSecretObserver(), ReplicasSecretObserver()] }
+    static var parameterObservers: [any ParameterObserver] { [ReplicasParameterObserver()] }
     static var watchKinds: [any WatchKind.Type] { [SecretWatchKind.self, ParameterWatchKind.self] }
 }
 

@@ -9,7 +9,7 @@ import Secrets
 extension Schema {
     /// Parameters, with the capabilities that they build on.
     static let tested = Schema([
-        KMSState.description, SecretsState.description(observers: []), ParameterState.description,
+        KMSState.description, SecretsState.description(observers: []), ParameterState.description(observers: []),
     ])
 }
 

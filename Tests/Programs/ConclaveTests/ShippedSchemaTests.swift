@@ -43,6 +43,7 @@ struct ShippedSchemaTests {
                 (ProviderCommand.self, [35]),
                 (ParameterCommand.self, [36]),
                 (StandbyCommand.self, [37]),
+                (ParameterReplicaCommand.self, [38]),
                 (StandbyKeysCommand.self, [42]),
             ], in: schema.commandDecoders)
     }

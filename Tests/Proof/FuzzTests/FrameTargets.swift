@@ -79,7 +79,17 @@ extension FuzzTarget {
         }
             + [greeting.body, RegionFrame(kind: .greet, body: greeting.body).encode()].map {
                 Array($0.readableBytesView)
-            }
+            } + parameterMessages
+    }
+
+    /// A copy of the parameter `/a` with one older version, and its receipt.
+    private static var parameterMessages: [[UInt8]] {
+        func number(_ value: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, value] }
+        let copy: [[UInt8]] = [
+            [1], number(1), [2, 0x2F, 0x61, 6], Array("abcdef".utf8), [1], number(7), [0, 0, 0, 2, 1, 0, 0, 0, 1],
+            number(2), number(5), number(3), number(5), [1, 0x72, 1, 1, 0, 0, 1, 0, 0, 1, 0x76, 0],
+        ]
+        return [copy.flatMap { $0 }, ParameterReceipt.encode([ParameterReceipt(result: .done, missingVersions: [2])])]
     }
 
     static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages) { input in
@@ -95,6 +105,7 @@ extension FuzzTarget {
             try? AccountsRequest(decoding: bytes),
             try? KeyComparisonRequest(decoding: bytes),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
+            try? ParameterBatch(decoding: bytes), try? ParameterReceipt.decode(bytes),
         ]
         return decoded.contains { $0 != nil }
     }

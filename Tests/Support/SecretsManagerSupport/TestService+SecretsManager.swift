@@ -2,6 +2,7 @@ import IAM
 import Keyring
 import Logging
 import MemoryLog
+import ParameterStore
 import Replicas
 import SecretsManager
 
@@ -21,6 +22,7 @@ extension Schema {
                 ProvidersCapability.stateDescription, IAMCapability.stateDescription, KMSState.description,
                 SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
                 RotationState.description, ReplicasState.description,
+                ParameterState.description(observers: [ReplicasParameterObserver()]),
             ] + others)
     }
 }

@@ -125,6 +125,10 @@ extension ParameterFailure: APIRefusal {
                 "A parameter version can have maximum 10 labels.Move one or more labels to another version and try again."
             )
         case .tooManyTags: APIError(.ssm("TooManyTagsError"), nil)
+        // This message is Conclave's own, because AWS has no replicas of parameters.
+        case .isReplica(let region):
+            .invalid(
+                "Operation not permitted on a replica parameter. Call must be made in its primary region, \(region).")
         }
     }
 }

@@ -60,6 +60,7 @@ extension Call {
     /// - Returns: The names of the call's parameters that existed.
     fileprivate func deleteParameters() throws(APIError) -> Reply<[ParameterName?]> {
         try propose(.delete(parameterIDs)).map { result throws(APIError) in
+            if case .failure(let failure) = result { throw failure.apiError }
             guard case .success(.deleted(let types)?) = result else { throw .internalFailure }
             return zip(parameterIDs, types).filter { $1 != nil }.map(\.0.name)
         }

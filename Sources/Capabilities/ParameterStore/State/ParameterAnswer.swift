@@ -60,7 +60,7 @@ enum ParameterAnswer: StateAnswer {
     }
 }
 
-/// Why a ``ParameterCommand`` was rejected. Encoded as `40 | case | version`.
+/// Why a ``ParameterCommand`` was rejected. Encoded as `40 | case | version or region`.
 enum ParameterFailure: StateRefusal, Error {
     case notFound
     case alreadyExists
@@ -71,6 +71,8 @@ enum ParameterFailure: StateRefusal, Error {
     case oldestVersionHasLabel(Int64)
     case tooManyLabels
     case tooManyTags
+    /// The parameter is a read-only replica. Since ``FeatureLevel/v0_10``.
+    case isReplica(primaryRegion: String)
 
     static let tags = [40]
 
@@ -87,9 +89,11 @@ enum ParameterFailure: StateRefusal, Error {
             case .oldestVersionHasLabel(let version): (7, version)
             case .tooManyLabels: (8, nil)
             case .tooManyTags: (9, nil)
+            case .isReplica: (10, nil)
             }
         bytes.write(kind)
         if let version { bytes.write(version) }
+        if case .isReplica(let region) = self { bytes.write(region) }
     }
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
@@ -104,6 +108,7 @@ enum ParameterFailure: StateRefusal, Error {
             case 7: .oldestVersionHasLabel(try reader.number())
             case 8: .tooManyLabels
             case 9: .tooManyTags
+            case 10: .isReplica(primaryRegion: try reader.text(max: StateLimits.regionBytesMax))
             default: throw .unknownValue
             }
     }

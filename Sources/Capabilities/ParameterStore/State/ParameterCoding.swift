@@ -1,6 +1,6 @@
 package import ByteCodec
 internal import Keyring
-internal import State
+package import State
 
 /// A parameter's row: `format | id | parameter number | log index | time | newest version | labels | tags`.
 extension ParameterRecord {
@@ -12,11 +12,8 @@ extension ParameterRecord {
         bytes.write(parameterNumber)
         bytes.write(changeIndex)
         bytes.write(changedAt)
-        bytes.write(currentVersion)
-        bytes.write(list: labels) {
-            $0.write($1.name)
-            $0.write($1.version)
-        }
+        bytes.write(currentVersion) { $0.write($1) }
+        bytes.write(labels: labels)
         bytes.write(list: tags) { $0.write($1) }
     }
 
@@ -27,10 +24,7 @@ extension ParameterRecord {
                 id: try reader.parameterID(), parameterNumber: try reader.number(), changeIndex: try reader.number(),
                 changedAt: try reader.timestamp(),
                 currentVersion: try reader.parameterVersion(),
-                labels: try reader.list(max: Int(Self.versionsMax) * Self.labelsPerVersionMax) {
-                    reader throws(DecodingFailure) in
-                    ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
-                }, tags: try reader.parameterTags())
+                labels: try reader.parameterLabels(), tags: try reader.parameterTags())
         }
     }
 }
@@ -39,8 +33,8 @@ extension ParameterRecord {
 /// ARN.
 struct OlderVersion: Equatable {
     private static let formatVersion: UInt8 = 1
-    /// The placeholder row for a version that a salvage could not read, needed because version numbers have no gaps.
-    /// Used from ``FeatureLevel/v0_10`` on.
+    /// The placeholder row for a version that a salvage could not read, or that has not reached a replica yet. It is
+    /// needed because version numbers have no gaps. Used from ``FeatureLevel/v0_10`` on.
     static let lostRow: [UInt8] = [0]
 
     let id: ParameterID
@@ -56,7 +50,7 @@ struct OlderVersion: Equatable {
     func encode(to bytes: inout [UInt8]) {
         bytes.write(Self.formatVersion)
         bytes.write(id)
-        bytes.write(version)
+        bytes.write(version) { $0.write($1) }
     }
 }
 
@@ -97,7 +91,7 @@ private func paddingCount(after count: Int) -> Int {
 }
 
 /// Encodings shared by rows and commands.
-extension [UInt8] {
+extension ByteWriter {
     package mutating func write(_ id: ParameterID) {
         write(id.account)
         write(id.name.path)
@@ -127,7 +121,7 @@ extension [UInt8] {
         self.write(policy.isFinished)
     }
 
-    mutating func write(_ value: ParameterValue) {
+    package mutating func write(_ value: ParameterValue) {
         switch value {
         case .underDefaultKey(let value):
             write(UInt8(1))
@@ -138,25 +132,33 @@ extension [UInt8] {
             write(UInt8(2))
             write(reference)
             write(field: blob, length: .uint32)
-            append(contentsOf: repeatElement(0, count: paddingCount(after: blob.count)))
+            write(raw: [UInt8](repeating: 0, count: paddingCount(after: blob.count)))
         }
     }
 
-    fileprivate mutating func write(_ version: ParameterVersion) {
+    mutating func write(labels: [ParameterLabel]) {
+        write(list: labels) {
+            $0.write($1.name)
+            $0.write($1.version)
+        }
+    }
+
+    mutating func write<Value>(_ version: GenericParameterVersion<Value>, value writeValue: (inout Self, Value) -> Void)
+    {
         write(version.number)
         write(version.createdAt)
         write(version.author)
         write(version.settings)
         write(optional: version.description) { $0.write($1) }
         write(list: version.policies) { $0.write($1) }
-        write(version.value)
+        writeValue(&self, version.value)
     }
 }
 
 extension ByteReader {
     /// Maximum size of a description, a pattern, a key name or a caller's ARN.
     static let parameterTextBytesMax = 1_024 * StateLimits.bytesPerCharacter
-    private static let ciphertextBytesMax = ParameterTier.advanced.charactersMax * StateLimits.bytesPerCharacter + 1_024
+    private static let ciphertextBytesMax = ParameterValue.plaintextBytesMax + 1_024
 
     package mutating func parameterID() throws(DecodingFailure) -> ParameterID {
         let account = try account()
@@ -167,7 +169,14 @@ extension ByteReader {
 
     mutating func parameterLabel() throws(DecodingFailure) -> String { try text(max: 100) }
 
-    mutating func parameterTags() throws(DecodingFailure) -> [Tag] {
+    mutating func parameterLabels() throws(DecodingFailure) -> [ParameterLabel] {
+        let countMax = Int(ParameterRecord.versionsMax) * ParameterRecord.labelsPerVersionMax
+        return try list(max: countMax) { reader throws(DecodingFailure) in
+            ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
+        }
+    }
+
+    package mutating func parameterTags() throws(DecodingFailure) -> [Tag] {
         try list(max: ParameterRecord.tagsMax) { reader throws(DecodingFailure) in try reader.tag() }
     }
 
@@ -190,7 +199,7 @@ extension ByteReader {
         }
     }
 
-    mutating func parameterValue() throws(DecodingFailure) -> ParameterValue {
+    package mutating func parameterValue() throws(DecodingFailure) -> ParameterValue {
         let tag = try number(UInt8.self)
         let reference = try text(max: 255)
         switch tag {
@@ -208,12 +217,18 @@ extension ByteReader {
     }
 
     fileprivate mutating func parameterVersion() throws(DecodingFailure) -> ParameterVersion {
+        try parameterVersion { reader throws(DecodingFailure) in try reader.parameterValue() }
+    }
+
+    mutating func parameterVersion<Value>(value readValue: (inout ByteReader) throws(DecodingFailure) -> Value)
+        throws(DecodingFailure) -> GenericParameterVersion<Value>
+    {
         let number = try number(Int64.self)
         guard number >= 1 else { throw .limitExceeded }
-        return ParameterVersion(
+        return GenericParameterVersion(
             number: number, createdAt: try timestamp(), author: try text(max: Self.parameterTextBytesMax),
             settings: try parameterSettings(),
             description: try optionalText(max: Self.parameterTextBytesMax), policies: try parameterPolicies(),
-            value: try parameterValue())
+            value: try readValue(&self))
     }
 }

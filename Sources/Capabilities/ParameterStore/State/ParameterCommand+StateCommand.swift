@@ -27,9 +27,7 @@ extension ParameterCommand: StateCommand {
     var lowDiskExemption: Revocation? { changesTags ? .policy : nil }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
-        guard case .put(let put) = self, case .underDefaultKey(let value) = put.value,
-            let key = WrappedKey(value.wrappedDataKey.span.bytes, in: .parameters, key: put.id.key.array)
-        else { return [] }
+        guard case .put(let put) = self, let key = put.value.wrappedKey(of: put.id) else { return [] }
         return [key]
     }
 

@@ -6,7 +6,7 @@ package import State
 /// A parameter name in canonical form, with a slash before each level. `foo` and `/foo` are the same parameter.
 package struct ParameterName: Hashable, Sendable {
     /// Why a string is not a valid name.
-    enum ParseError: Error {
+    package enum ParseError: Error {
         case malformed
         case notQualified
         case endsWithSlash
@@ -20,7 +20,7 @@ package struct ParameterName: Hashable, Sendable {
 
     package let path: String
 
-    init(_ text: String) throws(ParseError) {
+    package init(_ text: String) throws(ParseError) {
         var previousByte = UInt8(0)
         var hasLevels = false
         for byte in text.utf8 {
@@ -76,6 +76,11 @@ package struct ParameterID: Hashable, Sendable {
 
     package let account: AccountID
     package let name: ParameterName
+
+    package init(account: AccountID, name: ParameterName) {
+        self.account = account
+        self.name = name
+    }
 
     package var resource: ResourceKey { ResourceKey(account: account, name: name.path) }
     package func arn(in scope: ARNScope) -> String { scope.parameterARN(account: account, name.path) }

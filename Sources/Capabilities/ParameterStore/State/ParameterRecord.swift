@@ -37,7 +37,10 @@ struct ParameterSettings: Equatable, Sendable {
     var dataType: DataType
 }
 
-struct ParameterVersion: Equatable, Sendable {
+typealias ParameterVersion = GenericParameterVersion<ParameterValue>
+
+/// A version whose value is encrypted, or is plaintext on its way to another region.
+struct GenericParameterVersion<Value: Sendable>: Sendable {
     /// Counts from 1, without gaps.
     var number: Int64
     var createdAt: Timestamp
@@ -46,8 +49,16 @@ struct ParameterVersion: Equatable, Sendable {
     var settings: ParameterSettings
     var description: String?
     var policies: [ParameterPolicy]
-    var value: ParameterValue
+    var value: Value
+
+    func with<NewValue>(value: NewValue) -> GenericParameterVersion<NewValue> {
+        GenericParameterVersion<NewValue>(
+            number: number, createdAt: createdAt, author: author, settings: settings, description: description,
+            policies: policies, value: value)
+    }
 }
+
+extension GenericParameterVersion: Equatable where Value: Equatable {}
 
 struct ParameterLabel: Equatable, Sendable {
     let name: String
@@ -72,9 +83,9 @@ struct ParameterRecord: Equatable, Sendable {
     var tags: [Tag]
 
     /// The numbers of the retained versions.
-    var retainedVersions: ClosedRange<Int64> {
-        max(1, currentVersion.number - Self.versionsMax + 1)...currentVersion.number
-    }
+    var retainedVersions: ClosedRange<Int64> { Self.retainedVersions(upTo: currentVersion.number) }
+
+    static func retainedVersions(upTo newest: Int64) -> ClosedRange<Int64> { max(1, newest - versionsMax + 1)...newest }
 
     func version(labelled label: String) -> Int64? { labels.first { $0.name == label }?.version }
     func labels(of version: Int64) -> [String] { labels.filter { $0.version == version }.map(\.name) }

@@ -2,10 +2,14 @@ package import State
 
 /// The commands and tables that Parameter Store adds to the replicated state.
 package enum ParameterState {
-    package static let description = StateDescription(
-        commands: [ParameterCommand.self], answers: [ParameterAnswer.self], refusals: [ParameterFailure.self],
-        tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals],
-        salvage: { try $0.salvageParameters() }, listOverdueDeletions: { try $0.expiredParameters(by: $1, limit: $2) })
+    package static func description(observers: [any ParameterObserver]) -> StateDescription {
+        StateDescription(
+            commands: [ParameterCommand.self], answers: [ParameterAnswer.self], refusals: [ParameterFailure.self],
+            tables: [.parameters, .parameterVersions, .parameterCounts, .parameterPolicies, .parameterRemovals],
+            context: ParameterObserverList(observers),
+            salvage: { try $0.salvageParameters() },
+            listOverdueDeletions: { try $0.expiredParameters(by: $1, limit: $2) })
+    }
 }
 
 extension StateTables {
@@ -24,8 +28,8 @@ extension TableDescription {
         "parameterVersions", snapshotOrder: 29, sweep: .parameterVersions, verify: nil, hasRowChecksums: false)
     /// Account -> ``ParameterCounts``.
     static let parameterCounts = TableDescription("parameterCounts", snapshotOrder: 30, sweep: nil, verify: nil)
-    /// Account and name -> 1, for each parameter that has policies. The due times are in the sealed records, and
-    /// ``PolicyDueTimeGroup`` indexes them in memory.
+    /// Account and name -> 1, for each parameter that has policies and is no replica. The due times are in the sealed
+    /// records, and ``PolicyDueTimeGroup`` indexes them in memory.
     static let parameterPolicies = TableDescription("parameterPolicies", snapshotOrder: 31, sweep: nil, verify: nil)
     /// Records of deleted parameters, kept for watchers in the layout that ``RemovalsHeader`` describes.
     static let parameterRemovals = TableDescription(

@@ -31,8 +31,16 @@ extension StateStore {
     {
         guard number != record.currentVersion.number else { return record.currentVersion }
         guard record.retainedVersions.contains(number) else { return nil }
+        return try olderVersion(number, of: record.parameterNumber, in: txn)
+    }
+
+    /// - Returns: Nil for a lost version.
+    func olderVersion(_ number: Int64, of parameterNumber: UInt64, in txn: borrowing some Transaction & ~Copyable)
+        throws
+        -> ParameterVersion?
+    {
         let table = tables.parameterVersions
-        guard let row = try open(table, key: OlderVersion.key(of: record.parameterNumber, number).span.bytes, in: txn)
+        guard let row = try open(table, key: OlderVersion.key(of: parameterNumber, number).span.bytes, in: txn)
         else {
             throw StoreError.corrupted(table: table.name)
         }

@@ -7,6 +7,7 @@ internal import State
 extension Transition {
     mutating func putParameter(_ put: ParameterCommand.Put, in txn: inout WriteTransaction) throws -> ParameterAnswer {
         let existingRecord = try store.parameter(put.id, in: txn)
+        try checkChange(of: put.id, existingRecord, in: txn)
         guard existingRecord == nil || put.overwrites else { throw StoreFailure.parameter(.alreadyExists) }
         let previousVersion = existingRecord?.currentVersion
         guard previousVersion?.settings == put.previousSettings else { throw StoreFailure.parameter(.outdated) }
@@ -26,28 +27,25 @@ extension Transition {
                 id: put.id, parameterNumber: takeResourceNumber(), changeIndex: index, changedAt: mutation.at,
                 currentVersion: version,
                 labels: [], tags: put.tags)
-            try saveAndNotify(record, hadPolicies: false, in: &txn)
+            try create(record, in: &txn)
             return .version(version.number)
         }
-        let older = OlderVersion(id: record.id, version: record.currentVersion)
-        try seal(
-            tables.parameterVersions,
-            key: OlderVersion.key(of: record.parameterNumber, older.version.number).span.bytes,
-            in: &txn
-        ) {
-            older.encode(to: &$0)
-        }
+        let hadPolicies = !record.currentVersion.policies.isEmpty
+        try writeOlderVersion(record.currentVersion, of: record, in: &txn)
         if droppedVersion >= 1 {
             try delete(
                 tables.parameterVersions, key: OlderVersion.key(of: record.parameterNumber, droppedVersion).span.bytes,
                 in: &txn)
         }
         record.currentVersion = version
-        try saveAndNotify(record, hadPolicies: !older.version.policies.isEmpty, in: &txn)
+        try saveAndNotify(record, hadPolicies: hadPolicies, in: &txn)
         return .version(version.number)
     }
 
     mutating func deleteParameters(_ ids: [ParameterID], in txn: inout WriteTransaction) throws -> ParameterAnswer {
+        for id in ids {
+            if let record = try store.parameter(id, in: txn) { try checkChange(of: id, record, in: txn) }
+        }
         var types: [ParameterType?] = []
         for id in ids {
             let record = try store.parameter(id, in: txn)
@@ -132,14 +130,33 @@ extension Transition {
 
     // MARK: Rows
 
+    /// Refuses a change to a replica, and whatever an observer refuses. `record` is nil before a creation.
+    func checkChange(of id: ParameterID, _ record: ParameterRecord?, in txn: borrowing WriteTransaction) throws {
+        if let record, let region = try store.primaryRegion(of: record, in: txn) {
+            throw StoreFailure.parameter(.isReplica(primaryRegion: region))
+        }
+        for observer in store.parameterObservers {
+            try observer.checkChange(of: id, number: record?.parameterNumber, in: self, txn)
+        }
+    }
+
+    /// Returns a parameter that may be changed.
     private func requireParameter(_ id: ParameterID, version: Int64?, in txn: borrowing WriteTransaction) throws
         -> ParameterRecord
     {
         guard let record = try store.parameter(id, in: txn) else { throw StoreFailure.parameter(.notFound) }
+        try checkChange(of: id, record, in: txn)
         if let version, !record.retainedVersions.contains(version) {
             throw StoreFailure.parameter(.versionNotFound(version))
         }
         return record
+    }
+
+    mutating func create(_ record: ParameterRecord, in txn: inout WriteTransaction) throws {
+        try saveAndNotify(record, hadPolicies: false, in: &txn)
+        for observer in store.parameterObservers {
+            try observer.didCreate(record.id, number: record.parameterNumber, in: &self, &txn)
+        }
     }
 
     /// Stores a change and notifies watchers.
@@ -149,42 +166,75 @@ extension Transition {
         throws
     {
         var record = changedRecord
+        markChanged(&record)
+        try write(record, hadPolicies: hadPolicies ?? !record.currentVersion.policies.isEmpty, in: &txn)
+    }
+
+    /// Notifies watchers. The caller writes the record.
+    func markChanged(_ record: inout ParameterRecord) {
         record.changeIndex = index
         record.changedAt = mutation.at
-        try write(record, hadPolicies: hadPolicies ?? !record.currentVersion.policies.isEmpty, in: &txn)
         store.changeFeed.recordChange(record.id.resource, at: index)
     }
 
     private mutating func write(_ record: ParameterRecord, hadPolicies: Bool, in txn: inout WriteTransaction) throws {
-        let key = record.id.key
-        try seal(tables.parameters, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
-        if !record.currentVersion.policies.isEmpty {
-            // Write the row even if it exists: that makes the index of due times re-read the record.
-            try put(
-                tables.parameterPolicies, key: key.span.bytes, value: ShortBytes { $0.write(UInt8(1)) }.span.bytes,
-                in: &txn)
-        } else if hadPolicies {
-            try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn)
+        try writeRow(record, in: &txn)
+        // Write the index row even if it exists: that makes the index of due times re-read the record.
+        let hasPolicies = !record.currentVersion.policies.isEmpty
+        if hasPolicies || hadPolicies { try setPolicyIndexRow(hasPolicies, of: record.id, in: &txn) }
+        for observer in store.parameterObservers {
+            try observer.didChange(number: record.parameterNumber, in: &self, &txn)
         }
     }
 
+    mutating func writeRow(_ record: ParameterRecord, in txn: inout WriteTransaction) throws {
+        try seal(tables.parameters, key: record.id.key.span.bytes, in: &txn) { record.encode(to: &$0) }
+    }
+
+    mutating func writeOlderVersion(
+        _ version: ParameterVersion, of record: ParameterRecord, in txn: inout WriteTransaction
+    ) throws {
+        let key = OlderVersion.key(of: record.parameterNumber, version.number)
+        try seal(tables.parameterVersions, key: key.span.bytes, in: &txn) {
+            OlderVersion(id: record.id, version: version).encode(to: &$0)
+        }
+    }
+
+    mutating func setPolicyIndexRow(_ isPresent: Bool, of id: ParameterID, in txn: inout WriteTransaction) throws {
+        let key = id.key
+        guard isPresent else { return try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn) }
+        try put(
+            tables.parameterPolicies, key: key.span.bytes, value: ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn
+        )
+    }
+
     private mutating func remove(_ record: ParameterRecord, in txn: inout WriteTransaction) throws {
-        let key = record.id.key
         for version in record.retainedVersions.dropLast() {
             try delete(
                 tables.parameterVersions, key: OlderVersion.key(of: record.parameterNumber, version).span.bytes,
                 in: &txn)
         }
-        try delete(tables.parameters, key: key.span.bytes, in: &txn)
-        try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn)
+        try removeKeepingVersions(record, leavesTombstone: true, in: &txn)
+    }
+
+    mutating func removeKeepingVersions(
+        _ record: ParameterRecord, leavesTombstone: Bool, in txn: inout WriteTransaction
+    ) throws {
+        try delete(tables.parameters, key: record.id.key.span.bytes, in: &txn)
+        try setPolicyIndexRow(false, of: record.id, in: &txn)
         try updateCounts(in: record.id.account, from: record.currentVersion.settings.tier, to: nil, in: &txn)
-        let removed = ChangedParameter(
-            index: index, changedAt: mutation.at, id: record.id, tags: record.tags, state: nil)
-        try recordRemoval(removed: removed, resourceNumber: record.parameterNumber, in: &txn)
+        if leavesTombstone {
+            let removed = ChangedParameter(
+                index: index, changedAt: mutation.at, id: record.id, tags: record.tags, state: nil)
+            try recordRemoval(removed: removed, resourceNumber: record.parameterNumber, in: &txn)
+        }
+        for observer in store.parameterObservers {
+            try observer.didRemove(number: record.parameterNumber, in: &self, &txn)
+        }
     }
 
     /// Moves one parameter between the tier counts. A nil `old` means creation, and a nil `new` means deletion.
-    private mutating func updateCounts(
+    mutating func updateCounts(
         in account: AccountID, from old: ParameterTier?, to new: ParameterTier?, in txn: inout WriteTransaction
     ) throws {
         guard old != new else { return }

@@ -1,12 +1,17 @@
+internal import ByteCodec
 internal import Crypto
 internal import KMS
-internal import Keyring
+package import Keyring
 internal import LMDB
 internal import State
 
 /// A value of any type in the encrypted form that is replicated and stored. All of the module's encryption and
 /// decryption of values is in this file.
-enum ParameterValue: Equatable, Sendable {
+package enum ParameterValue: Equatable, Sendable {
+    package static let plaintextBytesMax = ParameterTier.advanced.charactersMax * StateLimits.bytesPerCharacter
+    /// An upper estimate of what encryption and padding add to a value, in bytes.
+    static let overheadBytesMax = 512
+
     /// Encrypted with its own data key, like the value of a secret.
     case underDefaultKey(EncryptedValue)
     /// The output of KMS Encrypt, with ``EncryptionContext/init(parameter:)`` as the context.
@@ -39,6 +44,12 @@ enum ParameterValue: Equatable, Sendable {
         if case .underKMSKey(let reference, _) = self { KeyGeneration(reference: reference) } else { nil }
     }
 
+    /// The data key, for ``StateCommand/wrappedKeys(of:)``; nil under a KMS key.
+    func wrappedKey(of id: ParameterID) -> WrappedKey? {
+        guard case .underDefaultKey(let value) = self else { return nil }
+        return WrappedKey(value.wrappedDataKey.span.bytes, in: .parameters, key: id.key.array)
+    }
+
     /// The bytes that a read without decryption returns. Rotating the cluster's keys does not change them.
     var ciphertext: [UInt8] {
         switch self {
@@ -62,7 +73,7 @@ extension ParameterVersion {
     }
 
     /// Rewraps the data key under the cluster's current keys. KMS key material is rewrapped separately.
-    fileprivate mutating func rewrapDataKey(of id: ParameterID, in transition: Transition) throws {
+    mutating func rewrapDataKey(of id: ParameterID, in transition: Transition) throws {
         guard case .underDefaultKey(let encryptedValue) = value,
             transition.isWrappedUnderOldTerm(encryptedValue.wrappedDataKey.span.bytes)
         else {
@@ -119,14 +130,14 @@ extension StateStore {
     ///
     /// - Returns: False if the value's KMS key does not exist.
     func checkValue(
-        of version: ParameterVersion, in record: ParameterRecord, _ txn: borrowing some Transaction & ~Copyable
+        of version: ParameterVersion, in id: ParameterID, _ txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
         var material: KeyMaterial?
         if let generation = version.value.generation {
             material = try self.material(generation, in: txn)
             guard material != nil else { return false }
         }
-        _ = try version.plaintext(of: record.id.arn(in: scope), under: material, keyring)
+        _ = try version.plaintext(of: id.arn(in: scope), under: material, keyring)
         return true
     }
 
@@ -139,7 +150,7 @@ extension StateStore {
                 check.rowCount += 1
                 for number in record.retainedVersions {
                     guard let version = try version(number, of: record, in: txn) else { continue }
-                    if try checkValue(of: version, in: record, txn) {
+                    if try checkValue(of: version, in: record.id, txn) {
                         check.valueCount += 1
                     } else {
                         check.destroyedValueCount += 1

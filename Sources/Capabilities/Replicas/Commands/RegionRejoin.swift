@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import ParameterStore
 internal import Secrets
 internal import State
 
@@ -14,8 +15,17 @@ struct RegionRejoin: RegionPlan, Sendable {
         var keptVersionCount: Int?
     }
 
+    struct Parameter: Codable, Sendable {
+        var account: String
+        var name: String
+        /// Versions that were never replicated to the new primary.
+        var lostVersions: [Int64]
+    }
+
     var region: String
     var secrets: [Secret]
+    /// Nodes of release 0.9.0 omit this field too.
+    var parameters: [Parameter]?
     /// The accounts whose users, roles and policies are replaced.
     var accounts: [String]
     var keepsHistory: Bool?
@@ -30,6 +40,10 @@ struct RegionRejoin: RegionPlan, Sendable {
                 lostVersions: $0.undeliveredVersions.map(\.rawValue),
                 removedVersions: $0.removedVersions.map(\.rawValue), keptVersionCount: $0.keptVersionCount)
         }
+        parameters = rejoin.parameters.map {
+            Parameter(
+                account: $0.id.account.description, name: $0.id.name.displayName, lostVersions: $0.undeliveredVersions)
+        }
         accounts = rejoin.accounts.map(\.description)
         keepsHistory = rejoin.keepsHistory
         self.isDone = isDone
@@ -37,7 +51,7 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     var text: String {
-        let secretCountText = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
+        let secretCountText = resourceCountText(secrets: secrets.count, parameters: parameters?.count ?? 0)
         let accountsText = accounts.map {
             "The users, roles and policies of the account \($0) will be as region \(region) has them.\n"
         }.joined()
@@ -56,7 +70,23 @@ struct RegionRejoin: RegionPlan, Sendable {
             \(historyText)
             To keep one as a secret of its own, call StopReplicationToReplica on it before.
 
-            """ + accountsText
+            """ + parametersText + accountsText
+    }
+
+    private var parametersText: String {
+        guard let parameters, !parameters.isEmpty else { return "" }
+        let rows = parameters.map { parameter in
+            let versions = parameter.lostVersions.map(\.description).joined(separator: ", ")
+            return [parameter.account, parameter.name, versions.isEmpty ? "-" : versions]
+        }
+        let fate =
+            keepsHistory == true
+            ? "stays in 'conclave region replaced list' for \(ReplacedParameter.divergedDays) days" : "loses them"
+        return "\n" + TextTable.text(["ACCOUNT", "PARAMETER", "NEVER ARRIVED"], rows) + """
+            Parameters get the versions of region \(region). One with versions that never arrived \(fate).
+            To keep one as a parameter of its own, run 'conclave region standby detach' before.
+
+            """
     }
 
     private var table: String {

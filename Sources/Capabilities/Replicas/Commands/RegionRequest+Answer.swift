@@ -33,7 +33,9 @@ extension RegionRequest {
                     ? try await handler.promote(from: region, plan: approvedPlanID)
                     : try await handler.promotionPlan(from: region)
                 let promotion = RegionPromotion(
-                    region: region, number: plan.epoch, replicas: plan.replicas.count, movesHome: plan.movesHome,
+                    region: region, number: plan.epoch, replicas: plan.replicas.count,
+                    parameters: plan.parameters.count,
+                    expiredParameters: plan.expiredParameters, movesHome: plan.movesHome,
                     followers: plan.followingRegions,
                     unpaired: plan.unpairedRegions, isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest)
                 )
@@ -48,7 +50,8 @@ extension RegionRequest {
                 return AdminHandler.Response(json: answer)
             case .replacedSecrets:
                 let rows = try await handler.replacedSecrets().map { ReplacedSecrets.Row($0.arn, $0.secret) }
-                return AdminHandler.Response(json: ReplacedSecrets(secrets: rows))
+                return AdminHandler.Response(
+                    json: ReplacedSecrets(secrets: rows, parameters: try handler.replacedParameters()))
             case .restoreReplaced(let arn): try await handler.restoreReplaced(arn)
             }
             return AdminHandler.Response()

@@ -71,6 +71,10 @@ struct RegionPromotion: RegionPlan, Sendable {
     var number: UInt32
     /// The number of replicas here that become primaries.
     var replicas: Int
+    /// The number of parameters that do. Nodes of release 0.9.0 omit this field and the next.
+    var parameters: Int?
+    /// The ARNs of the parameters that the promotion deletes, because they are past their expiration.
+    var expiredParameters: [String]?
     /// Whether this region becomes the home of the shared accounts.
     var movesHome: Bool
     /// The other regions that will replicate from this one.
@@ -82,8 +86,10 @@ struct RegionPromotion: RegionPlan, Sendable {
     var plan: String?
 
     var text: String {
-        guard replicas > 0 || movesHome else { return "Nothing here follows region \(region).\n" }
-        let secrets = replicas == 1 ? "1 secret" : "\(replicas) secrets"
+        guard replicas > 0 || parameters ?? 0 > 0 || movesHome else {
+            return "Nothing here follows region \(region).\n"
+        }
+        let secrets = resourceCountText(secrets: replicas, parameters: parameters ?? 0)
         var lines = [
             "Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."
         ]
@@ -96,6 +102,9 @@ struct RegionPromotion: RegionPlan, Sendable {
         lines += unpaired.map {
             "Region \($0) follows \(region) too, and will not follow this one: the two are not paired."
         }
+        lines += (expiredParameters ?? []).map {
+            "\($0) has expired, and is deleted once this region is its primary. Read it before, if you need it."
+        }
         if replicas > 0 {
             lines.append("A promotion switches the rotation of these secrets off. RotateSecret here switches it on.")
         }
@@ -107,6 +116,13 @@ struct RegionPromotion: RegionPlan, Sendable {
         }
         return lines.map { $0 + "\n" }.joined()
     }
+}
+
+/// Returns a text like "2 secrets and 1 parameter", which mentions parameters only if there are any.
+func resourceCountText(secrets: Int, parameters: Int) -> String {
+    let secretsText = secrets == 1 ? "1 secret" : "\(secrets) secrets"
+    let parametersText = parameters == 1 ? "1 parameter" : "\(parameters) parameters"
+    return parameters == 0 ? secretsText : secrets == 0 ? parametersText : "\(secretsText) and \(parametersText)"
 }
 
 /// The arguments of `conclave region add`: the region to pair with, and how to reach and authenticate it.

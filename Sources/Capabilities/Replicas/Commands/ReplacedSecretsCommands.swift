@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
 internal import Operator
+internal import ParameterStore
 internal import Secrets
 internal import State
 
@@ -23,7 +24,8 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
 
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "restore", abstract: "Restore one secret, with its ARN, versions, tags and policy.",
+            commandName: "restore",
+            abstract: "Restore one secret or parameter, with its ARN, versions, tags and policy.",
             discussion: """
                 Its name must be free: remove the replica first, with RemoveRegionsFromReplication in the region of its primary.
 
@@ -36,7 +38,10 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
 
         func run() async throws {
             _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn.trimmed))
-            node.printSuccess("The secret is back. If it was rotated, switch that on again with RotateSecret.")
+            node.printSuccess(
+                arn.split(separator: ":").dropFirst(2).first == "ssm"
+                    ? "The parameter is back. If it had expired, it has no policies now."
+                    : "The secret is back. If it was rotated, switch that on again with RotateSecret.")
         }
     }
 }
@@ -56,14 +61,25 @@ struct ReplacedSecrets: Codable, Sendable {
             replacedAt = UTCTime(millisecondsSince1970: secret.replacedAt.millisecondsSince1970).text
             deletionDate = UTCTime(millisecondsSince1970: secret.deletionDate.millisecondsSince1970).text
         }
+
+        init(_ replaced: ReplacedParameter, in scope: ARNScope) {
+            arn = replaced.parameter.id.arn(in: scope)
+            replacedBy = replaced.region
+            replacedAt = UTCTime(millisecondsSince1970: replaced.replacedAt.millisecondsSince1970).text
+            deletionDate = UTCTime(millisecondsSince1970: replaced.deletionDate.millisecondsSince1970).text
+        }
     }
 
     var secrets: [Row]
+    /// Nodes of release 0.9.0 omit this field.
+    var parameters: [Row]?
 
     var text: String {
-        guard !secrets.isEmpty else { return "No replaced secret is in its recovery window.\n" }
-        return TextTable.text(
-            ["SECRET", "REPLACED BY", "AT", "KEPT UNTIL"],
-            secrets.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })
+        let tables = [("SECRET", secrets), ("PARAMETER", parameters ?? [])].filter { !$1.isEmpty }.map { kind, rows in
+            TextTable.text(
+                [kind, "REPLACED BY", "AT", "KEPT UNTIL"],
+                rows.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })
+        }
+        return tables.isEmpty ? "No replaced secret is in its recovery window.\n" : tables.joined()
     }
 }

@@ -3,6 +3,7 @@ package import Crypto
 package import Encodings
 internal import Logging
 package import NIOCore
+internal import ParameterStore
 package import State
 
 /// Runs the operator's `conclave region` commands. Works on any node. Thread-safe.
@@ -122,16 +123,20 @@ package struct RegionHandler: Sendable {
     package func promotionPlan(from region: String) async throws -> PromotionPlan {
         try validateName(region)
         try await localCluster.handle.catchUp()
-        let plan = try localCluster.store.promotionPlan(from: region)
+        var plan = try localCluster.store.promotionPlan(from: region)
         // Replicas remain after a pairing is removed, so an unknown region is an error only if it has no replicas here.
-        if plan.replicas.isEmpty, try localCluster.store.region(region) == nil {
+        if !plan.hasResources, try localCluster.store.region(region) == nil {
             try requireSuccess(.failed(.region(.regionNotFound(region))), "there is nothing to take over")
         }
+        let now = localCluster.clock()
+        plan.expiredParameters = try plan.parameters.filter {
+            try localCluster.store.expiration(of: $0).map { $0 <= now } ?? false
+        }.map { $0.arn(in: localCluster.store.scope) }
         return plan
     }
 
-    /// Takes over the secrets whose primary is in `region`, and the accounts if it is their home. Safe to repeat after
-    /// an interruption.
+    /// Takes over the secrets and parameters whose primary is in `region`, and the accounts if it is their home. Safe
+    /// to repeat after an interruption.
     ///
     /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
     /// - Returns: The plan that was executed.
@@ -139,11 +144,12 @@ package struct RegionHandler: Sendable {
         let plan = try await promotionPlan(from: region)
         try checkPlan(plan.digest, is: approvedID)
         let replicas = plan.replicas
-        guard !replicas.isEmpty || plan.movesHome else { return plan }
+        guard plan.hasResources || plan.movesHome else { return plan }
         localCluster.logger.notice(
             "an operator promotes the replicas of a region",
             metadata: [
-                "region": "\(region)", "count": "\(replicas.count)", "promotion": "\(plan.epoch)",
+                "region": "\(region)", "count": "\(replicas.count + plan.parameters.count)",
+                "promotion": "\(plan.epoch)",
                 "moves_home": "\(plan.movesHome)",
             ])
         if try localCluster.store.region(region) != nil {
@@ -160,6 +166,7 @@ package struct RegionHandler: Sendable {
                 try await group.waitForAll()
             }
         }
+        try await takeOver(plan.parameters, from: region)
         return plan
     }
 

@@ -8,15 +8,19 @@ package struct DeliveryBackoff: Sendable {
 
     package init() {}
 
-    package mutating func add(_ delivery: PendingDelivery) {
+    package mutating func add(_ delivery: PendingDelivery) { add(delivery.secretNumber, at: delivery.logIndex) }
+
+    mutating func add(_ number: UInt64, at logIndex: UInt64) {
         let delay =
-            backoffBySecretNumber[delivery.secretNumber].flatMap {
-                $0.logIndex == delivery.logIndex ? min($0.delay * 2, Self.delayMax) : nil
+            backoffBySecretNumber[number].flatMap {
+                $0.logIndex == logIndex ? min($0.delay * 2, Self.delayMax) : nil
             } ?? .seconds(1)
-        backoffBySecretNumber[delivery.secretNumber] = (delivery.logIndex, delay, .now + delay)
+        backoffBySecretNumber[number] = (logIndex, delay, .now + delay)
     }
 
-    package mutating func remove(_ delivery: PendingDelivery) { backoffBySecretNumber[delivery.secretNumber] = nil }
+    package mutating func remove(_ delivery: PendingDelivery) { remove(delivery.secretNumber) }
+
+    mutating func remove(_ number: UInt64) { backoffBySecretNumber[number] = nil }
 
     func isBackingOff(_ secretNumber: UInt64, at logIndex: UInt64) -> Bool {
         backoffBySecretNumber[secretNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false

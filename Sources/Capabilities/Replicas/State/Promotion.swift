@@ -1,5 +1,6 @@
 import ByteCodec
 package import Crypto
+internal import ParameterStore
 package import Secrets
 package import State
 
@@ -31,12 +32,17 @@ package struct PromotionPlan: Sendable {
     /// The promotion's epoch, which is higher than every epoch that this region knows.
     package var epoch: UInt32 = 1
     package var replicas: [(account: AccountID, secret: SecretReference)] = []
+    var parameters: [ParameterID] = []
+    /// The ARNs of the parameters that are past their expiration, which is enforced once they are primaries.
+    var expiredParameters: [String] = []
     /// Whether the lost region is home to the accounts.
     package var movesHome = false
     /// Third regions that will follow this one.
     package var followingRegions: [String] = []
     /// Third regions that cannot follow, because they are not paired with this one.
     package var unpairedRegions: [String] = []
+
+    var hasResources: Bool { !replicas.isEmpty || !parameters.isEmpty }
 
     /// A hash that identifies the plan.
     package var digest: Digest {
@@ -48,6 +54,7 @@ package struct PromotionPlan: Sendable {
         }
         bytes.write(movesHome)
         for regions in [followingRegions, unpairedRegions] { bytes.write(list: regions) { $0.write($1) } }
+        if !parameters.isEmpty { bytes.write(list: parameters) { $0.write($1) } }
         return SHA256.hash(bytes.span.bytes)
     }
 }

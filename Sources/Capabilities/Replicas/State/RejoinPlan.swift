@@ -1,6 +1,7 @@
 import ByteCodec
 package import Crypto
 import LMDB
+internal import ParameterStore
 package import Secrets
 package import State
 
@@ -18,7 +19,14 @@ package struct RejoinPlan: Sendable {
         package var keptVersionCount: Int
     }
 
+    struct Parameter: Sendable {
+        var id: ParameterID
+        /// Versions written after the last delivery, which the new primary never received.
+        var undeliveredVersions: [Int64]
+    }
+
     package var secrets: [Secret]
+    var parameters: [Parameter]
     /// The accounts whose users, roles and policies are replaced.
     package var accounts: [AccountID]
     /// Always false below ``FeatureLevel/v0_9``.
@@ -35,9 +43,16 @@ extension StateStore {
             let keptVersionsMax =
                 keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
             var secrets: [RejoinPlan.Secret] = []
+            var parameters: [RejoinPlan.Parameter] = []
             try forEachReplication(in: txn) { row in
-                guard let successor = row.replication.successor, successor.region == region,
-                    let key = row.resource.secret?.key, var record = try record(key, in: txn)
+                guard let successor = row.replication.successor, successor.region == region else { return }
+                if case .parameter(let id, _) = row.resource {
+                    let undelivered = try retainedVersions(of: id, in: txn).filter {
+                        $0 > successor.deliveredUpToValueNumber ?? 0
+                    }
+                    parameters.append(RejoinPlan.Parameter(id: id, undeliveredVersions: undelivered))
+                }
+                guard let key = row.resource.secret?.key, var record = try record(key, in: txn)
                 else { return }
                 try loadVersions(into: &record, in: txn)
                 let undelivered = record.versions.filter { $0.valueNumber > successor.deliveredUpToValueNumber ?? 0 }
@@ -49,7 +64,8 @@ extension StateStore {
                         keptVersionCount: min(keptVersionsMax, record.versions.count)))
             }
             return RejoinPlan(
-                secrets: secrets, accounts: try rejoiningAccounts(region, in: txn), keepsHistory: keepsHistory,
+                secrets: secrets, parameters: parameters, accounts: try rejoiningAccounts(region, in: txn),
+                keepsHistory: keepsHistory,
                 digest: try rejoinDigest(region, keepsHistory: keepsHistory, in: txn))
         }
     }

@@ -1,6 +1,7 @@
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
+internal import ParameterStore
 internal import Secrets
 package import State
 
@@ -8,11 +9,19 @@ package import State
 /// secrets.
 package enum ReplicasState {
     package static let description = StateDescription(
-        commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, StandbyKeysCommand.self],
+        commands: [
+            RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, ParameterReplicaCommand.self,
+            StandbyKeysCommand.self,
+        ],
         answers: [RegionAnswer.self],
         refusals: [RegionFailure.self, StandbyFailure.self],
         tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
-        salvage: { try $0.salvageReplicas() })
+        salvage: { try $0.salvageReplicas() },
+        listOverdueDeletions: { store, time, limit in
+            try store.expiredReplacedParameters(by: time, limit: limit).map {
+                OverdueDeletion(.parameter, arn: $0.parameter.id.arn(in: store.scope))
+            }
+        })
 }
 
 extension StateTables {

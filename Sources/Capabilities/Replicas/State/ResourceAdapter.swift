@@ -13,13 +13,15 @@ protocol ResourceAdapter: Sendable {
         throws -> [(key: [UInt8], resource: LocalResource)]
 
     /// Called before the resource's primary moves to or from this region.
-    func primaryWillMove(of resource: LocalResource, in transition: inout Transition, _ txn: inout WriteTransaction)
+    func primaryWillMove(
+        of resource: LocalResource, to replication: SecretReplication, in transition: inout Transition,
+        _ txn: inout WriteTransaction)
         throws
 }
 
 extension ReplicasState {
     /// In the order in which a rule enrolls existing resources. The order affects the state hash.
-    static let adapters: [any ResourceAdapter] = [SecretAdapter()]
+    static let adapters: [any ResourceAdapter] = [SecretAdapter(), ParameterAdapter()]
 }
 
 struct SecretAdapter: ResourceAdapter {
@@ -44,7 +46,10 @@ struct SecretAdapter: ResourceAdapter {
     }
 
     /// Touches the secret, which invalidates cached data about it, releases withheld values, and stops its rotation.
-    func primaryWillMove(of resource: LocalResource, in transition: inout Transition, _ txn: inout WriteTransaction)
+    func primaryWillMove(
+        of resource: LocalResource, to replication: SecretReplication, in transition: inout Transition,
+        _ txn: inout WriteTransaction
+    )
         throws
     {
         guard let key = resource.id.secret?.key, var record = try transition.find(key, in: txn) else { return }

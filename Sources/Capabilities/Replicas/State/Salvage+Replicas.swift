@@ -22,6 +22,7 @@ extension Salvage {
                 try seal(row, in: tables.regions, key: secret.key.array, &txn)
             }
         }
+        try salvageReplacedParameters()
         // A delivery may outlive its secret, to report the removal to a region. So delete only the rows that cannot be
         // decoded.
         try forEachKey(tables.deliveries) { key, txn in

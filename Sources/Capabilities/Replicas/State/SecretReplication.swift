@@ -27,8 +27,9 @@ package enum SecretReplication: Equatable, Sendable {
         /// The log index at which the replica was requested. Distinguishes it from an earlier replica in the same
         /// region.
         var requestIndex: UInt64
-        /// The highest ``SecretVersion/valueNumber`` delivered; nil before the first delivery. Only a lower bound while
-        /// the replica is in sync, because the ``DeliveryRow`` of a pending change tracks the number then.
+        /// The highest ``SecretVersion/valueNumber`` delivered; nil before the first delivery. For a parameter,
+        /// its version number. For a secret, only a lower bound while the replica is in sync,
+        /// because the ``DeliveryRow`` of a pending change tracks the number then.
         var deliveredUpToValueNumber: UInt64?
         package var status: Status
         /// The last day on which the replica was read, as reported by its region. Only a primary stores it.
@@ -165,6 +166,8 @@ package enum DeliveryResult: UInt8, Error {
 
     /// The region is low on disk space, and stores no values. Since ``FeatureLevel/v0_9``.
     case diskLow = 15
+    /// The account has no room in the parameter's tier. Since ``FeatureLevel/v0_10``.
+    case tierFull = 17
 
     // Since ``FeatureLevel/v0_10``. The primary's region produces these itself, for a rule's replica.
     /// The labelled versions are not all under the secret's own key.

@@ -77,6 +77,7 @@ extension StateStore {
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
                 highestEpoch = max(highestEpoch, origin.promotionEpoch)
                 if let (key, reference) = row.resource.secret { plan.replicas.append((key.account, reference)) }
+                if case .parameter(let id, _) = row.resource { plan.parameters.append(id) }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
             otherRegions.remove(scope.region)
@@ -143,6 +144,14 @@ extension StateStore {
     {
         var buffer: [UInt8] = []
         return try replication(of: secretNumber, in: txn, opening: &buffer)
+    }
+
+    /// Like ``replication(of:in:)``, but with the resource that the row names.
+    func replicationRow(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> ReplicationRow? {
+        guard let row = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else {
+            return nil
+        }
+        return try decode(tables.replication) { try ReplicationRow(decoding: row.span.bytes) }
     }
 
     /// Like ``replication(of:in:)``, but decrypts into the reusable `buffer`, replacing its contents.

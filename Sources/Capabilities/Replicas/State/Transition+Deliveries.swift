@@ -272,7 +272,7 @@ extension SecretCopy<ReplicaValue>.Content {
 extension SecretReplication {
     /// Whether the secret is a former primary that has rejoined, but has not yet received a delivery from its
     /// successor.
-    fileprivate var hasJustRejoined: Bool {
+    var hasJustRejoined: Bool {
         guard case .replica(let origin) = self else { return false }
         return origin.requestIndex == 0
     }

@@ -54,7 +54,7 @@ extension Transition {
                 replicaIndex.map { replicas[$0] }
                 ?? SecretReplication.Replica(
                     region: target.region, conflictPolicy: .none, requestIndex: index, status: .inProgress)
-            replica = try updatingDeliveredWatermark(replica, of: record.number, in: txn)
+            replica = try updatingDeliveredWatermark(replica, of: record.localResource, in: txn)
             // An existing replica keeps its request index, so that if its region has promoted it meanwhile, nothing
             // here can overwrite it.
             if request.isForced, request.requester == nil {
@@ -133,7 +133,9 @@ extension Transition {
                     SecretReplication.Replica(
                         region: target.region, kmsKeyID: target.kmsKeyID, conflictPolicy: .takeOver,
                         requestIndex: index,
-                        status: .inProgress, isByRule: origin.isByRule && target.region == origin.region))
+                        status: .inProgress,
+                        isByRule: origin.isByRule && (target.region == origin.region || resource.id.kind == .parameter))
+                )
             }
             try enqueueDeliveries(replicas, of: resource, in: &txn)
         case .replica(let origin)?:
@@ -152,7 +154,7 @@ extension Transition {
         _ resource: LocalResource, to replication: SecretReplication, in txn: inout WriteTransaction
     ) throws {
         for adapter in ReplicasState.adapters where adapter.kind == resource.id.kind {
-            try adapter.primaryWillMove(of: resource, in: &self, &txn)
+            try adapter.primaryWillMove(of: resource, to: replication, in: &self, &txn)
         }
         try save(replication, of: resource, in: &txn)
     }
@@ -215,7 +217,7 @@ extension Transition {
     ) throws {
         let pendingRow = try store.deliveryRow(to: replica.region, resource.number, in: txn)
         let kind =
-            deliveredWatermark(of: replica, pending: pendingRow).map {
+            deliveredWatermark(of: replica, resource.id.kind, pending: pendingRow).map {
                 DeliveryRow.Kind.behind(deliveredUpToValueNumber: $0)
             }
             ?? .changed
@@ -228,19 +230,23 @@ extension Transition {
     /// Returns the replica's entry with `deliveredUpToValueNumber` brought up to date. Call this before the replica
     /// stops being in sync.
     func updatingDeliveredWatermark(
-        _ replica: SecretReplication.Replica, of secretNumber: UInt64, in txn: borrowing WriteTransaction
+        _ replica: SecretReplication.Replica, of resource: LocalResource, in txn: borrowing WriteTransaction
     ) throws -> SecretReplication.Replica {
         var updatedReplica = replica
         updatedReplica.deliveredUpToValueNumber =
-            deliveredWatermark(of: replica, pending: try store.deliveryRow(to: replica.region, secretNumber, in: txn))
+            deliveredWatermark(
+                of: replica, resource.id.kind,
+                pending: try store.deliveryRow(to: replica.region, resource.number, in: txn))
             ?? replica.deliveredUpToValueNumber
         return updatedReplica
     }
 
     /// The highest value number that an in-sync replica has; nil if the replica's own `deliveredUpToValueNumber`
-    /// applies.
-    private func deliveredWatermark(of replica: SecretReplication.Replica, pending row: DeliveryRow?) -> UInt64? {
-        guard mutation.level >= .v0_6, replica.status == .inSync else { return nil }
+    /// applies. It always does for a parameter, whose values are counted by version number.
+    private func deliveredWatermark(
+        of replica: SecretReplication.Replica, _ kind: ReplicatedResource.Kind, pending row: DeliveryRow?
+    ) -> UInt64? {
+        guard mutation.level >= .v0_6, kind == .secret, replica.status == .inSync else { return nil }
         guard let row else { return lastValueNumber }
         if case .behind(let number) = row.kind { return number }
         return nil

@@ -45,7 +45,7 @@ extension Transition {
         {
             return .done
         }
-        replicas[replicaIndex] = try updatingDeliveredWatermark(replicas[replicaIndex], of: resource.number, in: txn)
+        replicas[replicaIndex] = try updatingDeliveredWatermark(replicas[replicaIndex], of: resource, in: txn)
         replicas[replicaIndex].status = .inProgress
         try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
         try enqueueDelivery(region, .changed, of: resource, in: &txn)
@@ -89,7 +89,7 @@ extension Transition {
             else {
                 return .takenOver
             }
-            let successor = try updatingDeliveredWatermark(replica, of: resource.number, in: txn)
+            let successor = try updatingDeliveredWatermark(replica, of: resource, in: txn)
             try markSuperseded(resource, by: successor, promotionEpoch: claim.origin.promotionEpoch, in: &txn)
             return .superseded
         }

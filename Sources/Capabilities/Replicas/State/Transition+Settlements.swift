@@ -1,6 +1,7 @@
 internal import AuditRecords
 import ByteCodec
 import LMDB
+internal import ParameterStore
 import Secrets
 import State
 
@@ -105,13 +106,19 @@ extension Transition {
         _ action: ReplicasAuditAction, on resource: ReplicatedResource, region: String, error: String?
     ) {
         let scope = store.scope
-        if let (key, reference) = resource.secret {
-            return auditSecretEvent(
-                action, on: scope.arn(account: key.account, reference), ["region": region], error: error)
+        switch resource {
+        case .secret(let key, let suffix):
+            let arn = scope.arn(account: key.account, SecretReference(name: key.name, suffix: suffix))
+            auditSecretEvent(action, on: arn, ["region": region], error: error)
+        case .parameter(let id, _): auditEvent(action, on: id, region: region, error: error)
         }
+    }
+
+    mutating func auditEvent(_ action: ReplicasAuditAction, on id: ParameterID, region: String, error: String?) {
+        let scope = store.scope
         recordSystemEvent(action, of: "ssm", ["region": region, "error": error]) {
-            $0.add(.account, resource.account.description)
-            $0.add(.resource, resource.arn(in: scope))
+            $0.add(.account, id.account.description)
+            $0.add(.resource, id.arn(in: scope))
         }
     }
 }
@@ -129,7 +136,7 @@ extension SecretReplication.Replica {
         case .incomplete: deliveredUpToValueNumber = deliveredUpToValueNumber == 0 ? nil : 0
         case .nameTaken, .keyNotFound, .noAccount, .superseded, .keyDisabled, .keyPendingDeletion, .unreadable,
             .keyDenied, .overwriteDenied,
-            .overwriteUndecided, .diskLow, .mixedKeys, .keyWithoutAlias, .primaryKeyUnusable:
+            .overwriteUndecided, .diskLow, .tierFull, .mixedKeys, .keyWithoutAlias, .primaryKeyUnusable:
             status = .failed(settlement.result)
         case .detached, .takenOver: break
         }

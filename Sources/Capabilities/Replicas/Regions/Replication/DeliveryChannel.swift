@@ -28,6 +28,7 @@ extension Outbox {
     /// In the order in which they send.
     static let channelTypes: [any DeliveryChannel.Type] = [
         StandbyRulesChannel.self,
+        ParameterChannel.self,
         StandbyKeysChannel.self,
     ]
 }

@@ -10,6 +10,7 @@ extension RegionHandler {
     }
 
     package func restoreReplaced(_ arnText: String) async throws {
+        if try await restoreReplacedParameter(arnText) { return }
         let notFoundError = RegionAdminFailure(
             description: "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
         guard case .arn(let arn) = SecretIdentifier(arnText, in: localCluster.store.scope),

@@ -131,6 +131,8 @@ struct Delivery {
         case nameConflicts = 4
         /// See ``StandbyRulesChannel``. This and all later kinds belong to a ``DeliveryChannel``.
         case standbyRules = 5
+        /// See ``ParameterChannel``.
+        case parameters = 6
         /// See ``StandbyKeysChannel``.
         case standbyKeys = 11
     }

@@ -7,6 +7,7 @@ extension Finding {
             switch result {
             case .nameTaken: "it has its own with the same names"
             case .noAccount: "it does not follow their accounts"
+            case .tierFull: "their account has no room in their tier there"
             case .diskLow: "one of its disks is low"
             case .unreadable: "their KMS keys cannot be used here"
             case .keyNotFound: "it has no KMS key with the same alias"

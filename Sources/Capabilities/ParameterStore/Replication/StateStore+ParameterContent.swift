@@ -1,0 +1,142 @@
+package import Crypto
+internal import Keyring
+package import KMS
+package import LMDB
+package import State
+
+/// Reads and encrypts the content that travels between a primary and its replica.
+extension StateStore {
+    /// Returns the resource number of a parameter, or nil if it does not exist.
+    package func parameterNumber(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64? {
+        try parameter(id, in: txn)?.parameterNumber
+    }
+
+    /// Returns up to `limit` parameters in the order of their row keys, starting after `key`.
+    package func parameters(after key: [UInt8]?, limit: Int, in txn: borrowing some Transaction & ~Copyable) throws
+        -> [(key: [UInt8], id: ParameterID, number: UInt64)]
+    {
+        var rows: [(key: [UInt8], id: ParameterID, number: UInt64)] = []
+        let start: Start<[UInt8]> = key.map { .after($0) } ?? .edge
+        try tables.parameters.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, sealed in
+            let record = try parameter(sealed: sealed, at: key)
+            rows.append((key.withUnsafeBytes { [UInt8]($0) }, record.id, record.parameterNumber))
+            return rows.count < limit ? .continue : .stop
+        }
+        return rows
+    }
+
+    package func retainedVersions(of id: ParameterID, in txn: borrowing ReadTransaction) throws -> [Int64] {
+        try parameter(id, in: txn).map { Array($0.retainedVersions) } ?? []
+    }
+
+    package func expiration(of id: ParameterID) throws -> Timestamp? { try parameter(id)?.currentVersion.expiration }
+
+    /// A parameter as its primary sends it.
+    package struct ExportedParameter {
+        package var tags: [Tag]
+        /// Nil if the key of the current version is unusable.
+        package var content: ParameterContent<SecretBytes>?
+        /// How many of the requested versions were included or skipped.
+        package var visitedCount = 0
+        /// Whether a requested version was skipped, because its key is unusable.
+        package var hasUnreadableVersion = false
+    }
+
+    /// Decrypts a parameter's current version, and as many of `requestedVersions` as fit, but at least one.
+    ///
+    /// - Parameter keyName: Returns the replica's name for a customer's key, given the key and the version's `KeyId`.
+    package func exportParameter(
+        _ id: ParameterID, requestedVersions: [Int64], byteCountMax: Int, in txn: borrowing ReadTransaction,
+        keyName: (KeyID, String?) throws -> String
+    ) throws -> ExportedParameter? {
+        guard let record = try parameter(id, in: txn) else { return nil }
+        let arn = id.arn(in: scope)
+        func decrypt(_ version: ParameterVersion) throws -> GenericParameterVersion<SecretBytes>? {
+            var material: KeyMaterial?
+            var keyID = version.settings.keyID.map { _ in ParameterSettings.defaultKeyID }
+            if let generation = version.value.generation {
+                guard let key = try key(generation.key, in: txn), key.failure(in: scope) == nil else { return nil }
+                material = try self.material(generation, in: txn)
+                keyID = try keyName(generation.key, version.settings.keyID)
+            }
+            var copy = version.with(value: try version.plaintext(of: arn, under: material, keyring))
+            copy.settings.keyID = keyID
+            return copy
+        }
+        var exported = ExportedParameter(tags: record.tags)
+        guard let currentVersion = try decrypt(record.currentVersion) else { return exported }
+        var versions: [ParameterVersion] = []
+        for number in record.retainedVersions.dropLast() {
+            guard let version = try version(number, of: record, in: txn) else { continue }
+            // A version whose key was destroyed can never be sent.
+            if let generation = version.value.generation, try key(generation.key, in: txn) == nil { continue }
+            versions.append(version)
+        }
+        var content = ParameterContent(
+            labels: record.labels, tags: record.tags,
+            history: versions.map { .init(number: $0.number, createdAt: $0.createdAt) },
+            currentVersion: currentVersion, olderVersions: [])
+        for number in requestedVersions {
+            if let version = versions.first(where: { $0.number == number }) {
+                if let copy = try decrypt(version) {
+                    content.olderVersions.append(copy)
+                } else {
+                    exported.hasUnreadableVersion = true
+                }
+            }
+            if content.olderVersions.count > 1, content.byteCount(value: \.count) > byteCountMax {
+                content.olderVersions.removeLast()
+                break
+            }
+            exported.visitedCount += 1
+        }
+        exported.content = content
+        return exported
+    }
+
+    /// Encrypts received content under this region's keys. Older versions whose key is unusable are omitted.
+    ///
+    /// - Returns: The content, unless the key of the current version is unusable; and the first failure of a key.
+    package func encrypt(_ content: ParameterContent<SecretBytes>, for id: ParameterID) throws
+        -> (content: ParameterContent<ParameterValue>?, keyFailure: KeyFailure?)
+    {
+        let arn = id.arn(in: scope)
+        var keyFailure: KeyFailure?
+        func encrypt(_ version: GenericParameterVersion<SecretBytes>) throws -> ParameterVersion? {
+            var material: KeyMaterial?
+            if let keyID = version.settings.keyID, keyID != ParameterSettings.defaultKeyID {
+                do throws(any Error) {
+                    // The caller is unknown in this region, so no policy can grant it another account's key.
+                    let name = try KeyName(keyID, for: id.account, in: scope)
+                    if name.account == id.account { material = try self.material(ofKeyNamed: keyID, for: id.account) }
+                    guard material != nil else { throw name.notFound(in: scope) }
+                } catch let failure as KeyFailure {
+                    keyFailure = keyFailure ?? failure
+                    return nil
+                }
+            }
+            return version.with(
+                value: ParameterValue(
+                    encrypting: version.value, for: arn, at: version.createdAt, under: material, keyring))
+        }
+        guard let currentVersion = try encrypt(content.currentVersion) else { return (nil, keyFailure) }
+        let encrypted = ParameterContent(
+            labels: content.labels, tags: content.tags,
+            history: content.history.map { .init(number: $0.number, createdAt: $0.createdAt) },
+            currentVersion: currentVersion, olderVersions: try content.olderVersions.compactMap(encrypt))
+        return (encrypted, keyFailure)
+    }
+
+    /// Returns the versions in the primary's history that the replica lacks, newest first.
+    package func missingVersions(of id: ParameterID, comparedTo content: ParameterContent<ParameterValue>) throws
+        -> [Int64]
+    {
+        guard !content.history.isEmpty else { return [] }
+        return try environment.read { txn in
+            guard let record = try parameter(id, in: txn) else { return [] }
+            return try content.history.filter {
+                try version($0.number, of: record, in: txn)?.createdAt != $0.createdAt
+            }.map(\.number).sorted(by: >)
+        }
+    }
+}

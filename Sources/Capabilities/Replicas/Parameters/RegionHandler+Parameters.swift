@@ -1,0 +1,76 @@
+internal import API
+internal import LMDB
+internal import Logging
+internal import ParameterStore
+internal import Secrets
+internal import State
+
+/// Operator commands for replicas of parameters.
+extension RegionHandler {
+    func takeOver(_ ids: [ParameterID], from region: String) async throws {
+        for start in stride(from: 0, to: ids.count, by: ParameterReplicaCommand.countMax) {
+            let batch = Array(ids[start...].prefix(ParameterReplicaCommand.countMax))
+            try requireSuccess(
+                try await localCluster.handle.propose(.parameterReplicas(.takeOver(from: region, batch))),
+                "some parameters are not taken over")
+        }
+    }
+
+    func detachParameter(named nameText: String, account accountText: String) async throws {
+        guard let account = AccountID(accountText) else {
+            throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
+        }
+        guard nameText.utf8.count < ParameterName.byteCountMax, let name = try? ParameterName(nameText) else {
+            throw RegionAdminFailure(description: "invalid parameter name: give one like /shop/db/host")
+        }
+        let id = ParameterID(account: account, name: name)
+        let outcome = try await localCluster.handle.proposeAndWait(.parameterReplicas(.detach(id)))
+        if case .failed(let failure) = outcome, [.notReplica, .isPrimary].contains(failure.regionFailure) {
+            throw RegionAdminFailure(
+                description:
+                    "this region has no replica of a parameter '\(name.displayName)' in account \(account); "
+                    + "for a secret, call StopReplicationToReplica")
+        }
+        try requireSuccess(outcome, "the parameter stays a replica")
+    }
+
+    func replacedParameters() throws -> [ReplacedSecrets.Row] {
+        var rows: [ReplacedSecrets.Row] = []
+        try localCluster.store.forEachReplacedParameter { replaced in
+            rows.append(ReplacedSecrets.Row(replaced, in: localCluster.store.scope))
+            return .continue
+        }
+        return rows
+    }
+
+    /// Restores the most recently replaced parameter with that ARN.
+    ///
+    /// - Returns: False if there is none.
+    func restoreReplacedParameter(_ arn: String) async throws -> Bool {
+        try await localCluster.handle.catchUp()
+        let store = localCluster.store
+        var matches: [ReplacedParameter] = []
+        try store.forEachReplacedParameter { replaced in
+            if replaced.parameter.id.arn(in: store.scope) == arn { matches.append(replaced) }
+            return .continue
+        }
+        guard let newest = matches.max(by: { $0.replacedAt < $1.replacedAt }) else { return false }
+        let id = newest.parameter.id
+        let outcome = try await localCluster.handle.proposeAndWait(.parameterReplicas(.restoreReplaced(id, newest.key)))
+        if case .failed(.secretNotFound) = outcome { return false }
+        if case .failed(let failure) = outcome,
+            try store.environment.read({ try store.parameterNumber(of: id, in: $0) }) == nil
+        {
+            throw RegionAdminFailure(
+                description: "the parameter is not restored: \(APIError(failure).message ?? "\(failure)")")
+        }
+        guard outcome == .done else {
+            throw RegionAdminFailure(
+                description:
+                    "another parameter has the name '\(id.name.displayName)'; delete that first, "
+                    + "a replica after 'conclave region standby detach'")
+        }
+        localCluster.logger.notice("an operator restores a replaced parameter", metadata: ["parameter": "\(arn)"])
+        return true
+    }
+}

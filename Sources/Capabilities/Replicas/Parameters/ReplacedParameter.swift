@@ -1,0 +1,113 @@
+internal import ByteCodec
+internal import Keyring
+internal import LMDB
+internal import Logging
+internal import ParameterStore
+internal import State
+
+/// A replica that its primary has removed or contradicted, kept for a recovery window. It is invisible to API calls.
+///
+/// Its sealed row is in the table `regions`: `format | region | time | deletion date | parameter`.
+struct ReplacedParameter: Equatable, Sendable {
+    /// Rows sort by the end of their recovery window.
+    struct Key: Equatable, Sendable {
+        static var prefix: ShortBytes { ShortBytes { $0.write(UInt8(22)) } }
+
+        var deletionDate: Timestamp
+        var number: UInt64
+
+        var bytes: ShortBytes {
+            var key = Self.prefix
+            write(to: &key)
+            return key
+        }
+
+        func write(to writer: inout some ByteWriter) {
+            writer.write(deletionDate)
+            writer.write(number)
+        }
+    }
+
+    /// The recovery window of a replica whose primary was deleted.
+    static let removedDays = 7
+    /// The recovery window of a parameter with versions that may exist nowhere else.
+    static let divergedDays = 30
+    private static let format: UInt8 = 1
+
+    /// The region that removed or contradicted the parameter.
+    var region: String
+    var replacedAt: Timestamp
+    var deletionDate: Timestamp
+    var parameter: ArchivedParameter
+
+    var key: Key { Key(deletionDate: deletionDate, number: parameter.number) }
+
+    func encode(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(region)
+        bytes.write(replacedAt)
+        bytes.write(deletionDate)
+        parameter.write(to: &bytes)
+    }
+}
+
+extension ReplacedParameter.Key {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(deletionDate: try reader.timestamp(), number: try reader.number())
+    }
+}
+
+extension ReplacedParameter {
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            return ReplacedParameter(
+                region: try reader.regionName(), replacedAt: try reader.timestamp(),
+                deletionDate: try reader.timestamp(), parameter: try ArchivedParameter(from: &reader))
+        }
+    }
+}
+
+extension StateStore {
+    /// Visits the replaced parameters by deletion date, skipping those whose date is not after `start`.
+    func forEachReplacedParameter(after start: Timestamp? = nil, _ body: (ReplacedParameter) -> Step) throws {
+        let prefix = ReplacedParameter.Key.prefix
+        let from: Start<[UInt8]> =
+            start.map { .after(ReplacedParameter.Key(deletionDate: $0, number: .max).bytes.array) } ?? .edge
+        try environment.read { txn in
+            try tables.regions.raw.forEach(prefix: prefix.span.bytes, from: from, in: txn) { key, sealed in
+                let row = try keyring.openRecord(sealed, table: tables.regions.name, key: key)
+                return body(try decode(tables.regions) { try ReplacedParameter(decoding: row.span.bytes) })
+            }
+        }
+    }
+
+    /// Returns replaced parameters whose recovery window has ended.
+    func expiredReplacedParameters(after start: Timestamp? = nil, by time: Timestamp, limit: Int) throws
+        -> [ReplacedParameter]
+    {
+        var expired: [ReplacedParameter] = []
+        try forEachReplacedParameter(after: start) { replaced in
+            guard expired.count < limit, replaced.deletionDate <= time else { return .stop }
+            expired.append(replaced)
+            return .continue
+        }
+        return expired
+    }
+}
+
+extension Salvage {
+    func salvageReplacedParameters() throws {
+        var rows: [ReplacedParameter] = []
+        try store.forEachReplacedParameter { replaced in
+            rows.append(replaced)
+            return .continue
+        }
+        try store.environment.write { txn in
+            for replaced in rows where try !keepReadableVersions(of: replaced.parameter, in: &txn) {
+                let key = replaced.key.bytes
+                try store.tables.regions.raw.delete(key.span.bytes, in: &txn)
+            }
+        }
+    }
+}

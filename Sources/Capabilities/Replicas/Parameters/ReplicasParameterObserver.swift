@@ -1,0 +1,65 @@
+internal import ByteCodec
+internal import Crypto
+package import LMDB
+package import ParameterStore
+internal import Requests
+internal import Secrets
+package import State
+
+/// Enrolls new parameters under the standby rules, and queues their changes.
+package struct ReplicasParameterObserver: ParameterObserver {
+    package init() {}
+
+    package func primaryRegion(of number: UInt64, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable)
+        throws -> String?
+    {
+        try store.replication(of: number, in: txn)?.primaryRegion
+    }
+
+    package func checkChange(
+        of id: ParameterID, number: UInt64?, in transition: Transition, _ txn: borrowing WriteTransaction
+    ) throws {
+        guard let number else { return }
+        try transition.checkWritable(try transition.store.replication(of: number, in: txn))
+    }
+
+    package func didCreate(
+        _ id: ParameterID, number: UInt64, in transition: inout Transition, _ txn: inout WriteTransaction
+    ) throws {
+        try transition.enroll(try transition.localResource(id, number: number, in: txn), in: &txn)
+    }
+
+    package func didChange(number: UInt64, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        guard let row = try transition.store.replicationRow(of: number, in: txn) else { return }
+        try transition.enqueueDeliveries(
+            row.replication.replicas, of: LocalResource(number: number, id: row.resource), in: &txn)
+    }
+
+    package func didRemove(number: UInt64, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        guard let row = try transition.store.replicationRow(of: number, in: txn) else { return }
+        try transition.removeReplication(of: LocalResource(number: number, id: row.resource), in: &txn)
+    }
+}
+
+extension Transition {
+    /// Returns the parameter with the suffix in its replication row, or with a new suffix if it has no row yet.
+    func localResource(_ id: ParameterID, number: UInt64, in txn: borrowing WriteTransaction) throws -> LocalResource {
+        if let row = try store.replicationRow(of: number, in: txn) {
+            return LocalResource(number: number, id: row.resource)
+        }
+        var seed: [UInt8] = []
+        seed.write(mutation.id.low)
+        seed.write(number)
+        return LocalResource(number: number, id: .parameter(id, ARNSuffix(derivedFrom: SHA256.hash(seed.span.bytes))))
+    }
+}
+
+extension ARNSuffix {
+    fileprivate init(derivedFrom digest: Digest) {
+        let letters = (0..<Self.characterCount).map { UInt8(ascii: "a") + digest.bytes[$0] % 26 }
+        guard let suffix = ARNSuffix(String(decoding: letters, as: UTF8.self)) else {
+            preconditionFailure("six letters are a suffix")
+        }
+        self = suffix
+    }
+}

@@ -1,0 +1,111 @@
+internal import LMDB
+internal import ParameterStore
+internal import Secrets
+internal import State
+
+/// Applies deliveries and promotions of parameters. Roles are decided as for secrets, and nothing is ever overwritten.
+extension Transition {
+    private typealias LocalParameter = (resource: LocalResource, replication: SecretReplication)
+
+    mutating func receive(
+        _ copies: [ParameterCopy<ParameterValue>], from region: String, session: UInt64, in txn: inout WriteTransaction
+    ) throws -> [DeliveryResult] {
+        try requireCurrentSession(session: session, of: region, in: txn)
+        return try copies.map { try receive($0, from: region, in: &txn) }
+    }
+
+    mutating func takeOver(_ ids: [ParameterID], from region: String, in txn: inout WriteTransaction) throws {
+        for id in ids {
+            guard let local = try replicatedParameter(id, in: txn), local.replication.isReplica(of: region) else {
+                continue
+            }
+            try promote(local.resource, takingOver: true, in: &txn)
+            auditEvent(.replicaTakenOver, on: local.resource.id, region: region, error: nil)
+        }
+    }
+
+    mutating func detach(_ id: ParameterID, in txn: inout WriteTransaction) throws {
+        guard let local = try replicatedParameter(id, in: txn) else { throw RegionFailure.notReplica.asFailure }
+        try promote(local.resource, takingOver: false, in: &txn)
+    }
+
+    /// Returns nil if the parameter does not exist, or was never replicated.
+    private func replicatedParameter(_ id: ParameterID, in txn: borrowing WriteTransaction) throws -> LocalParameter? {
+        guard let number = try store.parameterNumber(of: id, in: txn),
+            let row = try store.replicationRow(of: number, in: txn)
+        else { return nil }
+        return (LocalResource(number: number, id: row.resource), row.replication)
+    }
+
+    private mutating func receive(
+        _ copy: ParameterCopy<ParameterValue>, from region: String, in txn: inout WriteTransaction
+    ) throws -> DeliveryResult {
+        let local = try replicatedParameter(copy.id, in: txn)
+        // A parameter that was deleted and recreated under the same name has another suffix.
+        let same = local?.resource.id == copy.resource ? local : nil
+        switch copy.change {
+        case .stored(let claim, _), .blocked(let claim, _, _):
+            return try receive(copy, claim.made(by: region), over: local, in: &txn)
+        case .removed:
+            guard let same else { break }
+            if same.replication.isReplica(of: region) {
+                // A former primary that has not heard from its successor yet may have versions that exist nowhere else.
+                let days =
+                    same.replication.retainedUpToValueNumber == nil
+                    ? ReplacedParameter.removedDays : ReplacedParameter.divergedDays
+                try retainReplaced(same.resource, replacedBy: region, days: days, isSucceeded: false, in: &txn)
+            } else if same.replication.successor?.region == region {
+                try movePrimary(same.resource, to: .primary([], former: nil), in: &txn)
+            }
+        case .detached(let requestIndex):
+            guard let same else { break }
+            try detachReplica(of: same.resource, in: region, requestIndex: requestIndex, in: &txn)
+        case .resendRequested:
+            guard let same else { return missingReplicaResult }
+            return try requeueReplica(same.resource, same.replication, to: region, in: &txn)
+        }
+        return .done
+    }
+
+    private mutating func receive(
+        _ copy: ParameterCopy<ParameterValue>, _ claim: PrimaryClaim, over local: LocalParameter?,
+        in txn: inout WriteTransaction
+    ) throws -> DeliveryResult {
+        let id = copy.id
+        let region = claim.origin.region
+        guard try store.accountRevision(of: id.account, in: txn) != nil else { return .noAccount }
+        var replication = local?.replication
+        let isSame = local?.resource.id == copy.resource
+        if let local, isSame, let result = try resolvePrimaryConflict(claim, local.resource, &replication, in: &txn) {
+            return result
+        }
+        let relation = relation(of: replication, to: claim.origin, isSameResource: isSame, policy: claim.conflictPolicy)
+        if relation == .unrelated, try store.parameterNumber(of: id, in: txn) != nil { return .nameTaken }
+        guard try isSame || store.isAccount(id.account, sharedWith: region, in: txn) else { return .noAccount }
+
+        func waiting(_ result: DeliveryResult, tags: [Tag]) throws -> DeliveryResult {
+            if isSame { try setReplicaTags(tags, of: id, in: &txn) }
+            return result
+        }
+        if case .blocked(_, let tags, let result) = copy.change { return try waiting(result, tags: tags) }
+        guard let content = copy.content else { return .incomplete }
+        guard try hasRoom(for: content, as: id, in: txn) else { return try waiting(.tierFull, tags: content.tags) }
+
+        if let local {
+            let hasJustRejoined = replication?.hasJustRejoined == true
+            let match = isSame ? try compareHistory(of: id, to: content, in: txn) : .diverged
+            // Only a replica that has always followed the sender can be sure that the sender had all its versions.
+            if match == .diverged || match == .unknown && (hasJustRejoined || relation != .replica) {
+                let discardsHistory = isSame && hasJustRejoined && replication?.retainedUpToValueNumber == nil
+                try retainReplaced(
+                    local.resource, replacedBy: region, days: discardsHistory ? 0 : ReplacedParameter.divergedDays,
+                    isSucceeded: true, in: &txn)
+            }
+        }
+        let number = try storeReplica(content, as: id, in: &txn)
+        if number != local?.resource.number || replication != .replica(claim.origin) {
+            try save(.replica(claim.origin), of: LocalResource(number: number, id: copy.resource), in: &txn)
+        }
+        return .done
+    }
+}

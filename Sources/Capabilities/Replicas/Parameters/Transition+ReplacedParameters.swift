@@ -1,0 +1,56 @@
+internal import ByteCodec
+internal import LMDB
+internal import ParameterStore
+internal import Secrets
+internal import State
+
+/// Retains, restores and purges ``ReplacedParameter``s.
+extension Transition {
+    /// Frees the parameter's name.
+    ///
+    /// - Parameter days: The recovery window; 0 destroys the parameter now.
+    /// - Parameter isSucceeded: Whether the same command gives the name to another parameter.
+    mutating func retainReplaced(
+        _ resource: LocalResource, replacedBy region: String, days: Int, isSucceeded: Bool,
+        in txn: inout WriteTransaction
+    ) throws {
+        guard case .parameter(let id, _) = resource.id,
+            let parameter = try archiveParameter(id, isSucceeded: isSucceeded, in: &txn)
+        else { return }
+        guard days > 0 else { return try destroy(parameter, in: &txn) }
+        let replaced = ReplacedParameter(
+            region: region, replacedAt: mutation.at, deletionDate: mutation.at.adding(days: days), parameter: parameter)
+        let key = replaced.key.bytes
+        try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
+        auditEvent(.parameterReplaced, on: id, region: region, error: nil)
+    }
+
+    mutating func restoreReplaced(_ id: ParameterID, at key: ReplacedParameter.Key, in txn: inout WriteTransaction)
+        throws
+    {
+        guard let replaced = try replacedParameter(at: key, in: txn), replaced.parameter.id == id else {
+            throw StoreFailure.secretNotFound
+        }
+        try restore(replaced.parameter, in: &txn)
+        let rowKey = key.bytes
+        try delete(tables.regions, key: rowKey.span.bytes, in: &txn)
+    }
+
+    mutating func purgeReplacedParameters(_ keys: [ReplacedParameter.Key], in txn: inout WriteTransaction) throws {
+        for key in keys where key.deletionDate <= mutation.at {
+            guard let replaced = try replacedParameter(at: key, in: txn) else { continue }
+            try destroy(replaced.parameter, in: &txn)
+            let rowKey = key.bytes
+            try delete(tables.regions, key: rowKey.span.bytes, in: &txn)
+            auditEvent(.replacedParameterPurged, on: replaced.parameter.id, region: replaced.region, error: nil)
+        }
+    }
+
+    private func replacedParameter(at key: ReplacedParameter.Key, in txn: borrowing WriteTransaction) throws
+        -> ReplacedParameter?
+    {
+        let rowKey = key.bytes
+        guard let row = try store.open(tables.regions, key: rowKey.span.bytes, in: txn) else { return nil }
+        return try store.decode(tables.regions) { try ReplacedParameter(decoding: row.span.bytes) }
+    }
+}
