@@ -16,7 +16,7 @@ from support.node import REPOSITORY, executable
 
 from . import (
     access, audit, copies, failover, fleet_rows, growth, idle, instructions, joining, kms, parameters, regions, rekeying, releases, single, sizes,
-    verification, versions,
+    standby, verification, versions,
 )
 from .clusters import Conclave
 from .fleet import SECRETS
@@ -40,6 +40,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--previous", action="store_true")
     parser.add_argument("--instructions", metavar="EXECUTABLE")
     parser.add_argument("--regions", action="store_true")
+    parser.add_argument("--standby", action="store_true")
     parser.add_argument("--audit", action="store_true")
     parser.add_argument("--copies", action="store_true")
     parser.add_argument("--console", action="store_true")
@@ -180,13 +181,16 @@ def main() -> None:
         elif options.regions:
             changes = 1_000 if options.quick else 10_000
             regions.measure_regions(table, place, rounds=options.rounds or 10, seconds=options.seconds or 15, changes=changes)
+        elif options.standby:
+            counts = options.sizes or ([1_000, 10_000] if options.quick else [10_000, 100_000])
+            standby.measure_standby(table, place, sizes=counts, rounds=options.rounds or 10, seconds=options.seconds or 15)
         elif options.only:
             for name in SINGLE_ROWS.keys() & options.only:
                 SINGLE_ROWS[name](table, place, options)
         elif not options.cluster:
             measure_single(table, place, options)
             notes.append(f"one node: {options.event_loops} event loop(s), as many nginx workers")
-        if not (options.single or options.previous or options.regions or options.audit or options.console):
+        if not (options.single or options.previous or options.regions or options.standby or options.audit or options.console):
             measure_cluster(table, place, options)
             notes.append("the audit trail is on for the fleet, and off for the other rows")
     stolen, ticks = (after - before for after, before in zip(processor_ticks(), ticks_before))

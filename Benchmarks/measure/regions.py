@@ -13,6 +13,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from harness.network import free_ports
+from harness.proxy import LinkProxies
 from support.node import Node, executable, plain_environment
 from support.waiting import wait_for
 
@@ -36,7 +37,7 @@ DEADLINE_SECONDS = 120
 class Regions:
     """A three-node region with the primary secrets, and a one-node region with their replicas."""
 
-    def __init__(self, place: Path, stack: ExitStack) -> None:
+    def __init__(self, place: Path, stack: ExitStack, round_trip_seconds: float = 0) -> None:
         self.home = Conclave(place / "home", stack)
         (port,) = free_ports(1)
         self.away = Node(
@@ -49,19 +50,28 @@ class Regions:
                 self.home.door(LEADER).sign("DescribeSecret", {"SecretId": "read"}).render()
             ).json["ARN"]
         self.away.account = arn.split(":")[4]
-        self.away.init("--peer-listen", self.away.peer_address)
+        signer = self.home.door(LEADER).signer
+        self.away.access_key_id = signer.access_key_id
+        self.away.secret_access_key = signer.secret_access_key
+        endpoint = self.away.peer_address
+        if round_trip_seconds:
+            proxies = LinkProxies(round_trip_seconds / 2)
+            stack.callback(proxies.stop)
+            endpoint = proxies.add(1, self.away.peer_address)
+            self.away.options += ["--peer-advertise", endpoint]
+        self.away.init("--peer-listen", endpoint)
         self.away.start()
         file = place / "token"
         file.touch(0o600)
-        file.write_text(self._operate(self.away.data, "token", "create"))
-        self._operate(self._home_data, "add", REGION, "--endpoint", self.away.peer_address, "--token-file", str(file))
+        file.write_text(self.operate(self.away.data, "token", "create"))
+        self.operate(self.home_data, "add", REGION, "--endpoint", endpoint, "--token-file", str(file))
 
     @property
-    def _home_data(self) -> Path:
+    def home_data(self) -> Path:
         return self.home.node(LEADER).data
 
     @staticmethod
-    def _operate(data: Path, *arguments: str) -> str:
+    def operate(data: Path, *arguments: str) -> str:
         done = subprocess.run(
             [executable(), "region", *arguments, "--data-dir", str(data)],
             env=plain_environment(),
@@ -72,14 +82,14 @@ class Regions:
         return done.stdout
 
     def pause(self) -> None:
-        self._operate(self._home_data, "pause", REGION)
+        self.operate(self.home_data, "pause", REGION)
 
     def resume(self) -> None:
-        self._operate(self._home_data, "resume", REGION)
+        self.operate(self.home_data, "resume", REGION)
 
     def is_caught_up(self) -> bool:
         """Whether the replica region has received every change."""
-        regions = json.loads(self._operate(self._home_data, "list", "--format", "json"))["regions"]
+        regions = json.loads(self.operate(self.home_data, "list", "--format", "json"))["regions"]
         return all(row["pending_changes"] == 0 for row in regions)
 
     def wait_until_caught_up(self) -> None:
@@ -174,7 +184,7 @@ def background_writes(regions: Regions, names: Sequence[str], rate: int) -> Iter
         thread.join()
 
 
-def probe(regions: Regions, prefix: str, seconds: int) -> list[float]:
+def probe(regions: Regions, prefix: str, seconds: int, *, by_rule: bool = False) -> list[float]:
     """Repeatedly creates a replicated secret and polls until its replica is readable. Returns the lags in seconds."""
     door = regions.home.door(LEADER)
     until = time.monotonic() + seconds
@@ -190,7 +200,7 @@ def probe(regions: Regions, prefix: str, seconds: int) -> list[float]:
                     "Name": name,
                     "SecretString": "x",
                     "ClientRequestToken": token(number),
-                    "AddReplicaRegions": [{"Region": REGION}],
+                    **({} if by_rule else {"AddReplicaRegions": [{"Region": REGION}]}),
                 }
                 assert home.exchange(door.sign("CreateSecret", made).render()).status == 200
                 answered = time.monotonic()
@@ -229,10 +239,25 @@ def measure_catching_up(table: Table, regions: Regions, changes: int) -> None:
 
 
 def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> None:
-    """Writes each secret once per round, so that no two writes are merged into one delivery."""
-    sides = {
-        replicated: regions.create(f"cost/{replicated}", count, replicated=replicated) for replicated in (True, False)
-    }
+    replicated = regions.create("cost/replicated", count)
+    local = regions.create("cost/local", count, replicated=False)
+    with_replica, without, ratio = compare_write_costs(regions, rounds, replicated, local)
+    table.add(
+        "2 regions: processor time of a write that is replicated, us, of the "
+        "primary's three nodes; peer one that is not",
+        f"{with_replica:.0f}",
+        f"{without:.0f}",
+        f"{ratio:.3f}",
+    )
+
+
+def compare_write_costs(
+    regions: Regions, rounds: int, first: Sequence[str], second: Sequence[str]
+) -> tuple[float, float, float]:
+    """Returns the median CPU microseconds of a write to each set of secrets, and the median of their ratio.
+
+    Writes each secret once per round, so that no two writes are merged into one delivery.
+    """
     regions.wait_until_caught_up()
 
     def cost(names: Sequence[str]) -> float:
@@ -252,14 +277,10 @@ def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> Non
     costs = []
     for number in range(rounds):
         say(f"the price of a replica, round {number + 1} of {rounds}")
-        taken = {replicated: cost(sides[replicated]) for replicated in ((True, False) if number % 2 else (False, True))}
-        costs.append((taken[True], taken[False]))
-    with_replica, without = (statistics.median(side) * 1e6 for side in zip(*costs))
-    ratio = statistics.median(one / other for one, other in costs)
-    table.add(
-        "2 regions: processor time of a write that is replicated, us, of the "
-        "primary's three nodes; peer one that is not",
-        f"{with_replica:.0f}",
-        f"{without:.0f}",
-        f"{ratio:.3f}",
-    )
+        if number % 2:
+            costs.append((cost(first), cost(second)))
+        else:
+            second_cost = cost(second)
+            costs.append((cost(first), second_cost))
+    first_median, second_median = (statistics.median(side) * 1e6 for side in zip(*costs))
+    return first_median, second_median, statistics.median(one / other for one, other in costs)

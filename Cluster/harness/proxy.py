@@ -13,7 +13,7 @@ import random
 import subprocess
 import threading
 from pathlib import Path
-from typing import Coroutine, Iterable, Optional, TypeVar
+from typing import Callable, Coroutine, Iterable, Optional, TypeVar
 
 T = TypeVar("T")
 
@@ -35,7 +35,9 @@ def inspectable_prefix() -> list[str]:
 class LinkProxies:
     """One proxy per slot, on an event loop in a thread of its own. All methods may be called from any thread."""
 
-    def __init__(self) -> None:
+    def __init__(self, delay_seconds: float = 0) -> None:
+        """`delay_seconds`: the latency of every link in each direction. It does not limit the bandwidth."""
+        self._delay_seconds = delay_seconds
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
         self._thread.start()
@@ -117,12 +119,18 @@ class LinkProxies:
                 await self._open(link)
                 if not data or (link in self._slow and random.random() < BREAKS):
                     break
-                writer.write(data)
+                self._after_delay(writer.write, data)
                 await writer.drain()
         except OSError:
             pass
         finally:
-            writer.close()
+            self._after_delay(writer.close)
+
+    def _after_delay(self, action: Callable[..., None], *arguments: bytes) -> None:
+        if self._delay_seconds:
+            self._loop.call_later(self._delay_seconds, action, *arguments)
+        else:
+            action(*arguments)
 
     async def _open(self, link: tuple[Optional[int], Optional[int]]) -> None:
         """Returns when the link lets something through."""
