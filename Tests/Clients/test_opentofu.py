@@ -12,7 +12,10 @@ from support.functions import zip_archive
 from support.node import new_value
 from support.parameters import all_pages, get, new_path, tags
 from support.programs import conda
+from support.regions import ARRIVES_SECONDS, AWAY
+from support.standby import standby  # noqa: F401
 from support.terraform_cli import terraform_for
+from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("iam", "secretsmanager"), pytest.mark.real, pytest.mark.timeout(900)]
 
@@ -34,6 +37,23 @@ def test_typical_stack_applies_and_the_next_plan_is_empty(node, opentofu, tmp_pa
         assert ["KMSKeyArn" in function, "VpcConfig" in function] == [number < 3] * 2
     tofu("destroy", "-auto-approve", name=name, round=3)
     assert not [role for role in node.client(service="iam").list_roles()["Roles"] if role["RoleName"].startswith(name)]
+
+
+@pytest.mark.about("replicas")
+def test_a_standby_rule_causes_no_drift_and_does_not_block_destroy(standby, opentofu, tmp_path):  # noqa: F811
+    def replica_counts():
+        parameters = standby.away.client(service="ssm").describe_parameters()["Parameters"]
+        return len(standby.away.client().list_secrets()["SecretList"]), len(parameters)
+
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    tofu = terraform_for(standby.home, "standby.tf", tmp_path, opentofu)
+    tofu("init")
+    tofu("apply", "-auto-approve")
+    wait_for(lambda: replica_counts() == (2, 1), ARRIVES_SECONDS, "the replicas")
+    tofu("plan", "-detailed-exitcode")
+    tofu("destroy", "-auto-approve")
+    wait_for(lambda: replica_counts() == (0, 0), ARRIVES_SECONDS, "the deletions")
+    assert len(standby.region_json(standby.away, "replaced", "list")["secrets"]) == 1
 
 
 @pytest.mark.about("parameterstore")

@@ -42,7 +42,9 @@ package struct ReplicasCapability: Capability {
     }
 
     package func makeComponents() -> [any Component] {
-        let findings = ResourceFindings<Self>(codes: ["replica-failed", "account-replica-failed"]) {
+        let findings = ResourceFindings<Self>(codes: [
+            "replica-failed", "account-replica-failed", "standby-name-conflict",
+        ]) {
             [store = node.store, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
         }
@@ -82,6 +84,12 @@ package struct ReplicasCapability: Capability {
             "conclave_region_waiting_changes", .gauge,
             "Secrets and shared accounts with changes that a paired region has not confirmed.",
             lags.map { (labels: $0.labels, value: $0.lag.changeCount) })
+        let failedCounts = try? node.store.regions().map(\.region.name).map {
+            (labels: [("region", $0)], value: try node.store.failedStandbyReplicaCount(in: $0))
+        }
+        page.add(
+            "conclave_standby_failed_replicas", .gauge,
+            "Secrets and parameters that a standby rule cannot replicate to a paired region.", failedCounts ?? [])
     }
 
     package func findings() async throws -> [Finding] {

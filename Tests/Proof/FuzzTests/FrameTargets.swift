@@ -69,9 +69,16 @@ extension FuzzTarget {
             value: .random(count: 4))
         let content = SecretCopy<SecretBytes>.Content(
             requestIndex: 1, conflictPolicy: .replace, description: "a", tags: [], policy: "{}", versions: [version])
-        let copies = [
-            SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: .stored(content))
+        var ruleContent = content
+        ruleContent.isByRule = true
+        ruleContent.deletion = SecretRecord.Deletion(requestedAt: version.createdAt, date: version.createdAt)
+        let changes: [SecretCopy<SecretBytes>.Change] = [
+            .stored(content), .stored(ruleContent),
+            .attributesAndDeletion(content.accessAttributes, ruleContent.deletion),
         ]
+        let copies = changes.map {
+            SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: $0)
+        }
         let greeting = GreetingResponse(
             dialsCaller: true, endpoints: [], members: RegionMembership(activeNodeIDs: [NodeID(1)]), level: .newest)
         return [copies.encode(), AccountsRequest.listRowDigests(account, after: [1, 2]).encode()].map {

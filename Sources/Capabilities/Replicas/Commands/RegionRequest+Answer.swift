@@ -48,10 +48,8 @@ extension RegionRequest {
                     : try await handler.rejoinPlan(region, keepingHistory: keepsHistory)
                 let answer = RegionRejoin(plan, region: region, isDone: acceptsLoss)
                 return AdminHandler.Response(json: answer)
-            case .replacedSecrets:
-                let rows = try await handler.replacedSecrets().map { ReplacedSecrets.Row($0.arn, $0.secret) }
-                return AdminHandler.Response(
-                    json: ReplacedSecrets(secrets: rows, parameters: try handler.replacedParameters()))
+            case .replacedSecrets(let prefix):
+                return AdminHandler.Response(json: try await handler.replacedSecrets(namePrefix: prefix ?? ""))
             case .restoreReplaced(let arn): try await handler.restoreReplaced(arn)
             }
             return AdminHandler.Response()

@@ -19,8 +19,8 @@ enum RegionRequest: AdminRequest {
     case promote(from: String, acceptsLoss: Bool, plan: String?)
     /// The response body is a ``RegionRejoin``. Without `acceptsLoss` this is a dry run.
     case rejoin(region: String, acceptsLoss: Bool, discardsHistory: Bool?, plan: String?)
-    /// The response body is a ``ReplacedSecrets``.
-    case replacedSecrets
+    /// The response body is a ``ReplacedSecrets``. Nodes of release 0.9.0 ignore the prefix.
+    case replacedSecrets(prefix: String?)
     case restoreReplaced(arn: String)
     /// The response body is a ``RegionAccounts``.
     case accounts

@@ -6,11 +6,11 @@ internal import ParameterStore
 internal import Secrets
 internal import State
 
-/// `conclave region replaced ...`: lists and restores secrets that a forced replica has overwritten.
+/// `conclave region replaced ...`: lists and restores secrets that another region has overwritten or deleted.
 struct ReplacedSecretsCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replaced",
-        abstract: "Restore secrets that a forced replica has overwritten. They are kept for 30 days.",
+        abstract: "Restore secrets that another region has overwritten or deleted.",
         subcommands: [List.self, Restore.self])
 
     struct List: AsyncParsableCommand {
@@ -18,8 +18,18 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
             commandName: "list", abstract: "Show the secrets that can be restored, and until when.",
             discussion: "Example:\n  conclave region replaced list --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
+        @Option(help: "Only names that start with this.")
+        var prefix: String?
 
-        func run() async throws { try node.sendAndPrint(.replacedSecrets, \ReplacedSecrets.text) }
+        func run() async throws {
+            var list = try JSONText.value(
+                ReplacedSecrets.self, from: try node.sendRequest(RegionRequest.replacedSecrets(prefix: prefix)))
+            // Filters again, because a node of release 0.9.0 ignores the prefix.
+            if let prefix {
+                list.secrets.removeAll { $0.arn.split(separator: ":", maxSplits: 6).last?.hasPrefix(prefix) != true }
+            }
+            FileHandles.print(node.format == .json ? JSONText.line(list) : list.text)
+        }
     }
 
     struct Restore: AsyncParsableCommand {
@@ -46,7 +56,7 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
     }
 }
 
-/// The response body for ``RegionRequest/replacedSecrets``.
+/// The response body for ``RegionRequest/replacedSecrets(prefix:)``.
 struct ReplacedSecrets: Codable, Sendable {
     struct Row: Codable, Sendable {
         var arn: String
@@ -70,9 +80,13 @@ struct ReplacedSecrets: Codable, Sendable {
         }
     }
 
+    static let listedMax = 1_000
+
     var secrets: [Row]
     /// Nodes of release 0.9.0 omit this field.
     var parameters: [Row]?
+    /// The number of further matches beyond ``listedMax`` of each kind; nil if there are none.
+    var omitted: Int?
 
     var text: String {
         let tables = [("SECRET", secrets), ("PARAMETER", parameters ?? [])].filter { !$1.isEmpty }.map { kind, rows in
@@ -80,6 +94,7 @@ struct ReplacedSecrets: Codable, Sendable {
                 [kind, "REPLACED BY", "AT", "KEPT UNTIL"],
                 rows.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })
         }
-        return tables.isEmpty ? "No replaced secret is in its recovery window.\n" : tables.joined()
+        let omittedNote = omitted.map { "Not listed: \($0) more. Narrow the list with --prefix.\n" } ?? ""
+        return tables.isEmpty ? "No replaced secret is in its recovery window.\n" : tables.joined() + omittedNote
     }
 }

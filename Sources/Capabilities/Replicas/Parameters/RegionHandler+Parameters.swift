@@ -34,13 +34,19 @@ extension RegionHandler {
         try requireSuccess(outcome, "the parameter stays a replica")
     }
 
-    func replacedParameters() throws -> [ReplacedSecrets.Row] {
+    func replacedParameters(namePrefix: String) throws -> (rows: [ReplacedSecrets.Row], omittedCount: Int) {
         var rows: [ReplacedSecrets.Row] = []
+        var matchCount = 0
         try localCluster.store.forEachReplacedParameter { replaced in
-            rows.append(ReplacedSecrets.Row(replaced, in: localCluster.store.scope))
+            let path = replaced.parameter.id.name.path
+            guard path.hasPrefix(namePrefix) || path.dropFirst().hasPrefix(namePrefix) else { return .continue }
+            matchCount += 1
+            if rows.count < ReplacedSecrets.listedMax {
+                rows.append(ReplacedSecrets.Row(replaced, in: localCluster.store.scope))
+            }
             return .continue
         }
-        return rows
+        return (rows, matchCount - rows.count)
     }
 
     /// Restores the most recently replaced parameter with that ARN.

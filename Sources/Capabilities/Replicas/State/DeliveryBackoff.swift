@@ -8,6 +8,9 @@ package struct DeliveryBackoff: Sendable {
 
     package init() {}
 
+    /// The least delay between two rounds. Each round reads all rows that are backing off, and must not keep a core busy.
+    var roundDelayMin: Duration { .microseconds(10) * backoffBySecretNumber.count }
+
     package mutating func add(_ delivery: PendingDelivery) { add(delivery.secretNumber, at: delivery.logIndex) }
 
     mutating func add(_ number: UInt64, at logIndex: UInt64) {

@@ -129,11 +129,18 @@ package struct PendingDelivery: Sendable {
     var keyRefusal: DeliveryResult?
     /// The secret's type, tags and policy. Nil unless the delivery is a change to the secret.
     var accessAttributes: CopiedAccessAttributes?
+    /// The secret's scheduled deletion.
+    var deletion: SecretRecord.Deletion?
+
+    /// Whether only a region at ``FeatureLevel/v0_10`` understands the delivery.
+    var requiresStandbySupport: Bool { isByRule || deletion != nil }
 
     /// The copy to send instead if the values cannot be delivered.
     package var withoutValues: SecretCopy<SecretBytes>? {
         accessAttributes.map {
-            SecretCopy<SecretBytes>(account: copy.account, secret: copy.secret, change: .accessAttributes($0))
+            SecretCopy<SecretBytes>(
+                account: copy.account, secret: copy.secret,
+                change: requiresStandbySupport ? .attributesAndDeletion($0, deletion) : .accessAttributes($0))
         }
     }
 }

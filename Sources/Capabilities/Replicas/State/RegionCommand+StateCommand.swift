@@ -130,7 +130,7 @@ extension RegionCommand: StateCommand {
             transition.auditSecretEvent(ReplicasAuditAction.replicaTakenOver, on: scope.arn(account: account, secret))
         case .deliver(let region, _, let copies):
             guard case .deliveries(let results)? = outcome.regionAnswer else { break }
-            for (copy, result) in zip(copies, results) where !copy.isReadNotification {
+            for (copy, result) in zip(copies, results) where copy.isAudited(with: result) {
                 transition.recordDeliveryEvent(
                     .replicationReceived, on: scope.arn(account: copy.account, copy.secret), region: region, result)
             }
@@ -168,6 +168,16 @@ extension Transition {
 extension SecretCopy {
     var resource: ResourceKey { SecretKey(account: account, name: secret.name).resource }
 
+    /// Whether receiving the copy is recorded in the audit trail. A rule's failed replicas are retried indefinitely, so
+    /// only the sender records their failure, and `apply` records their attributes only if they change.
+    fileprivate func isAudited(with result: DeliveryResult) -> Bool {
+        switch change {
+        case .read, .attributesAndDeletion: false
+        case .stored(let content): !content.isByRule || ![.nameTaken, .noAccount, .keyNotFound].contains(result)
+        default: true
+        }
+    }
+
     /// Whether the copy carries no values, and so at most changes a policy, tags or labels, or ends a replica. Such
     /// copies can revoke access, and are accepted even when disk space is low.
     package var canRevokeAccess: Bool {
@@ -184,7 +194,7 @@ extension SecretCopy<ReplicaValue> {
         switch change {
         case .stored(let content): content.versions.contains { $0.value?.expiry != nil || $0.author != nil }
         case .values(let versions): versions.contains { $0.value?.expiry != nil || $0.author != nil }
-        case .removed, .detached, .resendRequested, .read, .accessAttributes: false
+        case .removed, .detached, .resendRequested, .read, .accessAttributes, .attributesAndDeletion: false
         }
     }
 

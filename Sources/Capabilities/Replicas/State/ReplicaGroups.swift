@@ -14,6 +14,8 @@ enum ReplicationGroup: RowGroup {
     case failed(AccountID)
     /// A replica that a rule has created in the region has failed.
     case failedByRule(in: String, DeliveryResult)
+    /// A standby has its own resource with the same name. These rows are also in ``failedByRule(in:_:)``.
+    case nameConflict(AccountID)
 
     static var table: TableDescription { .replication }
 
@@ -30,6 +32,7 @@ enum ReplicationGroup: RowGroup {
             } else {
                 groups.append(
                     replica.isByRule ? .failedByRule(in: replica.region, result) : .failed(row.resource.account))
+                if replica.isByRule, result == .nameTaken { groups.append(.nameConflict(row.resource.account)) }
             }
         }
         return groups.reduce(into: [:]) { $0[$1] = Timestamp(millisecondsSince1970: 0) }
@@ -67,6 +70,15 @@ extension StateStore {
             case .primary(let association)? = try accountLink(of: record, in: txn)
         else { return nil }
         return association.result == .done ? nil : association
+    }
+
+    /// The number of a rule's replicas in the region that have failed.
+    func failedStandbyReplicaCount(in region: String) throws -> Int {
+        try withIndex(ReplicationGroup.self) { index, _ in
+            var count = 0
+            for case (.failedByRule(region, _), let entries) in index.entries { count += entries.count }
+            return count
+        }
     }
 
     /// The regions that have taken over from this one and that it has not rejoined yet, each with the number of secrets

@@ -70,6 +70,7 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func purge(_ secret: SecretReference, in transition: inout Transition, _ txn: inout WriteTransaction) throws
     {
         try transition.purgeReplaced(secret, in: &txn)
+        try transition.retainReplicaIfDue(secret, in: &txn)
     }
 
     package func attachVisibleState(

@@ -64,7 +64,7 @@ extension SweepRule {
                         identity: stagedRow.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
                 return rewrappedRow
             }
-            guard row.key.starts(with: ReplacedSecret.keyPrefix.array) else { return cost }
+            guard ReplacedSecret.keyPrefixes.contains(where: { row.key.starts(with: $0.array) }) else { return cost }
             return cost
                 + (try transition.rewrapDataKeys(
                     of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))

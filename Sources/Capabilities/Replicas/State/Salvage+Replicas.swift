@@ -11,11 +11,15 @@ extension Salvage {
         if !missingRows(tables.replication).isEmpty || !missingRows(tables.deliveries).isEmpty {
             reportLoss(
                 "replicas",
-                "some secrets may have lost their replicas' settings or a pending change; compare them with the other regions"
+                "some secrets may have lost their replicas' settings or a pending change; compare them with the other regions, "
+                    + "and repeat 'conclave region standby add' for each standby rule"
             )
         }
         for var secret in try store.replacedSecrets() {
             try store.environment.write { txn in
+                if let indexKey = secret.indexKey {
+                    try seal(secret.key.array, in: tables.regions, key: indexKey.array, &txn)
+                }
                 guard try keepReadableVersions(of: &secret.record, in: txn) else { return }
                 var row: [UInt8] = []
                 secret.encode(to: &row)

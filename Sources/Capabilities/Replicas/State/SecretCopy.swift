@@ -26,6 +26,8 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         /// Only the attributes that control access to the replica, sent while its values cannot be delivered. Since
         /// ``FeatureLevel/v0_9``.
         case accessAttributes(CopiedAccessAttributes)
+        /// Like `accessAttributes`, with the primary's scheduled deletion, if any. Since ``FeatureLevel/v0_10``.
+        case attributesAndDeletion(CopiedAccessAttributes, SecretRecord.Deletion?)
     }
 
     /// The primary's content, and its settings for this replica.
@@ -49,6 +51,8 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         var expectedDigest: Digest?
         /// See ``SecretReplication/Replica/isByRule``. Since ``FeatureLevel/v0_10``.
         var isByRule = false
+        /// The primary's scheduled deletion. Since ``FeatureLevel/v0_10``.
+        var deletion: SecretRecord.Deletion?
 
         /// What the copy says about the sender's role.
         func claim(of region: String) -> PrimaryClaim {
@@ -81,10 +85,12 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     /// The lowest feature level at which a region understands this copy.
     var level: FeatureLevel {
         switch change {
-        case .stored(let content): content.isByRule ? .v0_10 : content.expectedDigest == nil ? .v0_5 : .v0_9
+        case .stored(let content):
+            content.isByRule || content.deletion != nil ? .v0_10 : content.expectedDigest == nil ? .v0_5 : .v0_9
         case .values, .removed, .detached, .resendRequested: .v0_5
         case .read: .v0_7
         case .accessAttributes: .v0_9
+        case .attributesAndDeletion: .v0_10
         }
     }
 }
@@ -145,13 +151,14 @@ extension SecretCopy {
                         kmsKeyID: content.kmsKeyID, description: content.description, type: content.type,
                         tags: content.tags, policy: content.policy,
                         versions: try map(content.versions), rotation: content.rotation,
-                        expectedDigest: content.expectedDigest, isByRule: content.isByRule))
+                        expectedDigest: content.expectedDigest, isByRule: content.isByRule, deletion: content.deletion))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
             case .detached(let requestIndex): .detached(requestIndex: requestIndex)
             case .resendRequested: .resendRequested
             case .read(let day): .read(day)
             case .accessAttributes(let protection): .accessAttributes(protection)
+            case .attributesAndDeletion(let attributes, let deletion): .attributesAndDeletion(attributes, deletion)
             }
         return SecretCopy<New>(account: account, secret: secret, change: change)
     }
@@ -171,7 +178,11 @@ private enum CopyTag: UInt8 {
     /// Like `stored`, followed by the digest of the secret to overwrite.
     case storedOverwriting = 7
     case accessAttributes = 8
+    case attributesAndDeletion = 9
 }
+
+/// Set in a copy's conflict policy byte if a scheduled deletion follows its rotation.
+private let deletionBit: UInt8 = 0x20
 
 extension ByteWriter {
     /// - Parameter writeValue: Writes one value, including a length prefix if it needs one.
@@ -182,7 +193,8 @@ extension ByteWriter {
         case .stored(let content):
             write((content.expectedDigest == nil ? CopyTag.stored : .storedOverwriting).rawValue)
             write(content.requestIndex)
-            write(content.conflictPolicy.rawValue | (content.isByRule ? standbyRuleBit : 0))
+            let flags = (content.isByRule ? standbyRuleBit : 0) | (content.deletion == nil ? 0 : deletionBit)
+            write(content.conflictPolicy.rawValue | flags)
             write(content.promotionEpoch)
             write(content.otherReplicas)
             write(optional: content.kmsKeyID) { $0.write($1) }
@@ -190,6 +202,7 @@ extension ByteWriter {
             write(content.accessAttributes)
             write(list: content.versions) { $0.write($1, writeValue) }
             write(optional: content.rotation) { $0.write($1) }
+            if let deletion = content.deletion { write(deletion) }
             if let replaces = content.expectedDigest { write(replaces) }
         case .values(let versions):
             write(CopyTag.values.rawValue)
@@ -205,7 +218,16 @@ extension ByteWriter {
         case .accessAttributes(let protection):
             write(CopyTag.accessAttributes.rawValue)
             write(protection)
+        case .attributesAndDeletion(let attributes, let deletion):
+            write(CopyTag.attributesAndDeletion.rawValue)
+            write(attributes)
+            write(optional: deletion) { $0.write($1) }
         }
+    }
+
+    private mutating func write(_ deletion: SecretRecord.Deletion) {
+        write(deletion.requestedAt)
+        write(deletion.date)
     }
 
     mutating func write(_ attributes: CopiedAccessAttributes) {
@@ -236,20 +258,24 @@ extension ByteReader {
         switch tag {
         case .stored, .storedOverwriting:
             let requestIndex = try number(UInt64.self)
-            let (conflictPolicy, isByRule) = try conflictPolicyAndRuleFlag()
+            let flags = try number(UInt8.self)
+            guard
+                let conflictPolicy = SecretReplication.ConflictPolicy(rawValue: flags & ~(standbyRuleBit | deletionBit))
+            else { throw .unknownValue }
             var content = SecretCopy<Value>.Content(
                 requestIndex: requestIndex, conflictPolicy: conflictPolicy, promotionEpoch: try number(),
                 otherReplicas: try otherReplicas(),
                 kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax),
                 description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
             )
-            content.isByRule = isByRule
+            content.isByRule = flags & standbyRuleBit != 0
             let attributes = try copiedAccessAttributes()
             content.type = attributes.type
             content.tags = attributes.tags
             content.policy = attributes.policy
             content.versions = try copiedVersions(readValue)
             if try flag() { content.rotation = try replicatedRotation() }
+            if flags & deletionBit != 0 { content.deletion = try scheduledDeletion() }
             if tag == .storedOverwriting { content.expectedDigest = try digest() }
             // A version without a label would be unreachable.
             guard content.versions.allSatisfy({ !$0.labels.isEmpty }) else { throw .unknownValue }
@@ -260,8 +286,14 @@ extension ByteReader {
         case .resendRequested: change = .resendRequested
         case .read: change = .read(try day())
         case .accessAttributes: change = .accessAttributes(try copiedAccessAttributes())
+        case .attributesAndDeletion:
+            change = .attributesAndDeletion(try copiedAccessAttributes(), try flag() ? try scheduledDeletion() : nil)
         }
         return SecretCopy(account: account, secret: secret, change: change)
+    }
+
+    private mutating func scheduledDeletion() throws(DecodingFailure) -> SecretRecord.Deletion {
+        SecretRecord.Deletion(requestedAt: try timestamp(), date: try timestamp())
     }
 
     mutating func copiedAccessAttributes() throws(DecodingFailure) -> CopiedAccessAttributes {

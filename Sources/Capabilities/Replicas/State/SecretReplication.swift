@@ -313,15 +313,6 @@ extension ByteReader {
             status: try replicaStatus(), requester: requester, isByRule: byte & standbyRuleBit != 0)
     }
 
-    /// Reads a copy's conflict policy byte.
-    mutating func conflictPolicyAndRuleFlag() throws(DecodingFailure) -> (SecretReplication.ConflictPolicy, Bool) {
-        let byte = try number(UInt8.self)
-        guard let policy = SecretReplication.ConflictPolicy(rawValue: byte & ~standbyRuleBit) else {
-            throw .unknownValue
-        }
-        return (policy, byte & standbyRuleBit != 0)
-    }
-
     private mutating func replicaStatus() throws(DecodingFailure) -> SecretReplication.Status {
         var lookahead = self
         guard try lookahead.number(UInt8.self) != 0 else {

@@ -260,6 +260,7 @@ extension StateStore {
             delivery.requester = replica.requester
             delivery.isByRule = replica.isByRule
             delivery.keyRefusal = standbyKey?.refusal
+            delivery.deletion = content.deletion
             delivery.accessAttributes = content.accessAttributes
             guard delivery.copy.byteCount > StateLimits.deliveryBytesMax else { return delivery }
             return partialDelivery(of: delivery, content, record, replica)
@@ -284,7 +285,7 @@ extension StateStore {
             type: record.type,
             tags: record.tags,
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions,
-            rotation: try rotation(of: record.number, in: txn)?.replicatedRotation
+            rotation: try rotation(of: record.number, in: txn)?.replicatedRotation, deletion: record.deletion
         )
     }
 
@@ -358,7 +359,7 @@ extension SecretCopy<EncryptedValue>.Change {
             return content.accessAttributes.byteCount + textByteCount + replicasByteCount
                 + content.versions.reduce(0) { $0 + $1.byteCount }
         case .values(let versions): return versions.reduce(0) { $0 + $1.byteCount }
-        case .accessAttributes(let protection): return protection.byteCount
+        case .accessAttributes(let protection), .attributesAndDeletion(let protection, _): return protection.byteCount
         case .removed, .detached, .resendRequested, .read: return 0
         }
     }

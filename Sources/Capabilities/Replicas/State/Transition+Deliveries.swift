@@ -74,7 +74,9 @@ extension Transition {
             if replication?.isReplica(of: region) == true {
                 // Retain a replica that has history, since no other region has those versions. Retain a rule's replica,
                 // since the deletion of its primary may have been a mistake.
-                if case .replica(let origin)? = replication, origin.retainedUpToValueNumber != nil || origin.isByRule {
+                if try replication?.retainedUpToValueNumber != nil
+                    || isStandbyReplica(localRecord, replication, in: txn)
+                {
                     try retainReplacedSecret(localRecord, replacedBy: region, in: &txn)
                 } else {
                     try remove(localRecord, in: &txn)
@@ -99,7 +101,12 @@ extension Transition {
             else {
                 break
             }
-            try setAccessAttributes(protection, of: localRecord, in: &txn)
+            _ = try setAccessAttributes(protection, deletion: localRecord.deletion, of: localRecord, in: &txn)
+        case .attributesAndDeletion(let attributes, let deletion):
+            guard let localRecord, localRecord.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true,
+                try setAccessAttributes(attributes, deletion: deletion, of: localRecord, in: &txn)
+            else { break }
+            recordDeliveryEvent(.replicationReceived, on: arn(localRecord), region: region, .done)
         }
         return .done
     }
@@ -134,8 +141,13 @@ extension Transition {
         case .usable(let id): keyID = id
         case .unusable(let result):
             // Apply policy and tag changes even if the KMS key is unusable, so that access can be revoked.
-            if mutation.level >= .v0_9, let existingReplica {
-                try setAccessAttributes(content.accessAttributes, of: existingReplica, in: &txn)
+            if mutation.level >= .v0_9, let existingReplica,
+                try setAccessAttributes(
+                    content.accessAttributes, deletion: deletion(in: content, for: existingReplica),
+                    of: existingReplica, in: &txn),
+                content.isByRule, result == .keyNotFound
+            {
+                recordDeliveryEvent(.replicationReceived, on: arn(existingReplica), region: region, result)
             }
             // The replica's values are under a key that the primary has left, which may allow more callers.
             if origin.isByRule, let existingReplica, existingReplica.kmsKeyID != content.kmsKeyID {
@@ -206,10 +218,18 @@ extension Transition {
         record.description = content.description
         record.type = content.type
         record.tags = content.tags
+        record.deletion = deletion(in: content, for: record)
         try setVersions(of: &record, to: content.versions, under: keyID, keeping: retainedUpToValueNumber, in: &txn)
         let isPolicyNew = try setPolicy(content.policy, of: record.number, in: &txn)
         try setRotation(content.rotation, ofReplica: record, in: &txn)
         return isPolicyNew
+    }
+
+    /// The scheduled deletion that the replica has after this copy. Before ``FeatureLevel/v0_10``, copies had none.
+    private func deletion(in content: SecretCopy<ReplicaValue>.Content, for record: SecretRecord) -> SecretRecord
+        .Deletion?
+    {
+        mutation.level >= .v0_10 ? content.deletion : record.deletion
     }
 
     private func setReplicaKey(
@@ -231,15 +251,21 @@ extension Transition {
         return try store.replicaKey(named: content.kmsKeyID, for: record.account, in: txn)
     }
 
+    /// - Returns: Whether anything changed.
     private mutating func setAccessAttributes(
-        _ attributes: CopiedAccessAttributes, of originalRecord: SecretRecord, in txn: inout WriteTransaction
-    ) throws {
+        _ attributes: CopiedAccessAttributes, deletion: SecretRecord.Deletion?, of originalRecord: SecretRecord,
+        in txn: inout WriteTransaction
+    ) throws -> Bool {
         var record = originalRecord
         record.type = attributes.type
         record.tags = attributes.tags
-        guard try setPolicy(attributes.policy, of: record.number, in: &txn) || record != originalRecord else { return }
+        record.deletion = deletion
+        guard try setPolicy(attributes.policy, of: record.number, in: &txn) || record != originalRecord else {
+            return false
+        }
         record.touch(at: mutation.at)
         try save(&record, replacing: SecretSortKeys(originalRecord), in: &txn)
+        return true
     }
 
     /// - Returns: Whether the policy changed.
@@ -282,9 +308,8 @@ extension SecretReplication {
         return origin.region == region
     }
 
-    /// Whether the secret has replicas, or is one.
+    /// Whether the secret has requested replicas, or is a replica.
     fileprivate var isReplicated: Bool {
-        guard case .primary(let replicas, _) = self else { return true }
-        return !replicas.isEmpty
+        primaryRegion != nil || !requestedReplicas.isEmpty
     }
 }

@@ -121,8 +121,10 @@ extension Transition {
 
     private mutating func remove(region name: String, in txn: inout WriteTransaction) throws -> Outcome {
         _ = try requireRegion(name, in: txn)
-        for var row in try replicationRows(with: name, in: txn) {
-            guard case .primary(var replicas, let formerPrimary) = row.replication else { continue }
+        for number in try replicatedNumbers(with: name, in: txn) {
+            guard var row = try replicationRow(number, in: txn),
+                case .primary(var replicas, let formerPrimary) = row.replication
+            else { continue }
             replicas.removeAll { $0.region == name }
             row.replication = .primary(replicas, former: formerPrimary)
             try save(row.replication, of: row.resource, in: &txn)
@@ -174,7 +176,8 @@ extension Transition {
         guard record.remoteHistoryID != historyID else { return .done }
         record.remoteHistoryID = historyID
         try save(record, in: &txn)
-        for row in try replicationRows(with: name, in: txn) {
+        for number in try replicatedNumbers(with: name, in: txn) {
+            guard let row = try replicationRow(number, in: txn) else { continue }
             for replica in row.replication.replicas where replica.region == name {
                 try enqueueDelivery(replica, of: row.resource, in: &txn)
             }
@@ -198,7 +201,8 @@ extension Transition {
             // Checks each replica with its primary, which may have removed the replica since the snapshot and would not
             // report that again.
             let name = record.region.name
-            for row in try replicationRows(in: txn, where: { $0.isReplica(of: name) }) {
+            for number in try replicatedNumbers(in: txn, where: { $0.isReplica(of: name) }) {
+                guard let row = try replicationRow(number, in: txn) else { continue }
                 try enqueueDelivery(name, .resendRequested, of: row.resource, in: &txn)
             }
         }
@@ -231,28 +235,34 @@ extension Transition {
         try seal(tables.regions, key: key.span.bytes, plaintext: token.encode().span.bytes, in: &txn)
     }
 
-    /// The secrets that have a replica in a region.
-    private func replicationRows(
-        with region: String, in txn: borrowing WriteTransaction
-    ) throws -> [(resource: LocalResource, replication: SecretReplication)] {
-        try replicationRows(in: txn) { $0.replicas.contains { $0.region == region } }
+    /// The numbers of the resources that have a replica in a region.
+    private func replicatedNumbers(with region: String, in txn: borrowing WriteTransaction) throws -> [UInt64] {
+        try replicatedNumbers(in: txn) { $0.replicas.contains { $0.region == region } }
     }
 
-    func replicationRows(
-        in txn: borrowing WriteTransaction, where isIncluded: (SecretReplication) -> Bool
-    ) throws -> [(resource: LocalResource, replication: SecretReplication)] {
-        var rows: [(resource: LocalResource, replication: SecretReplication)] = []
+    /// Returns only the numbers of the matching resources, since under a standby rule every resource may match.
+    func replicatedNumbers(in txn: borrowing WriteTransaction, where isIncluded: (SecretReplication) -> Bool) throws
+        -> [UInt64]
+    {
+        var numbers: [UInt64] = []
         let table = tables.replication
         try table.raw.forEach(in: txn) { key, sealed in
             let plaintext = try store.keyring.openRecord(sealed, table: table.name, key: key)
-            let row = try store.decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
+            let replication = try store.decode(table) { try ReplicationRow.replication(decoding: plaintext.span.bytes) }
             guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
-            if isIncluded(row.replication) {
-                rows.append((LocalResource(number: number, id: row.resource), row.replication))
-            }
+            if isIncluded(replication) { numbers.append(number) }
             return .continue
         }
-        return rows
+        return numbers
+    }
+
+    func replicationRow(_ number: UInt64, in txn: borrowing WriteTransaction) throws -> (
+        resource: LocalResource, replication: SecretReplication
+    )? {
+        guard let plaintext = try store.open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
+        else { return nil }
+        let row = try store.decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
+        return (LocalResource(number: number, id: row.resource), row.replication)
     }
 
     private func deliveryKeys(to region: String, in txn: borrowing WriteTransaction) throws -> [[UInt8]] {

@@ -115,7 +115,8 @@ extension Transition {
         var formerPrimary: SecretReplication.Origin? = nil
         switch try store.replication(of: resource.number, in: txn) {
         case nil: throw RegionFailure.notReplica.asFailure
-        case .primary(let replicas, _)?: throw (replicas.isEmpty ? RegionFailure.notReplica : .isPrimary).asFailure
+        case .primary(let replicas, _)?:
+            throw (replicas.allSatisfy(\.isByRule) ? RegionFailure.notReplica : .isPrimary).asFailure
         case .superseded(let successor, _)?:
             guard try store.region(successor.region, in: txn) != nil else { break }
             try enqueueDelivery(
@@ -147,6 +148,7 @@ extension Transition {
                 in: &txn)
         }
         try movePrimary(resource, to: .primary(replicas, former: formerPrimary), in: &txn)
+        if !takingOver { try enroll(resource, in: &txn) }
     }
 
     /// Stores a change of the primary's region.
@@ -184,7 +186,8 @@ extension Transition {
 
     mutating func rejoin(_ region: String, keepingHistory: Bool, in txn: inout WriteTransaction) throws -> Outcome {
         _ = try self.requireRegion(region, in: txn)
-        for row in try replicationRows(in: txn, where: { $0.successor?.region == region }) {
+        for number in try replicatedNumbers(in: txn, where: { $0.successor?.region == region }) {
+            guard let row = try replicationRow(number, in: txn) else { continue }
             // A request index of 0 marks a replica that has not yet received a delivery from its new primary.
             let origin = SecretReplication.Origin(
                 region: region, requestIndex: 0, promotionEpoch: row.replication.promotionEpoch,
@@ -275,6 +278,13 @@ extension Transition {
         _ replication: SecretReplication, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
+        // A secret that only rules have replicated must then look as if it had never been replicated.
+        if replication == .primary([], former: nil), resource.id.kind == .secret,
+            let replicas = try store.replication(of: resource.number, in: txn)?.replicas, !replicas.isEmpty,
+            replicas.allSatisfy(\.isByRule)
+        {
+            return try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
+        }
         let row = ReplicationRow(resource: resource.id, replication: replication).encode()
         try seal(
             tables.replication, key: StateKeys.number(resource.number).span.bytes, plaintext: row.span.bytes, in: &txn)

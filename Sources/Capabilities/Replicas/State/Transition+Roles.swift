@@ -27,6 +27,8 @@ extension Transition {
         try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
         // Queue a removal, in case a delivery recreated the replica after it was promoted and deleted.
         try enqueueDelivery(region, .removed, of: resource, in: &txn)
+        // A rule's new delivery replaces that removal. It adopts such a replica, or else reports the name conflict.
+        try enroll(resource, in: &txn)
     }
 
     var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
@@ -93,6 +95,8 @@ extension Transition {
             try markSuperseded(resource, by: successor, promotionEpoch: claim.origin.promotionEpoch, in: &txn)
             return .superseded
         }
+        // A rule's entry stays unless the secret is overwritten, so that both regions report the name conflict.
+        if replica?.isByRule == true, claim.conflictPolicy == .none { return nil }
         try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
         return nil
     }

@@ -36,7 +36,9 @@ extension Transition {
         let isFinal =
             settlement.result == .done
             ? settlement.isFinalPart : settlement.result != .incomplete && !settlement.result.isRetryable
-        if isFinal || settlement.result.isRetryable, mutation.origin != nil, originalRow.changedSince != nil {
+        if isFinal || settlement.result.isRetryable, mutation.origin != nil, originalRow.changedSince != nil,
+            try !isRepeatedRuleFailure(settlement, region: region, in: txn)
+        {
             let resource = originalRow.resource
             auditEvent(
                 .replicationSent, on: resource, region: region,
@@ -65,6 +67,20 @@ extension Transition {
         }
         if case .behind = row.kind { return }
         try settleReplica(settlement, region: region, originalRow, in: &txn)
+        // Once a former primary knows that its replica is independent, this region's rules apply to the resource.
+        if case .detached = row.kind, let current = try replicationRow(settlement.secretNumber, in: txn) {
+            try enroll(current.resource, in: &txn)
+        }
+    }
+
+    /// Whether a rule's replica has failed again for the same reason, which needs no further audit record.
+    private func isRepeatedRuleFailure(_ settlement: Settlement, region: String, in txn: borrowing WriteTransaction)
+        throws -> Bool
+    {
+        guard settlement.result != .done else { return false }
+        return try store.replication(of: settlement.secretNumber, in: txn)?.replicas.contains {
+            $0.region == region && $0.isByRule && $0.status == .failed(settlement.result)
+        } ?? false
     }
 
     /// - Parameter row: The delivery row before this settlement.
@@ -100,6 +116,7 @@ extension Transition {
         }
         guard replicas != originalReplicas else { return }
         try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
+        if settlement.result == .detached { try enroll(resource, in: &txn) }
     }
 
     mutating func auditEvent(

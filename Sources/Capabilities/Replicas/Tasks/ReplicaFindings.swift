@@ -86,7 +86,13 @@ struct ReplicaFindings: Sendable {
             var findings: [Finding] = []
             for (group, entries) in index.entries {
                 switch group {
-                case .superseded: break
+                case .superseded, .failedByRule(_, .nameTaken): break
+                case .nameConflict:
+                    findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
+                        try store.open(store.tables.replication, key: key.span.bytes, in: txn).flatMap {
+                            .standbyNameConflict(try ReplicationRow(decoding: $0.span.bytes), in: store.scope)
+                        }
+                    }
                 case .awaitingRejoin(let region):
                     findings.append(
                         Finding(

@@ -40,7 +40,10 @@ struct Outbox: Sendable {
     /// The delay after a round with more than ``busySecretCount`` secrets. Every round costs a state commit and a log
     /// entry, however small it is.
     private static let busyPollInterval = Duration.milliseconds(300)
-    private static let busySecretCount = 32
+    /// Above what 100 writes a second leave in a busy round, so that such a load returns to ``pollInterval``.
+    private static let busySecretCount = 64
+    /// A round with at least this many secrets is catching up, and the next one starts without a delay.
+    private static let catchUpSecretCount = 4 * StateLimits.deliveriesPerBatchMax
     /// How long applied changes may stay invisible to the outbox. Under steady writes without reads, the state is
     /// rarely committed.
     private static let commitDelayMax = Duration.milliseconds(400)
@@ -141,8 +144,9 @@ struct Outbox: Sendable {
     }
 
     private mutating func waitForNextRound() async throws {
-        if !isChannelBusy {
-            try await Task.sleep(for: sentCount > Self.busySecretCount ? Self.busyPollInterval : Self.pollInterval)
+        if !isChannelBusy, sentCount < Self.catchUpSecretCount {
+            let interval = sentCount > Self.busySecretCount ? Self.busyPollInterval : Self.pollInterval
+            try await Task.sleep(for: max(interval, backoff.roundDelayMin))
         }
         let index = try localCluster.store.committedIndex()
         if index != lastCommit.index { lastCommit = (index, .now) }
@@ -157,7 +161,7 @@ struct Outbox: Sendable {
     private mutating func nextSecretsDelivery() async throws -> Delivery? {
         var pending = try localCluster.store.pendingDeliveries(to: region, after: cursor, skipping: backoff)
         cursor = pending.last.map { $0.isLast ? 0 : $0.secretNumber } ?? 0
-        if !supportsStandby { pending.removeAll(where: \.isByRule) }
+        if !supportsStandby { pending.removeAll(where: \.requiresStandbySupport) }
         sentCount += pending.count
         let deliveriesWithDigests =
             comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []

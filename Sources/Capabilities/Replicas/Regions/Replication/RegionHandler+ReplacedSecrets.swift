@@ -1,20 +1,36 @@
+internal import LMDB
 internal import Logging
-package import Secrets
+internal import Processes
+internal import Secrets
 internal import State
 
 /// Operator commands for secrets that another region has overwritten or removed.
 extension RegionHandler {
-    package func replacedSecrets() async throws -> [(arn: SecretARN, secret: ReplacedSecret)] {
+    func replacedSecrets(namePrefix: String) async throws -> ReplacedSecrets {
         try await localCluster.handle.catchUp()
-        return try localCluster.store.replacedSecrets().map { (localCluster.store.arn(of: $0.record), $0) }
+        return try await runBlocking { [store = localCluster.store] in
+            let (secrets, omittedCount) = try store.replacedSecrets(
+                namePrefix: namePrefix, limit: ReplacedSecrets.listedMax)
+            let parameters = try replacedParameters(namePrefix: namePrefix)
+            let omittedTotal = omittedCount + parameters.omittedCount
+            return ReplacedSecrets(
+                secrets: secrets.map { ReplacedSecrets.Row(store.arn(of: $0.record), $0) },
+                parameters: parameters.rows, omitted: omittedTotal > 0 ? omittedTotal : nil)
+        }
     }
 
     package func restoreReplaced(_ arnText: String) async throws {
         if try await restoreReplacedParameter(arnText) { return }
         let notFoundError = RegionAdminFailure(
             description: "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
-        guard case .arn(let arn) = SecretIdentifier(arnText, in: localCluster.store.scope),
-            try await replacedSecrets().contains(where: { $0.arn == arn })
+        try await localCluster.handle.catchUp()
+        let store = localCluster.store
+        guard case .arn(let arn) = SecretIdentifier(arnText, in: store.scope),
+            try store.environment.read({ txn in
+                try store.replacedSecrets(arn.reference, of: arn.account, in: txn).contains {
+                    store.arn(of: $0.record) == arn
+                }
+            })
         else {
             throw notFoundError
         }

@@ -1,7 +1,9 @@
 internal import AuditRecords
 internal import CommandLine
 internal import Encodings
+internal import LMDB
 internal import Operator
+internal import Processes
 internal import Secrets
 internal import State
 
@@ -43,7 +45,8 @@ enum StandbyRequest: AdminRequest {
                 try await handler.removeStandbyRules(rules, for: region)
             case .list: try await handler.localCluster.handle.catchUp()
             }
-            var list = try StandbyList(handler.localCluster.store)
+            let store = handler.localCluster.store
+            var list = try await runBlocking { try StandbyList(store) }
             list.warnings = warnings
             return AdminHandler.Response(json: list)
         } catch let failure as RegionAdminFailure {
@@ -88,7 +91,11 @@ struct StandbyList: Codable, Sendable {
         var region: String
         /// How many existing resources have been checked against the rules; nil once all have.
         var checked: UInt64?
+        /// The number of resources with a change that the region has not confirmed.
         var pendingChanges: Int
+        /// The number of replicas in the region that have been delivered, requested ones included.
+        var replicated = 0
+        var failed = 0
     }
 
     var rules: [Rule] = []
@@ -96,6 +103,7 @@ struct StandbyList: Codable, Sendable {
     /// The keys and policies that differ between the regions. Only `add` reports them.
     var warnings: [String]?
 
+    /// Reads every replication row, so it blocks the calling thread.
     init(_ store: StateStore) throws {
         func append(_ rules: [StandbyRule], from primary: String, to standby: String) {
             self.rules += rules.map {
@@ -109,8 +117,24 @@ struct StandbyList: Codable, Sendable {
                     region: record.region, checked: record.backfill?.visitedCount,
                     pendingChanges: try store.backlog(of: record.region).count))
         }
+        if !progress.isEmpty { try countReplicas(in: store) }
         for record in try store.standbyRecords(.incoming) {
             append(record.rules, from: record.region, to: store.scope.region)
+        }
+    }
+
+    private mutating func countReplicas(in store: StateStore) throws {
+        try store.environment.read { txn in
+            try store.forEachReplication(in: txn) { row in
+                for replica in row.replication.replicas {
+                    guard let index = progress.firstIndex(where: { $0.region == replica.region }) else { continue }
+                    switch replica.status {
+                    case .inSync: progress[index].replicated += 1
+                    case .failed: progress[index].failed += 1
+                    case .inProgress: break
+                    }
+                }
+            }
         }
     }
 
@@ -119,7 +143,9 @@ struct StandbyList: Codable, Sendable {
         let rows = rules.map { [$0.primary, $0.standby, $0.account ?? "all", $0.prefix ?? "all"] }
         let lines = progress.map { row in
             let backfill = row.checked.map { " Existing secrets and parameters checked so far: \($0)." } ?? ""
-            return "Changes waiting for \(row.region): \(row.pendingChanges).\(backfill)\n"
+            let advice = row.failed > 0 ? " 'conclave status' shows the causes." : ""
+            return
+                "\(row.region): \(row.replicated) replicated, \(row.pendingChanges) waiting, \(row.failed) failed.\(advice)\(backfill)\n"
         }
         return TextTable.text(["PRIMARY", "STANDBY", "ACCOUNT", "PREFIX"], rows) + lines.joined()
             + (warnings ?? []).map { "Warning: \($0)\n" }.joined()

@@ -15,6 +15,8 @@ enum StandbyCommand: Equatable, Sendable {
     case backfill(region: String)
     /// Stores the rules by which `region` replicates to this one.
     case storeIncomingRules(region: String, session: UInt64, [StandbyRule])
+    /// Queues the failed rule's replicas of these resources again.
+    case retry(region: String, resourceNumbers: [UInt64])
 }
 
 extension Command {
@@ -29,6 +31,7 @@ extension StandbyCommand: StateCommand {
         case removeRules = 2
         case backfill = 3
         case storeIncomingRules = 4
+        case retry = 5
     }
 
     static let tags = [37]
@@ -43,6 +46,13 @@ extension StandbyCommand: StateCommand {
             case .backfill: .backfill(region: region)
             case .storeIncomingRules:
                 .storeIncomingRules(region: region, session: try reader.number(), try reader.standbyRules())
+            case .retry:
+                .retry(
+                    region: region,
+                    resourceNumbers: try reader.list(max: StateLimits.deliveriesPerBatchMax) {
+                        reader throws(DecodingFailure) in
+                        try reader.number()
+                    })
             }
     }
 
@@ -64,6 +74,9 @@ extension StandbyCommand: StateCommand {
             writeHeader(.storeIncomingRules, region)
             bytes.write(session)
             bytes.write(rules)
+        case .retry(let region, let numbers):
+            writeHeader(.retry, region)
+            bytes.write(list: numbers) { $0.write($1) }
         }
     }
 
@@ -74,7 +87,7 @@ extension StandbyCommand: StateCommand {
         switch self {
         case .removeRules: .policy
         case .storeIncomingRules: .pairedLink
-        case .addRules, .backfill: nil
+        case .addRules, .backfill, .retry: nil
         }
     }
 

@@ -23,6 +23,13 @@ extension Transition {
         case .storeIncomingRules(let region, let session, let rules):
             try requireCurrentSession(session: session, of: region, in: txn)
             try save(StandbyRecord(region: region, rules: rules), .incoming, in: &txn)
+        case .retry(let region, let numbers):
+            for number in numbers {
+                guard let row = try replicationRow(number, in: txn),
+                    let replica = row.replication.replicas.first(where: { $0.region == region })
+                else { continue }
+                try retryIfFailed(replica, of: row.resource, in: &txn)
+            }
         }
     }
 
@@ -81,7 +88,16 @@ extension Transition {
 
     // MARK: Resources
 
-    /// Enrolls a resource that has just been created or restored.
+    /// Whether the secret is a rule's replica, or a requested replica that a rule of its primary's region covers.
+    func isStandbyReplica(_ record: SecretRecord, _ replication: SecretReplication?, in txn: borrowing WriteTransaction)
+        throws -> Bool
+    {
+        guard mutation.level >= .v0_10, case .replica(let origin)? = replication else { return false }
+        return try origin.isByRule
+            || store.standbyRecord(.incoming, of: origin.region, in: txn).covers(record.localResource.id)
+    }
+
+    /// Enrolls a resource that has just been created or restored, or has lost a replica.
     mutating func enroll(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_10 else { return }
         for region in try store.standbyRegions(covering: resource.id, in: txn) {
@@ -90,8 +106,10 @@ extension Transition {
     }
 
     /// Deletes the replication row of a removed resource, and queues the removal of its remaining replicas.
+    /// These include requested ones if a resource that was scheduled for deletion has been promoted.
     mutating func removeReplication(of resource: LocalResource, in txn: inout WriteTransaction) throws {
-        for replica in try store.replication(of: resource.number, in: txn)?.replicas ?? [] where replica.isByRule {
+        for replica in try store.replication(of: resource.number, in: txn)?.replicas ?? []
+        where mutation.level >= .v0_10 {
             try enqueueDelivery(replica.region, .removed, of: resource, in: &txn)
         }
         try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
@@ -120,9 +138,10 @@ extension Transition {
         let replication = try store.replication(of: resource.number, in: txn) ?? .primary([], former: nil)
         guard case .primary(var replicas, let formerPrimary) = replication else { return }
         if let replica = replicas.first(where: { $0.region == region }) {
-            if replica.isByRule, case .failed = replica.status { try enqueueDelivery(replica, of: resource, in: &txn) }
-            return
+            return try retryIfFailed(replica, of: resource, in: &txn)
         }
+        // A former primary must first learn that its replica is independent. Settling that notice enrolls the resource.
+        if case .detached? = try store.deliveryRow(to: region, resource.number, in: txn)?.kind { return }
         guard replicas.count < StateLimits.replicasPerSecretMax else { return }
         replicas.append(
             SecretReplication.Replica(
@@ -130,5 +149,12 @@ extension Transition {
         // Notifies all replicas, since each stores the list of the other replicas.
         try enqueueDeliveries(replicas, of: resource, in: &txn)
         try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
+    }
+
+    private mutating func retryIfFailed(
+        _ replica: SecretReplication.Replica, of resource: LocalResource, in txn: inout WriteTransaction
+    ) throws {
+        guard replica.isByRule, case .failed = replica.status else { return }
+        try enqueueDelivery(replica, of: resource, in: &txn)
     }
 }

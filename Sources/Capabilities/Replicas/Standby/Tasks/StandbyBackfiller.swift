@@ -1,7 +1,7 @@
 internal import Logging
 internal import State
 
-/// Enrolls the resources that existed before a standby rule was added.
+/// Enrolls the resources that existed before a standby rule was added, and retries the replicas that have failed.
 struct StandbyBackfiller: LeaderTask {
     private static let pollInterval = Duration.seconds(1)
     /// Above this many pending changes, a region gets one batch per ``pollInterval``, which keeps its lag short. The
@@ -11,12 +11,22 @@ struct StandbyBackfiller: LeaderTask {
     let logger: Logger
 
     func run(with state: StateHandle) async {
+        var retrySchedule = StandbyRetrySchedule()
         while !Task.isCancelled {
             var canContinue = false
             do {
+                var commands: [(region: String, command: StandbyCommand)] = []
                 for record in try state.store.standbyRecords(.outgoing) where record.backfill != nil {
-                    _ = try await state.proposeAndWait(.standby(.backfill(region: record.region)))
-                    if try state.store.backlog(of: record.region).count < Self.backlogMax { canContinue = true }
+                    commands.append((record.region, .backfill(region: record.region)))
+                }
+                if try !state.store.regions().isEmpty {
+                    for (region, numbers) in try retrySchedule.nextBatches(in: state.store, at: .now) {
+                        commands.append((region, .retry(region: region, resourceNumbers: numbers)))
+                    }
+                }
+                for (region, command) in commands {
+                    _ = try await state.proposeAndWait(.standby(command))
+                    if try state.store.backlog(of: region).count < Self.backlogMax { canContinue = true }
                 }
             } catch {
                 if !Task.isCancelled {

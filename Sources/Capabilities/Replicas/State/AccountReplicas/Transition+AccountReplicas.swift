@@ -93,12 +93,14 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws -> Outcome {
         guard let pair = try currentAccountPair(of: secret, at: logIndex, in: txn) else { return .done }
-        if case .values(let versions) = copy.change { _ = try addReplicaValues(versions, to: pair.replica, in: &txn) }
+        var replica = pair.replica
+        // Without its annexes, a change of the replica would not reach its own replica in a standby region.
+        if mutation.level >= .v0_10 { try attachAnnexes(to: &replica, in: txn) }
+        if case .values(let versions) = copy.change { _ = try addReplicaValues(versions, to: replica, in: &txn) }
         // A copy that cannot be applied stays pending.
         guard case .stored(let content) = copy.change,
             case .usable(let key) = try store.replicaKey(of: pair.replica, in: txn)
         else { return .done }
-        var replica = pair.replica
         try store.loadVersions(into: &replica, in: txn)
         guard try hasAllValues(content.versions, with: replica, under: key, in: txn) else { return .done }
         let original = replica

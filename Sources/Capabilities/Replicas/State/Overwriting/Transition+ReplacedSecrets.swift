@@ -11,10 +11,14 @@ extension Transition {
         _ record: SecretRecord, replacedBy region: String, in txn: inout WriteTransaction
     ) throws {
         let policy = try store.accessAttributes(of: record, in: txn).policy
-        let replaced = ReplacedSecret(record: record, policy: policy, region: region, replacedAt: mutation.at)
+        var replaced = ReplacedSecret(record: record, policy: policy, region: region, replacedAt: mutation.at)
+        if mutation.level >= .v0_10 { replaced.keptUntil = try recoveryWindowEnd(of: replaced, in: txn) }
         try remove(record, keepingVersions: true, in: &txn)
         let key = replaced.key
         try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
+        if let indexKey = replaced.indexKey {
+            try seal(tables.regions, key: indexKey.span.bytes, plaintext: key.span.bytes, in: &txn)
+        }
         auditSecretEvent(ReplicasAuditAction.secretReplaced, on: arn(record), ["region": region])
         do {
             // Rewraps the data keys now, because a running cluster key rotation that has swept the table `regions` but
@@ -25,21 +29,34 @@ extension Transition {
         }
     }
 
+    /// A scheduled deletion does not shorten the window of a replica, since this region may have missed a RestoreSecret.
+    private func recoveryWindowEnd(of replaced: ReplacedSecret, in txn: borrowing WriteTransaction) throws -> Timestamp
+    {
+        guard let replication = try store.replication(of: replaced.record.number, in: txn),
+            replication.primaryRegion != nil
+        else { return replaced.deletionDate }
+        let isShort =
+            try replication.retainedUpToValueNumber == nil && isStandbyReplica(replaced.record, replication, in: txn)
+        return mutation.at.adding(
+            days: isShort ? ReplacedSecret.standbyRecoveryWindowDays : ReplacedSecret.recoveryWindowDays)
+    }
+
+    /// Retains a replica whose scheduled deletion is due by this region's clock, instead of letting it be destroyed.
+    mutating func retainReplicaIfDue(_ secret: SecretReference, in txn: inout WriteTransaction) throws {
+        guard mutation.level >= .v0_10, let record = try find(secret, in: txn), let deletion = record.deletion,
+            deletion.date <= mutation.at, let region = try store.replication(of: record.number, in: txn)?.primaryRegion
+        else { return }
+        try retainReplacedSecret(record, replacedBy: region, in: &txn)
+    }
+
     /// Restores a replaced secret. If several have the same ARN, restores the newest.
     mutating func restoreReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
-        let account = mutation.account
-        var newestMatch: ReplacedSecret?
-        try store.forEachReplacedSecret(in: txn) { replaced in
-            let record = replaced.record
-            if record.account == account, record.reference == secret, record.number > newestMatch?.record.number ?? 0 {
-                newestMatch = replaced
-            }
-            return .continue
+        let newestMatch = try store.replacedSecrets(secret, of: mutation.account, in: txn).max {
+            $0.record.number < $1.record.number
         }
         guard let newestMatch else { throw StoreFailure.secretNotFound }
         guard try find(secret.name, in: txn) == nil else { throw StoreFailure.secretAlreadyExists(secret.name) }
-        let key = newestMatch.key
-        try delete(tables.regions, key: key.span.bytes, in: &txn)
+        try deleteRows(of: newestMatch, in: &txn)
         var record = newestMatch.record
         record.deletion = nil
         record.areValuesWithheld = false
@@ -52,20 +69,20 @@ extension Transition {
 
     /// Destroys the replaced secret with that ARN, if its recovery window has ended.
     mutating func purgeReplaced(_ secret: SecretReference, in txn: inout WriteTransaction) throws {
-        let account = mutation.account
-        let now = mutation.at
-        var expiredSecret: ReplacedSecret?
-        try store.forEachReplacedSecret(in: txn) { replaced in
-            guard replaced.deletionDate <= now else { return .stop }
-            if replaced.record.account == account, replaced.record.reference == secret { expiredSecret = replaced }
-            return expiredSecret == nil ? .continue : .stop
-        }
-        guard let expiredSecret else { return }
+        guard
+            let expiredSecret = try store.replacedSecrets(secret, of: mutation.account, expiredBy: mutation.at, in: txn)
+                .first
+        else { return }
         var record = expiredSecret.record
         try store.loadVersions(into: &record, in: txn)
         for version in record.versions { try remove(version, in: &txn) }
-        let key = expiredSecret.key
-        try delete(tables.regions, key: key.span.bytes, in: &txn)
+        try deleteRows(of: expiredSecret, in: &txn)
         auditSecretEvent(SecretsAuditAction.endSecretVersionDelete, on: arn(record))
+    }
+
+    private mutating func deleteRows(of replaced: ReplacedSecret, in txn: inout WriteTransaction) throws {
+        for case let key? in [replaced.key, replaced.indexKey] {
+            try delete(tables.regions, key: key.span.bytes, in: &txn)
+        }
     }
 }

@@ -50,6 +50,11 @@ package struct SecretRecord: Equatable, Sendable {
         package var requestedAt: Timestamp
         /// When the secret goes: the `DeletionDate` of DeleteSecret.
         package var date: Timestamp
+
+        package init(requestedAt: Timestamp, date: Timestamp) {
+            self.requestedAt = requestedAt
+            self.date = date
+        }
     }
 
     package var reference: SecretReference { SecretReference(name: name, suffix: suffix) }
