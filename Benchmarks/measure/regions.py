@@ -38,6 +38,9 @@ class Regions:
     """A three-node region with the primary secrets, and a one-node region with their replicas."""
 
     def __init__(self, place: Path, stack: ExitStack, round_trip_seconds: float = 0) -> None:
+        # Registered first, so that it stops after the nodes have closed their connections.
+        proxies = LinkProxies(round_trip_seconds / 2)
+        stack.callback(proxies.stop)
         self.home = Conclave(place / "home", stack)
         (port,) = free_ports(1)
         self.away = Node(
@@ -55,8 +58,6 @@ class Regions:
         self.away.secret_access_key = signer.secret_access_key
         endpoint = self.away.peer_address
         if round_trip_seconds:
-            proxies = LinkProxies(round_trip_seconds / 2)
-            stack.callback(proxies.stop)
             endpoint = proxies.add(1, self.away.peer_address)
             self.away.options += ["--peer-advertise", endpoint]
         self.away.init("--peer-listen", endpoint)

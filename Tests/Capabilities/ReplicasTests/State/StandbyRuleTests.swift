@@ -118,7 +118,7 @@ struct StandbyRuleTests {
     @Test("a secret looks as if it was never replicated once its rule's replica is gone")
     func removedRegion() throws {
         try home.create("s", "1")
-        try home.apply(.removeRegion("away"))
+        try home.apply(.removeRegion(region: "away"))
         #expect(try home.replication("s") == nil)
     }
 
