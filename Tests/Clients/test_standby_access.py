@@ -221,3 +221,53 @@ def test_keys_that_differ_are_reported(standby: Regions) -> None:  # noqa: F811
     subject = f"arn:aws:kms:{AWAY}:{user['Arn'].split(':')[4]}:alias/other"
     run_aws_advice(standby, wait_for_finding(standby.home, code, subject))
     wait_for(lambda: len(findings_with_code(standby.home, code)) == 2, ARRIVES_SECONDS, "the finding to end", every=0.5)
+
+
+@LONG
+def test_a_parameter_must_be_readable_in_both_regions(standby: Regions) -> None:  # noqa: F811
+    home = standby.home.client(service="ssm")
+    away = standby.away
+    deny = {"Effect": "Deny", "Action": "*", "Resource": f"arn:aws:ssm:{HOME}:*:parameter/app/denied*"}
+    user = create_user(standby, "app", ALLOW_ALL, deny)
+    local = create_user(standby, "local", {**ALLOW_ALL, "Resource": f"arn:aws:ssm:{AWAY}:*:*"})
+    cursor = call(away, user, "WatchSecrets", ParameterPaths=["/app/"], WaitSeconds=0)["Cursor"]
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    root = away.client(service="ssm")
+    root.put_parameter(Name="/app/own", Value="1", Type="String")
+    for name in ("/app/denied", "/app/denied-gone", "/app/open"):
+        home.put_parameter(Name=name, Value="1", Type="String")
+    wait_for(lambda: not error_code(root.get_parameter, Name="/app/open"), ARRIVES_SECONDS, "the replicas")
+    home.delete_parameter(Name="/app/denied-gone")
+    wait_for(lambda: error_code(root.get_parameter, Name="/app/denied-gone"), ARRIVES_SECONDS, "the deletion")
+
+    ssm = client_with_credentials(away, user, "ssm")
+    assert error_code(ssm.get_parameter, Name="/app/open") is None
+    for operation, members in (
+        (ssm.get_parameter, {"Name": "/app/denied"}),
+        (ssm.get_parameters, {"Names": ["/app/denied"]}),
+        (ssm.get_parameter_history, {"Name": "/app/denied"}),
+        (ssm.list_tags_for_resource, {"ResourceType": "Parameter", "ResourceId": "/app/denied"}),
+    ):
+        assert error_code(operation, **members) == "AccessDeniedException"
+    for caller, names in ((user, ["/app/open", "/app/own"]), (local, ["/app/own"])):
+        listed = client_with_credentials(away, caller, "ssm").get_parameters_by_path(Path="/app")["Parameters"]
+        assert sorted(parameter["Name"] for parameter in listed) == names
+        found = call(away, caller, "SearchParameters", Text="app")["Parameters"]
+        assert sorted(parameter["Name"] for parameter in found) == names
+    changes = call(away, user, "WatchSecrets", ParameterPaths=["/app/"], Cursor=cursor, WaitSeconds=0)[
+        "ParameterChanges"
+    ]
+    assert sorted(change["Name"] for change in changes) == ["/app/open", "/app/own"]
+    assert explain(away, user["Arn"], "ssm:GetParameter", "/app/denied")["decision"] == "explicit_deny"
+
+
+@LONG
+def test_a_parameter_waits_for_the_key_with_the_same_alias(standby: Regions) -> None:  # noqa: F811
+    key = create_key(standby.home, "alias/prod")
+    standby.home.client(service="ssm").put_parameter(Name="/db", Value="1", Type="SecureString", KeyId=key)
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    assert wait_for_finding(standby.home, "standby-key-missing")["subject"].endswith(":alias/prod")
+    read = standby.away.client(service="ssm").get_parameter
+    assert error_code(read, Name="/db") == "ParameterNotFound"
+    create_key(standby.away, "alias/prod")
+    wait_for(lambda: not error_code(read, Name="/db", WithDecryption=True), ARRIVES_SECONDS, "the replica")

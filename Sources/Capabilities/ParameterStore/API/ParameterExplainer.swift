@@ -1,5 +1,6 @@
 internal import API
 internal import KMS
+internal import LMDB
 internal import Operator
 internal import Policies
 internal import State
@@ -54,6 +55,7 @@ final class ParameterExplainer: ResourceExplainer, DescribePermissionSource {
                 return resource
             }
             resource.conditions = record.tags.condition(ofParameter:)
+            resource.primaryRegion = try store.environment.read { txn in try store.primaryRegion(of: record, in: txn) }
             resource.encryptionKey = key(of: record.currentVersion, arn, for: action)
         } else {
             throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")

@@ -55,7 +55,9 @@ enum GetParametersByPath: ReadOperation {
                     let number = filters.version(in: record),
                     let version = try call.store.version(number, of: record, in: txn),
                     filters.matchesAll(version, of: record),
-                    try !reader.isExcludedByDeny(record.id, tags: record.tags, isRecursive: input.isRecursive)
+                    try !reader.isExcluded(
+                        record.id, reader.attributes(of: record, in: txn), from: input.path,
+                        isRecursive: input.isRecursive)
                 else { return nil }
                 return (record.id, version)
             }

@@ -32,46 +32,64 @@ struct ParameterReader {
 
     // MARK: Authorization
 
+    /// Returns what the caller's policies are evaluated against. The root's are not evaluated.
+    func attributes(of record: ParameterRecord, in txn: borrowing ReadTransaction) throws -> ParameterAccessAttributes {
+        isRoot ? ParameterAccessAttributes() : try call.store.accessAttributes(of: record, in: txn)
+    }
+
     /// Returns the parameter after authorizing `action` on it, or nil if it does not exist.
     func authorizedRecord(_ id: ParameterID, _ arn: String, for action: Action, in txn: borrowing ReadTransaction)
         throws
         -> ParameterRecord?
     {
         let record = try call.store.parameter(id, in: txn)
-        let tags = record?.tags ?? []
-        do throws(APIError) { try require(action, on: arn, tags: tags) } catch {
+        let missing = ParameterAccessAttributes()
+        let attributes = try record.map { try self.attributes(of: $0, in: txn) } ?? missing
+        do throws(APIError) { try require(action, on: arn, attributes) } catch {
             // A caller that would also be denied for a missing parameter gets that error, so the message does not
             // reveal that the parameter exists.
-            if !tags.isEmpty { try require(action, on: arn, tags: []) }
+            if attributes != missing { try require(action, on: arn, missing) }
             throw error
         }
         return record
     }
 
-    func require(_ action: Action, on arn: String, tags: [Tag]) throws(APIError) {
+    func require(_ action: Action, on arn: String, _ attributes: ParameterAccessAttributes) throws(APIError) {
         guard !isRoot else { return }
         try permissions.require(
             action,
             on: ResourceDescription(
-                name: ResourceName(arn: arn), displayName: arn, conditions: tags.condition(ofParameter:)), call)
+                name: ResourceName(arn: arn), displayName: arn, primaryRegion: attributes.primaryRegion,
+                conditions: attributes.tags.condition(ofParameter:)), call)
     }
 
     /// - Parameter path: The path as the caller sent it. If it has a trailing slash, policies may name it with or
     ///   without that slash.
-    func authorizeListing(of path: String, isRecursive: Bool) throws(APIError) {
+    /// - Parameter primaryRegion: Another region in which the listing must also be allowed.
+    func authorizeListing(of path: String, isRecursive: Bool, primaryRegion: String? = nil) throws(APIError) {
         guard !isRoot else { return }
         let arn = call.services.scope.parameterARN(account: call.account, path)
-        let description = ResourceDescription(name: ResourceName(parameterPath: arn), displayName: arn) {
+        let description = ResourceDescription(
+            name: ResourceName(parameterPath: arn), displayName: arn, primaryRegion: primaryRegion
+        ) {
             $0 == .recursive ? .flag(isRecursive) : nil
         }
         try permissions.require(.getParametersByPath, on: description, call)
     }
 
-    /// Whether an explicit Deny excludes a parameter from GetParametersByPath. AWS checks only the path, and would
-    /// return the parameter.
-    func isExcludedByDeny(_ id: ParameterID, tags: [Tag], isRecursive: Bool) throws(APIError) -> Bool {
+    /// Whether an authorized GetParametersByPath of `path` omits a parameter: because of an explicit Deny, or because
+    /// it is a replica whose primary the caller may not list. AWS checks only the path, and would return the parameter.
+    func isExcluded(_ id: ParameterID, _ attributes: ParameterAccessAttributes, from path: String, isRecursive: Bool)
+        throws(APIError) -> Bool
+    {
         guard !isRoot else { return false }
-        let check = try AccessCheck(call, permissions, on: .capability(ParameterResource([id], tags: tags))) {
+        if let region = attributes.primaryRegion,
+            (try? authorizeListing(of: path, isRecursive: isRecursive, primaryRegion: region)) == nil
+        {
+            return true
+        }
+        let resource = ParameterResource([id], tags: attributes.tags, primaryRegion: attributes.primaryRegion)
+        let check = try AccessCheck(call, permissions, on: .capability(resource)) {
             $0 == .recursive ? .flag(isRecursive) : nil
         }
         for action in [Action.getParametersByPath, .getParameter, .getParameters] where try check.isDenied(action) {
@@ -80,22 +98,22 @@ struct ParameterReader {
         return false
     }
 
-    func isAllowed(_ action: Action, on arn: String, tags: [Tag]) -> Bool {
-        (try? require(action, on: arn, tags: tags)) != nil
+    func isAllowed(_ action: Action, on arn: String, _ attributes: ParameterAccessAttributes) -> Bool {
+        (try? require(action, on: arn, attributes)) != nil
     }
 
     /// Whether GetParameter, GetParameters or GetParametersByPath would return the parameter to the caller. KMS
     /// permissions are not checked, since reads without decryption need none.
-    func canRead(_ id: ParameterID, tags: [Tag]) throws(APIError) -> Bool {
+    func canRead(_ id: ParameterID, _ attributes: ParameterAccessAttributes) throws(APIError) -> Bool {
         let arn = id.arn(in: call.services.scope)
         let path = id.name.path
-        if isAllowed(.getParameter, on: arn, tags: tags) || isAllowed(.getParameters, on: arn, tags: tags) {
+        if isAllowed(.getParameter, on: arn, attributes) || isAllowed(.getParameters, on: arn, attributes) {
             return true
         }
         let ancestors = path.indices.filter { path[$0] == "/" }.map { String(path[...$0]) }
         for (prefix, isRecursive) in ancestors.suffix(1).map({ ($0, false) }) + ancestors.map({ ($0, true) }) {
             guard (try? authorizeListing(of: prefix, isRecursive: isRecursive)) != nil else { continue }
-            if try !isExcludedByDeny(id, tags: tags, isRecursive: isRecursive) { return true }
+            if try !isExcluded(id, attributes, from: prefix, isRecursive: isRecursive) { return true }
         }
         return false
     }

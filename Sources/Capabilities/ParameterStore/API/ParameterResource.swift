@@ -13,9 +13,11 @@ final class ParameterResource: CapabilityResource {
     let ids: [ParameterID]
     /// The tags of the first parameter, which is the one that ``describe(_:_:input:)`` describes.
     private let tags: [Tag]
+    private let primaryRegion: String?
     private let didPolicyReadTags = Atomic(false)
 
-    init(_ ids: [ParameterID], tags: [Tag] = []) {
+    init(_ ids: [ParameterID], tags: [Tag] = [], primaryRegion: String? = nil) {
+        self.primaryRegion = primaryRegion
         self.ids = ids
         self.tags = tags
     }
@@ -63,7 +65,8 @@ final class ParameterResource: CapabilityResource {
         -> ResourceDescription
     {
         guard let arn = ids.first?.arn(in: call.services.scope) else { throw .internalFailure }
-        return ResourceDescription(name: ResourceName(arn: arn), displayName: arn) { [self] key in
+        return ResourceDescription(name: ResourceName(arn: arn), displayName: arn, primaryRegion: primaryRegion) {
+            [self] key in
             guard key.parameterTag != nil else { return inputConditions(key) }
             didPolicyReadTags.store(true, ordering: .relaxed)
             return tags.condition(ofParameter: key)

@@ -91,23 +91,29 @@ enum SearchParameters: Operation {
             }
             let canDescribe = try check.isAllowed(.describeParameters)
             let allowedPrefixes = canDescribe ? [[]] : permissions.readableParameterPrefixes
-            func canRead(_ record: ParameterRecord, _: borrowing ReadTransaction) throws -> Bool {
-                try reader.canRead(record.id, tags: record.tags)
+            func canRead(_ record: ParameterRecord, _ txn: borrowing ReadTransaction) throws -> Bool {
+                try reader.canRead(record.id, reader.attributes(of: record, in: txn))
             }
             try call.store.runQuery {
                 try scan.step(within: allowedPrefixes, of: $0, where: canDescribe ? nil : canRead)
             }
-            return scan.isDone ? (scan, scan.records.map { entry(of: $0, reader, canDescribe: canDescribe) }) : nil
+            guard scan.isDone else { return nil }
+            let entries = try scan.records.map { record throws(APIError) in
+                try entry(of: record, reader, canDescribe: canDescribe)
+            }
+            return (scan, entries)
         }
     }
 
     /// Builds a result entry with only the members that the caller could get from another call.
-    private static func entry(of record: ParameterRecord, _ reader: ParameterReader, canDescribe: Bool) -> ClosureOutput
+    private static func entry(of record: ParameterRecord, _ reader: ParameterReader, canDescribe: Bool) throws(APIError)
+        -> ClosureOutput
     {
+        let attributes = try reader.query { txn in try reader.attributes(of: record, in: txn) }
         let arn = record.id.arn(in: reader.call.services.scope)
         let version = record.currentVersion
-        let hasDetails = canDescribe || reader.isAllowed(.getParameterHistory, on: arn, tags: record.tags)
-        let hasTags = reader.isAllowed(.listTagsForResource, on: arn, tags: record.tags)
+        let hasDetails = canDescribe || reader.isAllowed(.getParameterHistory, on: arn, attributes)
+        let hasTags = reader.isAllowed(.listTagsForResource, on: arn, attributes)
         return ClosureOutput { json in
             json.member("ARN", arn)
             if hasDetails {

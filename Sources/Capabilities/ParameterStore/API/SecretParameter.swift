@@ -37,7 +37,7 @@ struct SecretParameter: Sendable {
     /// Reads the value. The caller must be allowed to read both the parameter and the secret.
     func read(for action: Action, decrypts: Bool, by reader: ParameterReader) throws(APIError) -> SecretParameterOutput
     {
-        try reader.require(action, on: arn(reader.call), tags: [])
+        try reader.require(action, on: arn(reader.call), ParameterAccessAttributes())
         guard decrypts else {
             throw .invalid("WithDecryption flag must be True for retrieving a Secret Manager secret.")
         }

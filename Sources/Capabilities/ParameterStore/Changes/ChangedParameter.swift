@@ -20,7 +20,7 @@ package struct ChangedParameter: WatchableChange {
     package let index: UInt64
     package let changedAt: Timestamp
     package let id: ParameterID
-    let tags: [Tag]
+    let attributes: ParameterAccessAttributes
     /// Nil if the parameter was deleted.
     let state: State?
 
@@ -28,7 +28,7 @@ package struct ChangedParameter: WatchableChange {
 
     /// A caller may read the change if GetParameter, GetParameters or GetParametersByPath would return the parameter.
     package func filterReadable(by permissions: CallerPermissions, _ call: Call) throws(APIError) -> ChangedParameter? {
-        try ParameterReader(call, permissions).canRead(id, tags: tags) ? self : nil
+        try ParameterReader(call, permissions).canRead(id, attributes) ? self : nil
     }
 
     package func addAuditFields(to fields: inout AuditFields, in scope: ARNScope) {
@@ -52,24 +52,30 @@ package struct ChangedParameter: WatchableChange {
     }
 }
 
-/// The row of a deleted parameter: `format | index | time | id | tags`.
+/// The row of a deleted parameter: `format | index | time | id | tags`. In format 2, since ``FeatureLevel/v0_10``, the region of a replica's primary follows.
 extension ChangedParameter {
     private static let formatVersion: UInt8 = 1
+    private static let replicaFormatVersion: UInt8 = 2
 
     package func encode(to bytes: inout [UInt8]) {
-        bytes.write(Self.formatVersion)
+        bytes.write(attributes.primaryRegion == nil ? Self.formatVersion : Self.replicaFormatVersion)
         bytes.write(index)
         bytes.write(changedAt)
         bytes.write(id)
-        bytes.write(list: tags) { $0.write($1) }
+        bytes.write(list: attributes.tags) { $0.write($1) }
+        if let region = attributes.primaryRegion { bytes.write(region) }
     }
 
     package init(decodingRemoved bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.formatVersion)
+            let format = try reader.number(UInt8.self)
+            guard format == Self.formatVersion || format == Self.replicaFormatVersion else { throw .unknownValue }
             return ChangedParameter(
                 index: try reader.number(), changedAt: try reader.timestamp(), id: try reader.parameterID(),
-                tags: try reader.parameterTags(),
+                attributes: ParameterAccessAttributes(
+                    tags: try reader.parameterTags(),
+                    primaryRegion: format == Self.formatVersion ? nil : try reader.text(max: StateLimits.regionBytesMax)
+                ),
                 state: nil)
         }
     }
@@ -119,7 +125,8 @@ package struct WatchedParameters: WatchableResources {
     {
         try store.parameter(at: key.span.bytes, in: txn).map { record in
             ChangedParameter(
-                index: record.changeIndex, changedAt: record.changedAt, id: record.id, tags: record.tags,
+                index: record.changeIndex, changedAt: record.changedAt, id: record.id,
+                attributes: try store.accessAttributes(of: record, in: txn),
                 state: .init(
                     type: record.currentVersion.settings.type, version: record.currentVersion.number,
                     labels: record.labels))

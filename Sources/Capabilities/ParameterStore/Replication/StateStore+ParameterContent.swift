@@ -140,3 +140,27 @@ extension StateStore {
         }
     }
 }
+
+extension StateStore {
+    /// Returns the customer's keys that a replica needs next, each with the name that a version has for it: the current
+    /// version's key if the replica lacks that version, and otherwise the other keys of older versions.
+    package func keysAwaited(
+        byReplicaOf id: ParameterID, deliveredUpTo number: UInt64?, in txn: borrowing ReadTransaction
+    )
+        throws -> [KeyID: String?]
+    {
+        guard let record = try parameter(id, in: txn) else { return [:] }
+        let currentKey = record.currentVersion.value.generation?.key
+        if let currentKey, number != UInt64(record.currentVersion.number) {
+            return [currentKey: record.currentVersion.settings.keyID]
+        }
+        var keys: [KeyID: String?] = [:]
+        for number in record.retainedVersions.dropLast() {
+            guard let version = try version(number, of: record, in: txn), let key = version.value.generation?.key,
+                key != currentKey
+            else { continue }
+            keys.updateValue(version.settings.keyID, forKey: key)
+        }
+        return keys
+    }
+}

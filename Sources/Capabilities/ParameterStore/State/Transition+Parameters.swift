@@ -225,7 +225,8 @@ extension Transition {
         try updateCounts(in: record.id.account, from: record.currentVersion.settings.tier, to: nil, in: &txn)
         if leavesTombstone {
             let removed = ChangedParameter(
-                index: index, changedAt: mutation.at, id: record.id, tags: record.tags, state: nil)
+                index: index, changedAt: mutation.at, id: record.id,
+                attributes: try store.accessAttributes(of: record, in: txn), state: nil)
             try recordRemoval(removed: removed, resourceNumber: record.parameterNumber, in: &txn)
         }
         for observer in store.parameterObservers {

@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import Crypto
+internal import KMS
 internal import LMDB
 internal import Logging
 internal import NIOCore
@@ -38,10 +39,13 @@ struct ParameterChannel: DeliveryChannel {
     private var sentCopies: [SentCopy] = []
     private var transfers: [UInt64: HistoryTransfer] = [:]
     private var backoff = DeliveryBackoff()
+    /// Replaced for each request, since it caches aliases.
+    private var keys: StandbyKeyResolver
 
     init(to region: String, of localCluster: LocalClusterContext) {
         self.region = region
         self.localCluster = localCluster
+        keys = StandbyKeyResolver(store: localCluster.store)
     }
 
     // MARK: Requests
@@ -54,6 +58,7 @@ struct ParameterChannel: DeliveryChannel {
         var byteCount = 0
         var isPassComplete = true
         sentCopies = []
+        keys = StandbyKeyResolver(store: store)
         try store.environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
             guard try store.region(region, in: txn)?.isPaused == false else { return }
@@ -109,7 +114,8 @@ struct ParameterChannel: DeliveryChannel {
         }
     }
 
-    private func readChange(of id: ParameterID, _ sent: inout SentCopy, in txn: borrowing ReadTransaction) throws
+    private mutating func readChange(of id: ParameterID, _ sent: inout SentCopy, in txn: borrowing ReadTransaction)
+        throws
         -> ParameterCopy<SecretBytes>.Change
     {
         let store = localCluster.store
@@ -119,7 +125,9 @@ struct ParameterChannel: DeliveryChannel {
             let replica = replication.replicas.first(where: { $0.region == region }),
             let exported = try store.exportParameter(
                 id, requestedVersions: transfer.remainingVersions, byteCountMax: StateLimits.deliveryBytesMax, in: txn,
-                keyName: { try store.standbyKeyName(of: $0, named: $1, for: id.account, in: txn) })
+                keyName: {
+                    try keys.key(matching: $0, named: $1, for: id.account, in: txn).name ?? $0.arn(in: store.scope)
+                })
         else { throw StoreError.corrupted(table: store.tables.deliveries.name) }
         transfer.triedVersions.formUnion(transfer.remainingVersions.prefix(exported.visitedCount))
         if exported.hasUnreadableVersion { transfer.keyResult = .unreadable }

@@ -2,6 +2,7 @@ internal import CommandLine
 internal import KMS
 internal import LMDB
 internal import Operator
+internal import ParameterStore
 internal import Secrets
 internal import State
 
@@ -20,10 +21,10 @@ extension StateStore {
         guard [.keyNotFound, .keyWithoutAlias, .mixedKeys].contains(result) else { return [] }
         var resolver = StandbyKeyResolver(store: self)
         var findings: [String: Finding] = [:]
-        for row in rows.prefix(Self.examinedReplicasMax) where findings.count < Self.listedKeysMax {
-            guard let resource = try replicationRow(at: row, in: txn)?.resource else { continue }
-            for key in try resolver.keys(of: resource, in: txn) {
-                guard let finding = finding(about: key, of: resource, in: region) else { continue }
+        for rowKey in rows.prefix(Self.examinedReplicasMax) where findings.count < Self.listedKeysMax {
+            guard let row = try replicationRow(at: rowKey, in: txn) else { continue }
+            for key in try resolver.keys(of: row, in: region, txn) {
+                guard let finding = finding(about: key, of: row.resource, in: region) else { continue }
                 findings[finding.subject] = finding
             }
         }
@@ -124,11 +125,22 @@ extension StateStore {
 }
 
 extension StandbyKeyResolver {
-    fileprivate mutating func keys(of resource: ReplicatedResource, in txn: borrowing ReadTransaction) throws
+    /// The keys that the resource's replica in `region` waits for.
+    fileprivate mutating func keys(of row: ReplicationRow, in region: String, _ txn: borrowing ReadTransaction) throws
         -> [StandbyKey]
     {
-        guard let secret = resource.secret, let record = try store.record(secret.key, in: txn) else { return [] }
-        return [try key(of: record, in: txn)]
+        switch row.resource {
+        case .secret(let secretKey, _):
+            guard let record = try store.record(secretKey, in: txn) else { return [] }
+            return [try key(of: record, in: txn)]
+        case .parameter(let id, _):
+            let delivered = row.replication.replicas.first { $0.region == region }?.deliveredUpToValueNumber
+            var keys: [StandbyKey] = []
+            for (keyID, name) in try store.keysAwaited(byReplicaOf: id, deliveredUpTo: delivered, in: txn) {
+                keys.append(try key(matching: keyID, named: name, for: id.account, in: txn))
+            }
+            return keys
+        }
     }
 }
 
