@@ -48,7 +48,7 @@ package struct ReplicasCapability: Capability {
             [store = node.store, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
         }
-        return [findings]
+        return [findings, StandbyGate(node.member.stateHandle)]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {

@@ -7,6 +7,7 @@ internal import Node
 package import Operator
 internal import Processes
 package import State
+internal import Synchronization
 internal import Telemetry
 
 /// Secret rotation, and the functions that perform it, which are managed through the Lambda API.
@@ -17,11 +18,19 @@ package struct RotationCapability: SimpleCapability {
     package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) }]
+        [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node, gate: $0.gate.current) }]
     }
 
     private let node: NodeContext
     private let rotationFindings: RotationFindings
+    private let gate = GateReference()
+
+    /// Holds the gate, which exists only once all capabilities have made their components.
+    private final class GateReference: Sendable {
+        let storage = Mutex<(any RotationGate)?>(nil)
+
+        var current: (any RotationGate)? { storage.withLock { $0 } }
+    }
 
     package init(on node: NodeContext) {
         self.node = node
@@ -39,7 +48,10 @@ package struct RotationCapability: SimpleCapability {
         return [FunctionSessions(), runners, findings]
     }
 
-    package func serve(_ services: Services) -> [any LeaderTask] { [RotationScheduler(logger: node.logger)] }
+    package func serve(_ services: Services) -> [any LeaderTask] {
+        gate.storage.withLock { $0 = services.state.rotationGate }
+        return [RotationScheduler(logger: node.logger, gate: gate.current)]
+    }
 
     package func addMetrics(to page: inout MetricsPage) {
         guard let counts = try? node.store.rotationProblemCounts(at: WallClock.now) else { return }
@@ -56,7 +68,9 @@ package struct RotationCapability: SimpleCapability {
     }
 
     package func findings() async throws -> [Finding] {
-        try await runBlocking { try rotationFindings.findings(at: WallClock.now, .now) }
+        try await runBlocking {
+            try rotationFindings.findings(at: WallClock.now, .now, hold: try gate.current?.currentHold())
+        }
     }
 
     package func close() async {}

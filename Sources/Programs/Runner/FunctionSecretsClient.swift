@@ -32,10 +32,19 @@ struct FunctionSecretsClient: Sendable {
 
     /// - Parameter displayName: How error messages refer to the secret; starts a sentence.
     func currentValue(of secret: String, called displayName: String) async throws -> SecretBytes {
-        guard let value = try await value(of: secret, stage: "AWSCURRENT") else {
+        guard let value = try await value(of: localSecretID(secret), stage: "AWSCURRENT") else {
             throw FunctionFailure.configuration("\(displayName) is not there, or has no current value.")
         }
         return value
+    }
+
+    /// Converts the ARN of another region's secret to that of its replica here, since a `masterarn` that was written
+    /// before a promotion still names the former primary.
+    private func localSecretID(_ secret: String) -> String {
+        var fields = secret.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        guard fields.count == 7, fields[0] == "arn", fields[2] == "secretsmanager" else { return secret }
+        fields[3] = cluster.settings.region
+        return fields.joined(separator: ":")
     }
 
     func currentObject(of secret: String, called displayName: String) async throws -> SecretObject {

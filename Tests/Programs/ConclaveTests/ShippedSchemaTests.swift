@@ -44,6 +44,7 @@ struct ShippedSchemaTests {
                 (ParameterCommand.self, [36]),
                 (StandbyCommand.self, [37]),
                 (ParameterReplicaCommand.self, [38]),
+                (StandbyRotationCommand.self, [39]),
                 (StandbyKeysCommand.self, [42]),
             ], in: schema.commandDecoders)
     }

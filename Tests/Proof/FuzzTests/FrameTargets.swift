@@ -110,6 +110,7 @@ extension FuzzTarget {
             try? [DeliveryResult](decoding: body),
             try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input),
             try? AccountsRequest(decoding: bytes),
+            try? FunctionRequest(decoding: bytes), try? FunctionResponse(decoding: bytes),
             try? KeyComparisonRequest(decoding: bytes),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
             try? ParameterBatch(decoding: bytes), try? ParameterReceipt.decode(bytes),

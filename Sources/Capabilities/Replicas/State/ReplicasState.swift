@@ -11,6 +11,7 @@ package enum ReplicasState {
     package static let description = StateDescription(
         commands: [
             RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, ParameterReplicaCommand.self,
+            StandbyRotationCommand.self,
             StandbyKeysCommand.self,
         ],
         answers: [RegionAnswer.self],

@@ -86,7 +86,8 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     var level: FeatureLevel {
         switch change {
         case .stored(let content):
-            content.isByRule || content.deletion != nil ? .v0_10 : content.expectedDigest == nil ? .v0_5 : .v0_9
+            content.isByRule || content.deletion != nil || content.rotation?.isDormant == true
+                ? .v0_10 : content.expectedDigest == nil ? .v0_5 : .v0_9
         case .values, .removed, .detached, .resendRequested: .v0_5
         case .read: .v0_7
         case .accessAttributes: .v0_9

@@ -250,6 +250,9 @@ extension StateStore {
             content.promotionEpoch = replication.promotionEpoch
             content.isByRule = replica.isByRule
             content.kmsKeyID = replica.isByRule ? standbyKey?.name : replica.kmsKeyID
+            if content.rotation?.isDormant == true, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10 {
+                content.rotation?.isDormant = false
+            }
             for otherReplica in replication.replicas where otherReplica.region != region {
                 content.otherReplicas.append(
                     ReplicaRequest.Target(region: otherReplica.region, kmsKeyID: otherReplica.kmsKeyID))

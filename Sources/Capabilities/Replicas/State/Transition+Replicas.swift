@@ -155,9 +155,11 @@ extension Transition {
     mutating func movePrimary(
         _ resource: LocalResource, to replication: SecretReplication, in txn: inout WriteTransaction
     ) throws {
+        let rotatedSecret = try rotatedSecret(resource, takenOverAs: replication, in: txn)
         for adapter in ReplicasState.adapters where adapter.kind == resource.id.kind {
             try adapter.primaryWillMove(of: resource, to: replication, in: &self, &txn)
         }
+        if let rotatedSecret { try markRotationDormant(of: rotatedSecret, in: &txn) }
         try save(replication, of: resource, in: &txn)
     }
 

@@ -1,6 +1,7 @@
 internal import ByteCodec
 internal import LMDB
 internal import Operator
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -25,6 +26,7 @@ struct ReplicaFindings: Sendable {
                 by: name, secretCount: count, isPaired: regions.contains { $0.region.name == name })
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
+        for record in regions { findings += try store.functionCopyFindings(from: record.region.name) }
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
             + (try store.keyDifferenceFindings())
     }

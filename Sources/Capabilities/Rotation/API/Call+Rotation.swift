@@ -50,6 +50,13 @@ extension Call {
         condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
     ) throws(APIError) -> Reply<LambdaFunction> {
         if let refusal = secret.readOnlyRefusal { throw APIError(refusal) }
+        try refuseWhileAwaitingStandby(secret)
+        if secret.rotation?.isDormant == true, requestedARN?.isEmpty != false {
+            throw APIError(
+                .invalidRequest,
+                "The rotation is dormant since a promotion. Name a function of this region, or have the operator run 'conclave rotation resume'."
+            )
+        }
         guard let text = requestedARN?.isEmpty == false ? requestedARN : secret.rotation?.settings?.function else {
             throw APIError(.invalidRequest, "No Lambda rotation function ARN is associated with this secret.")
         }

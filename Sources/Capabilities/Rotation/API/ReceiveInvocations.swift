@@ -72,7 +72,9 @@ enum ReceiveInvocations: Operation {
                 // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
                 // from the leader's ``RotationScheduler``.
                 return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
-                    try $0.waitingInvocations(of: call.account, functions: input.functions, limit: 1).first
+                    try $0.waitingInvocations(
+                        of: call.account, functions: input.functions, limit: 1, hold: try call.rotationHold()
+                    ).first
                 }.map { _ in Output() }
             }
         }
@@ -80,7 +82,7 @@ enum ReceiveInvocations: Operation {
 
     private static func claimCommands(for input: Input, _ call: Call, _ store: StateStore) throws -> [FunctionCommand] {
         let waiting = try store.waitingInvocations(
-            of: call.account, functions: input.functions, limit: input.maxResults)
+            of: call.account, functions: input.functions, limit: input.maxResults, hold: try call.rotationHold())
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
@@ -95,9 +97,12 @@ enum ReceiveInvocations: Operation {
     private static func claimedInvocations(by input: Input, _ call: Call, _ store: StateStore) throws -> [(
         Invocation, LambdaFunction?
     )] {
-        try store.claimedInvocations(of: call.account).filter { $0.claim?.receiptID == input.receiptID }.map {
-            ($0, try store.function(of: $0))
-        }
+        let hold = try call.rotationHold()
+        return try store.claimedInvocations(of: call.account).filter { invocation in
+            guard invocation.claim?.receiptID == input.receiptID else { return false }
+            guard let secret = invocation.secret else { return true }
+            return try hold?.awaitedRegion(for: SecretKey(account: call.account, name: secret.name), in: store) == nil
+        }.map { ($0, try store.function(of: $0)) }
     }
 
     /// Builds the response. An invocation that cannot run is completed here as a failure, with the reason.

@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import AuditRecords
 internal import CommandLine
 internal import Encodings
+internal import LMDB
 internal import Node
 internal import Operator
 internal import Processes
@@ -13,11 +14,14 @@ extension RotationCommands {
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "resume",
-            abstract: "Let a restored cluster rotate secrets, run functions and carry out scheduled deletions again.",
+            abstract: "Rotate secrets again after a restore or a promotion.",
             discussion: """
                 A restored cluster begins with its rotations paused, because they would change the passwords that the original cluster serves. Run \
                 this on the machine of any node, when the restored cluster has taken the place of the original for good. Secrets, \
                 parameters and KMS keys that are overdue for deletion are listed, and get seven more days.
+
+                After 'conclave region promote', this activates the copies of the lost region's functions and starts its rotations here. \
+                On a primary that has restarted, it ends the wait for the standby region; make sure first that the standby has not taken over.
 
                 Runners then check the login of each rotated database secret, and its rotation waits until the login works. The checks continue \
                 if you interrupt the command. Run it again to repeat those that have not succeeded.
@@ -40,6 +44,8 @@ extension RotationCommands {
             var overdue: [OverdueDeletion]?
             var deletedAt: String?
             var loginProblems: [LoginChecks.Problem]?
+            var takenOverCount: Int?
+            var dormant: [RotationRequest.DormantRotation]?
         }
 
         func run() async throws {
@@ -51,7 +57,9 @@ extension RotationCommands {
                 output.overdue = resumed.overdue
                 output.deletedAt = resumed.deletedAt
             }
-            if node.format == .text { FileHandles.print(Self.resumedText(output)) }
+            output.takenOverCount = resumed?.takenOverCount
+            output.dormant = resumed?.dormant
+            if node.format == .text { FileHandles.print(Self.resumedText(output) + Self.dormancyText(output)) }
             if let count = resumed?.loginCheckCount, count > 0 {
                 if !noWait { try await waitForChecks(total: count) }
                 let problems = try query([LoginChecks.Problem].self, .loginProblems)
@@ -63,6 +71,8 @@ extension RotationCommands {
                 try warn(
                     "no login was checked, because the cluster's upgrade is not finished; run 'conclave rotation check SECRET' for each rotated secret"
                 )
+            } else if output.dormant?.isEmpty == false {
+                try warn("some rotations are still dormant; fix each cause, and run this command again")
             } else if output.loginProblems?.isEmpty == false {
                 try warn("not every login is known to work; 'conclave status' shows the fix for each")
             }
@@ -105,6 +115,13 @@ extension RotationCommands {
                 """
         }
 
+        private static func dormancyText(_ output: Output) -> String {
+            guard let count = output.takenOverCount, let dormant = output.dormant else { return "" }
+            let summary = "Rotations taken over from another region: \(count). Still dormant: \(dormant.count).\n"
+            guard !dormant.isEmpty else { return summary }
+            return summary + TextTable.text(["SECRET", "CAUSE"], dormant.map { [$0.arn, $0.detail] })
+        }
+
         private static func loginText(_ problems: [LoginChecks.Problem], total: Int) -> String {
             let refusedCount = problems.count { $0.status == .refused }
             let summary =
@@ -130,6 +147,15 @@ enum RotationRequest: AdminRequest {
         let deletedAt: String?
         /// How many login checks were requested; nil if the cluster's level does not allow them.
         let loginCheckCount: Int?
+        /// How many dormant rotations were started. This and ``dormant`` are nil if there was none to start.
+        let takenOverCount: Int?
+        let dormant: [DormantRotation]?
+    }
+
+    /// A dormant rotation that could not be started.
+    struct DormantRotation: Codable {
+        let arn: String
+        let detail: String
     }
 
     static var jsonWrapperKey: String? { nil }
@@ -138,10 +164,10 @@ enum RotationRequest: AdminRequest {
         self == .resumeRotations ? AuditFields(.write, RotationAuditAction.resumeRotations) : nil
     }
 
-    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
+    func answer(on node: NodeContext, gate: (any RotationGate)?) async throws -> AdminHandler.Response {
         let store = node.store
         switch self {
-        case .resumeRotations: return try await resume(on: node)
+        case .resumeRotations: return try await resume(on: node, gate: gate)
         case .loginCheckProgress:
             return AdminHandler.Response(json: try await runBlocking { try store.loginCheckProgress() })
         case .loginProblems:
@@ -165,7 +191,20 @@ enum RotationRequest: AdminRequest {
         return secrets.count
     }
 
-    private func resume(on node: NodeContext) async throws -> AdminHandler.Response {
+    private func remainingDormantRotations(in store: StateStore) throws -> [DormantRotation] {
+        let rotations = try store.dormantRotations()
+        return try store.environment.read { txn in
+            var remaining: [DormantRotation] = []
+            for (arn, function) in rotations {
+                let obstacle = try store.resumeObstacle(for: function, in: txn)
+                remaining.append(
+                    DormantRotation(arn: "\(arn)", detail: obstacle ?? "The secret could not be changed just now."))
+            }
+            return remaining.sorted { $0.arn < $1.arn }
+        }
+    }
+
+    private func resume(on node: NodeContext, gate: (any RotationGate)?) async throws -> AdminHandler.Response {
         let store = node.store
         let member = node.member
         try await member.catchUp()
@@ -176,7 +215,15 @@ enum RotationRequest: AdminRequest {
                 "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
         // Requests the checks before the pause ends, so that no rotation starts ahead of its check.
-        let loginCheckCount = try await requestLoginChecks(on: node)
+        var loginCheckCount = try await requestLoginChecks(on: node)
+        guard let dormantCount = try await member.stateHandle.resumeDormantRotations(checkingLogins: true) else {
+            throw OperatorError(
+                "the cluster did not resume every rotation; see 'conclave status', and run this command again")
+        }
+        let dormant = dormantCount == 0 ? nil : try await runBlocking { try remainingDormantRotations(in: store) }
+        let takenOverCount = dormant.map { max(0, dormantCount - $0.count) }
+        loginCheckCount? += takenOverCount ?? 0
+        try await gate?.open()
         let outcome = try await member.proposeAndWait(.function(.resumeAllRotations))
         guard outcome == .done else { return AdminHandler.Response(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
@@ -187,6 +234,7 @@ enum RotationRequest: AdminRequest {
             ? nil : hold?.endsAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
         return AdminHandler.Response(
             json: ResumeResponse(
-                overdue: overdue, deletedAt: deletionTime.map { String($0) }, loginCheckCount: loginCheckCount))
+                overdue: overdue, deletedAt: deletionTime.map { String($0) }, loginCheckCount: loginCheckCount,
+                takenOverCount: takenOverCount, dormant: dormant))
     }
 }

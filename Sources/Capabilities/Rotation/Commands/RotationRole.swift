@@ -32,9 +32,14 @@ struct RotationRole {
         }
         try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trustPolicy])
         let fields = arn.split(separator: ":")
-        let prefix = "arn:\(fields[1]):secretsmanager:\(client.settings.region):\(fields[3]):secret:"
+        // Names every region, so that the function's copy in a standby region works after a promotion.
+        let service = "arn:\(fields[1]):secretsmanager:"
         func resources(_ names: [String]) -> [String] {
-            names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" }
+            names.map {
+                $0.hasPrefix("arn:")
+                    ? $0.replacing("\(service)\(client.settings.region):", with: "\(service)*:")
+                    : "\(service)*:\(fields[3]):secret:\($0)-??????"
+            }
         }
         let policy = policy([
             ("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources(rotating + reading)),
@@ -75,9 +80,7 @@ struct RotationRole {
                     json.array("Resource", grant.resources) { $0.string($1) }
                     guard grant.service == "kms" else { return }
                     json.object("Condition") {
-                        $0.member(
-                            "StringEquals", ["kms:ViaService": "secretsmanager.\(client.settings.region).amazonaws.com"]
-                        )
+                        $0.member("StringLike", ["kms:ViaService": "secretsmanager.*.amazonaws.com"])
                     }
                 }
             }

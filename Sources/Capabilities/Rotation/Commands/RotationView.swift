@@ -60,6 +60,8 @@ struct RotationView: Encodable {
     let checking: Bool?
     /// `refused` or `unchecked`; nil unless the current value's login is in doubt.
     let login: String?
+    /// Nil unless a takeover has disabled the rotation, and nobody has resumed it.
+    let dormant: Bool?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -74,6 +76,7 @@ struct RotationView: Encodable {
         runner = json["Runner"]?.text
         clusterPaused = json["ClusterPaused"] == nil ? nil : true
         checking = json["Checking"] == nil ? nil : true
+        dormant = json["Dormant"] == nil ? nil : true
         login = json["Login"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
         events = json.list("Events").map { event in
@@ -98,12 +101,16 @@ struct RotationView: Encodable {
         case .running: "running: \(step), on the runner '\(runner ?? "")'"
         case .failing: "failing: try \(failures) ended at \(step)"
         case .paused: "paused: rotation was switched off at \(step); RotateSecret resumes it"
+        case .off where dormant != nil: "off, dormant since a promotion: 'conclave rotation resume' starts it"
+        case .replica where dormant != nil: "replica: its rotation is dormant in the region of its primary"
         case .replica: "replica: it is rotated in the region of its primary"
         default: state.rawValue
         }
     }
 
-    private var stateWithLogin: String { state.rawValue + (login.map { ", login \($0)" } ?? "") }
+    private var stateWithNotes: String {
+        state.rawValue + (dormant == nil ? "" : ", dormant") + (login.map { ", login \($0)" } ?? "")
+    }
 
     private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice())\n" }
 
@@ -126,6 +133,7 @@ struct RotationView: Encodable {
     private var colour: ColouredText.Colour? {
         // Check `failures`, not the state: a failing rotation is `waiting` or `running` during each retry.
         if failures > 0, state != .paused { return .bad }
+        if dormant != nil { return .warning }
         if let login { return login == "refused" ? .bad : .warning }
         return switch state {
         case .idle, .running: .good
@@ -137,7 +145,7 @@ struct RotationView: Encodable {
     static func table(_ views: [RotationView]) -> ColouredText {
         guard !views.isEmpty else { return "No secret is rotated. 'aws secretsmanager rotate-secret' sets that up.\n" }
         let rows = views.map {
-            [$0.name, $0.stateWithLogin, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"]
+            [$0.name, $0.stateWithNotes, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"]
         }
         let table = TextTable.coloured(["SECRET", "STATE", "SCHEDULE", "LAST ROTATED", "NEXT TRY"], rows) {
             $1 == 1 ? views[$0].colour : nil

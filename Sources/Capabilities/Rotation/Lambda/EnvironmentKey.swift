@@ -39,6 +39,13 @@ struct EnvironmentKey: Codable, Sendable {
             guard error.code.name(in: Service.kms.name) != nil else { throw error }
             throw .invalidValue("Lambda was unable to encrypt your environment variables: \(error.message ?? "")")
         }
+        try self.init(arn, encrypting: variables, of: function, under: material)
+    }
+
+    /// Encrypts without checking any policy.
+    init(_ arn: String, encrypting variables: [String: String], of function: FunctionARN, under material: KeyMaterial)
+        throws(APIError)
+    {
         guard let json = try? JSONEncoder().encode(variables) else { throw .internalFailure }
         let plaintext = json.withUnsafeBytes { SecretBytes(copying: $0) }
         self.arn = arn
@@ -54,9 +61,7 @@ struct EnvironmentKey: Codable, Sendable {
         guard let ciphertext else { return [:] }
         let blob = [UInt8](ciphertext)
         do throws(APIError) {
-            guard let generation = KeyMaterial.reference(in: blob).flatMap({ KeyGeneration(reference: $0) }) else {
-                throw .invalidCiphertext
-            }
+            guard let generation = keyGeneration else { throw .invalidCiphertext }
             let name = KeyName.key(generation.key)
             let material = try Self.auditingKeyUse(.decrypt, of: name, for: function, call) { () throws(APIError) in
                 guard let key = try call.services.keys.key(name) else {
@@ -75,6 +80,24 @@ struct EnvironmentKey: Codable, Sendable {
                 error.code,
                 "Lambda was unable to decrypt the environment variables: \(error.message ?? error.code.jsonForm.type)")
         }
+    }
+
+    /// Decrypts without checking any policy, for the cluster's own use.
+    ///
+    /// - Returns: Nil if the key is not usable.
+    func variables(of function: FunctionARN, in store: StateStore) throws -> [String: String]? {
+        guard let ciphertext else { return [:] }
+        let blob = [UInt8](ciphertext)
+        guard let generation = keyGeneration, let key = try store.key(.key(generation.key))?.record,
+            key.failure(in: store.scope) == nil, let material = try store.material(generation)
+        else { return nil }
+        let plaintext = try material.decrypt(blob, context: Self.context(of: function).flattenedPairs)
+        return try JSONDecoder().decode([String: String].self, from: plaintext.withUnsafeBytes { Data($0) })
+    }
+
+    /// Nil if there are no variables.
+    var keyGeneration: KeyGeneration? {
+        ciphertext.flatMap { KeyMaterial.reference(in: [UInt8]($0)) }.flatMap { KeyGeneration(reference: $0) }
     }
 
     private static func context(of function: FunctionARN) -> EncryptionContext {

@@ -5,7 +5,7 @@ internal import State
 /// A function's zip file, to be validated and stored in the replicated state. Nodes never unpack it; only runners do.
 struct FunctionCode: InputStructure {
     /// AWS's size limit for a zip file.
-    private static let byteCountMax = 50 << 20
+    static let byteCountMax = 50 << 20
     /// Limits the code per account, since every node and every snapshot holds all code.
     private static let accountByteCountMax = 1 << 30
     private static let functionsMax = 1_000

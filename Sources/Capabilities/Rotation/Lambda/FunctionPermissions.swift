@@ -17,7 +17,7 @@ struct FunctionPermission: Codable, InputStructure {
     /// not inherit the grant. Nil for other principals, and in statements from releases before 0.9.0, which match by
     /// ARN.
     var principalID: String?
-    let sourceARN: String?
+    var sourceARN: String?
     let sourceAccount: String?
     let organization: String?
 

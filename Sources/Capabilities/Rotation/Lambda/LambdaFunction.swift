@@ -20,6 +20,8 @@ package struct LambdaFunction: Sendable {
         /// The plaintext variables. Empty if the variables are encrypted under ``environmentKey``.
         var environment: [String: String] = [:]
         var environmentKey: EnvironmentKey?
+        /// Set only in a standby's copy whose variables are missing, because this KMS key is not usable.
+        var missingKeyName: String?
         var inertSettings: InertSettings?
         var tags: [String: String] = [:]
         var permissions: [FunctionPermission] = []

@@ -85,8 +85,10 @@ extension StateStore {
     }
 
     /// Returns the commands that the leader should propose for due alarms, most overdue first. Rotation alarms are
-    /// skipped during the ``RestorePause``.
-    func dueCommands(by now: Timestamp, limit: Int) throws -> [(account: AccountID, command: Command)] {
+    /// skipped during the ``RestorePause``, and if `hold` covers their secret.
+    func dueCommands(by now: Timestamp, limit: Int, hold: (any RotationHold)? = nil) throws -> [(
+        account: AccountID, command: Command
+    )] {
         try environment.read { txn in
             var commands: [(account: AccountID, command: Command)] = []
             let isPaused = try areRotationsPaused(in: txn)
@@ -98,6 +100,12 @@ extension StateStore {
                 }
                 guard commands.count < limit, time <= now else { return .stop }
                 if isPaused, kind == .rotation { return .continue }
+                if let hold, kind == .rotation {
+                    let secret = try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
+                        SecretKey(account: try reader.account(), name: try reader.reference().name)
+                    }
+                    guard try hold.awaitedRegion(for: secret, in: txn) == nil else { return .continue }
+                }
                 commands.append(
                     try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
                         try reader.command(for: kind)

@@ -6,11 +6,13 @@ import State
 package struct ReplicatedRotation: Equatable, Sendable {
     var settings: RotationSettings
     var lastRotatedAt: Timestamp?
+    /// Whether the primary has a ``Dormancy``. Sent only to regions at level `.v0_10` or later.
+    package var isDormant = false
 }
 
 extension SecretRotation {
     package var replicatedRotation: ReplicatedRotation? {
-        settings.map { ReplicatedRotation(settings: $0, lastRotatedAt: lastRotatedAt) }
+        settings.map { ReplicatedRotation(settings: $0, lastRotatedAt: lastRotatedAt, isDormant: dormancy != nil) }
     }
 }
 
@@ -22,6 +24,9 @@ extension Transition {
         var updatedRotation = originalRotation
         updatedRotation.settings = replicated?.settings
         updatedRotation.lastRotatedAt = replicated?.lastRotatedAt
+        updatedRotation.dormancy =
+            replicated?.isDormant == true
+            ? originalRotation.dormancy ?? Dormancy(of: record, isReplica: true, since: mutation.at) : nil
         try save(updatedRotation, of: record, replacing: originalRotation, in: &txn)
     }
 

@@ -8,6 +8,10 @@ private let rowFormatWithCheck: UInt8 = 2
 /// The row format while a login status or a login check exists. An optional check and an optional status follow the
 /// events.
 private let rowFormatWithLogin: UInt8 = 3
+/// The row format of a dormant rotation: format 3, followed by the ``Dormancy``.
+private let rowFormatDormant: UInt8 = 4
+/// Replaces the flag `isEnabled` in the ``ReplicatedRotation`` of a dormant rotation.
+private let dormantMarker: UInt8 = 2
 
 /// Binary encoding of rotations. Members are written in declaration order, and an enum case's values follow its tag
 /// number.
@@ -41,12 +45,19 @@ extension ByteWriter {
             write(function)
             write(version)
         case .checkLogin: write(UInt8(8))
+        case .resumeDormant(let checksLogin):
+            write(UInt8(9))
+            write(checksLogin)
         }
     }
 
     mutating func write(_ rotation: SecretRotation) {
         let hasLogin = rotation.login != nil || rotation.check?.isLoginCheck == true
-        write(hasLogin ? rowFormatWithLogin : rotation.check == nil ? rowFormat : rowFormatWithCheck)
+        let format =
+            if rotation.dormancy != nil { rowFormatDormant } else if hasLogin {
+                rowFormatWithLogin
+            } else if rotation.check != nil { rowFormatWithCheck } else { rowFormat }
+        write(format)
         write(optional: rotation.settings) { $0.write($1) }
         write(optional: rotation.lastRotatedAt) { $0.write($1) }
         write(optional: rotation.window) {
@@ -63,7 +74,7 @@ extension ByteWriter {
             $0.write($1.step.rawValue)
             $0.write($1.detail)
         }
-        if hasLogin {
+        if format >= rowFormatWithLogin {
             write(optional: rotation.check) {
                 $0.write($1)
                 $0.write($1.isLoginCheck)
@@ -71,6 +82,12 @@ extension ByteWriter {
             write(optional: rotation.login) { $0.write($1) }
         } else if let check = rotation.check {
             write(check)
+        }
+        if let dormancy = rotation.dormancy {
+            write(dormancy.account)
+            write(dormancy.secret)
+            write(dormancy.isReplica)
+            write(dormancy.since)
         }
     }
 
@@ -90,14 +107,14 @@ extension ByteWriter {
     }
 
     package mutating func write(_ replicated: ReplicatedRotation) {
-        write(replicated.settings)
+        write(replicated.settings, isDormant: replicated.isDormant)
         write(optional: replicated.lastRotatedAt) { $0.write($1) }
     }
 
-    private mutating func write(_ settings: RotationSettings) {
+    private mutating func write(_ settings: RotationSettings, isDormant: Bool = false) {
         write(settings.function)
         write(optional: settings.rules) { $0.write($1) }
-        write(settings.isEnabled)
+        if isDormant { write(dormantMarker) } else { write(settings.isEnabled) }
     }
 
     private mutating func write(_ rules: RotationRules) {
@@ -139,13 +156,14 @@ extension ByteReader {
         case 6: .startIfDue(token: try versionID())
         case 7: .beginCheck(function: try functionNameOrARN(), version: try versionID())
         case 8: .checkLogin
+        case 9: .resumeDormant(checksLogin: try flag())
         default: throw .unknownValue
         }
     }
 
     mutating func rotation() throws(DecodingFailure) -> SecretRotation {
         let format = try number(UInt8.self)
-        guard (rowFormat...rowFormatWithLogin).contains(format) else { throw .unknownValue }
+        guard (rowFormat...rowFormatDormant).contains(format) else { throw .unknownValue }
         var rotation = SecretRotation(
             settings: try flag() ? try rotationSettings() : nil, lastRotatedAt: try flag() ? try timestamp() : nil,
             window: try flag() ? try window() : nil, run: try flag() ? try run() : nil,
@@ -157,7 +175,7 @@ extension ByteReader {
                     step: try reader.enumCase(),
                     detail: try reader.text())
             }, check: format == rowFormatWithCheck ? try rotationCheck() : nil)
-        guard format == rowFormatWithLogin else { return rotation }
+        guard format >= rowFormatWithLogin else { return rotation }
         if try flag() {
             var check = try rotationCheck()
             check.isLoginCheck = try flag()
@@ -167,6 +185,10 @@ extension ByteReader {
             rotation.login = LoginStatus(
                 secret: try reference(), since: try timestamp(), verdict: try enumCase(), isCheckPending: try flag(),
                 retryAt: try flag() ? try timestamp() : nil)
+        }
+        if format == rowFormatDormant {
+            rotation.dormancy = Dormancy(
+                account: try account(), secret: try reference(), isReplica: try flag(), since: try timestamp())
         }
         return rotation
     }
@@ -178,7 +200,13 @@ extension ByteReader {
     }
 
     package mutating func replicatedRotation() throws(DecodingFailure) -> ReplicatedRotation {
-        ReplicatedRotation(settings: try rotationSettings(), lastRotatedAt: try flag() ? try timestamp() : nil)
+        let function = try functionNameOrARN()
+        let rules = try flag() ? try rules() : nil
+        let state = try number(UInt8.self)
+        guard state <= dormantMarker else { throw .unknownValue }
+        return ReplicatedRotation(
+            settings: RotationSettings(function: function, rules: rules, isEnabled: state == 1),
+            lastRotatedAt: try flag() ? try timestamp() : nil, isDormant: state == dormantMarker)
     }
 
     private mutating func rotationSettings() throws(DecodingFailure) -> RotationSettings {

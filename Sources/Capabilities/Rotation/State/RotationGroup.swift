@@ -4,7 +4,7 @@ internal import LMDB
 internal import Secrets
 package import State
 
-/// Indexes enabled rotations by account and by the kind of problem that they may have.
+/// Indexes enabled and dormant rotations by account and by the kind of problem that they may have.
 struct RotationGroup: RowGroup {
     enum Kind {
         /// An attempt has failed, or the rotation was abandoned after the database got the new password. Ordered by
@@ -22,6 +22,10 @@ struct RotationGroup: RowGroup {
         case loginUnchecked
         /// A login check is waiting or running.
         case loginCheckPending
+        /// A takeover has disabled the rotation. This and the next are ordered by ``Dormancy/since``.
+        case dormant
+        /// The secret is a replica, and its primary's rotation is dormant.
+        case dormantAtPrimary
     }
 
     let kind: Kind
@@ -34,6 +38,10 @@ struct RotationGroup: RowGroup {
     {
         let rotation = try store.decodeRotation(
             in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
+        if let dormancy = rotation.dormancy {
+            let kind: Kind = dormancy.isReplica ? .dormantAtPrimary : .dormant
+            return [Self(kind: kind, account: dormancy.account): dormancy.since]
+        }
         // Skips disabled rotations, and also replica secrets, whose function ARN names another region.
         guard let settings = rotation.settings, settings.isEnabled,
             let account = FunctionARN(settings.function, in: store.scope)?.key.account
@@ -68,7 +76,7 @@ extension SecretRotation {
 
 extension StateStore {
     /// Returns the rotation for a row of a ``RotationGroup``, with its secret's ARN. The row has only the secret's
-    /// number, so the name comes from the rotation's login status, alarm or invocation.
+    /// number, so the name comes from the rotation's login status, dormancy, alarm or invocation.
     ///
     /// - Returns: Nil if the rotation has none, which means that it is not in progress and has no schedule.
     func rotationWithARN(
@@ -77,7 +85,7 @@ extension StateStore {
         guard let secretNumber = StateKeys.number(decoding: key.span.bytes),
             let rotation = try rotation(of: secretNumber, in: txn)
         else { return nil }
-        var secret = rotation.login?.secret
+        var secret = rotation.login?.secret ?? rotation.dormancy?.secret
         if secret == nil, let dueTime = rotation.dueAt(secret: secretNumber) {
             secret = try secretOfAlarm(secretNumber, at: dueTime, in: txn)
         }

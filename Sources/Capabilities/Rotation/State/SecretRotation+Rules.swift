@@ -45,6 +45,7 @@ extension SecretRotation {
         settings?.isEnabled = false
         window = nil
         login = nil
+        dormancy = nil
         guard let run, !run.isTest, run.phase != .paused else { return }
         self.run?.phase = .paused
         appendEvent(.paused, at: now)

@@ -79,6 +79,8 @@ package struct SecretRotation: Equatable, Sendable {
     package var check: RotationCheck?
     /// Nil unless the current value's login is in doubt.
     package var login: LoginStatus?
+    /// Nil unless a takeover has disabled the rotation.
+    var dormancy: Dormancy?
 
     /// When the leader must next start a rotation, a retry or a login check for this secret.
     ///
@@ -103,6 +105,7 @@ package final class RotationSummary: SecretAnnex {
     package let lastRotatedAt: Timestamp?
     package let nextRotationAt: Timestamp?
     package let isTestInProgress: Bool
+    let isDormant: Bool
     /// The version that has AWSPENDING and no value yet.
     package let emptyVersion: SecretVersion?
 
@@ -111,6 +114,7 @@ package final class RotationSummary: SecretAnnex {
         lastRotatedAt = rotation.lastRotatedAt
         nextRotationAt = rotation.window?.upperBound
         isTestInProgress = rotation.run?.isTest == true
+        isDormant = rotation.dormancy != nil
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }
             return SecretVersion(
@@ -122,8 +126,8 @@ package final class RotationSummary: SecretAnnex {
     package var readOnlyReason: (region: String, refusal: StoreFailure)? { nil }
 
     package static func == (a: RotationSummary, b: RotationSummary) -> Bool {
-        (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion) == (
-            b.settings, b.lastRotatedAt, b.nextRotationAt, b.emptyVersion
+        (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion, a.isDormant) == (
+            b.settings, b.lastRotatedAt, b.nextRotationAt, b.emptyVersion, b.isDormant
         )
     }
 }

@@ -35,7 +35,7 @@ extension SecretRotationCommand: StateCommand {
         case .test(_, let copy), .rotate(_, _, .later(let copy?)): max(copy.level, .v0_5)
         case .rotate, .cancel, .retry, .abandon, .startIfDue: .v0_5
         case .beginCheck: .v0_9
-        case .checkLogin: .v0_10
+        case .checkLogin, .resumeDormant: .v0_10
         }
     }
 
@@ -43,7 +43,7 @@ extension SecretRotationCommand: StateCommand {
         let permissionChange: CommandEffects.PermissionChange =
             switch command {
             // Policy conditions can refer to the rotation function.
-            case .rotate: .resourceAttributes
+            case .rotate, .resumeDormant: .resourceAttributes
             case .test, .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin: .unchanged
             }
         return CommandEffects(
@@ -57,7 +57,7 @@ extension SecretRotationCommand: StateCommand {
         switch command {
         case .test(_, let copy): WrappedKey.dataKey(of: copy.value)
         case .rotate(_, _, .later(let copy)): WrappedKey.dataKey(of: copy?.value)
-        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin: []
+        case .rotate(_, _, .now), .cancel, .retry, .abandon, .startIfDue, .beginCheck, .checkLogin, .resumeDormant: []
         }
     }
 

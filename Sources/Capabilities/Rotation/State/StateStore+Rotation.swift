@@ -44,7 +44,8 @@ extension StateStore {
                 case .failing: counts.failingCount += entries.count
                 case .inProgress: counts.failingCount += index.entries(of: group, before: stuckCutoff).count
                 case .scheduled: counts.overdueCount += index.entries(of: group, before: now).count
-                case .unscheduled, .loginRefused, .loginUnchecked, .loginCheckPending: break
+                case .unscheduled, .loginRefused, .loginUnchecked, .loginCheckPending, .dormant, .dormantAtPrimary:
+                    break
                 }
             }
             return counts

@@ -32,6 +32,8 @@ extension Transition {
             try cancelLoginCheck(&update.rotation, in: &txn)
             try update.rotation.beginCheck(of: checkedVersion, by: function, at: mutation.at)
         case .checkLogin: try requestLoginCheck(&update.rotation, of: record, in: txn)
+        case .resumeDormant(let checksLogin):
+            try resumeDormant(&update.rotation, of: &update.record, checksLogin: checksLogin, in: &txn)
         case .cancel: update.rotation.disable(at: mutation.at)
         case .retry:
             guard responseVersion != nil else { throw StoreFailure.rotation(.notInProgress) }
@@ -70,6 +72,7 @@ extension Transition {
         update.abandonTest(at: mutation.at)
         update.rotation.settings = RotationSettings(
             function: function, rules: rules ?? previousSettings?.rules, isEnabled: true)
+        update.rotation.dormancy = nil
         if function != previousSettings?.function { update.rotation.login?.requestCheck() }
         if update.rotation.settings?.rules != previousSettings?.rules || previousSettings?.isEnabled != true {
             update.rotation.scheduleNextWindow(after: mutation.at)

@@ -5,19 +5,11 @@ package import State
 /// Requests login checks for a set of rotations, and reports on them. The checks are replicated state, so they
 /// continue when the caller or its node is gone.
 package enum LoginChecks {
-    private static let proposalsMax = 200
-
     /// Holds the rotations of `secrets`, and queues a check of each login. Safe to repeat. Needs level `.v0_10`.
     ///
     /// - Returns: Whether every request was applied.
     package static func request(for secrets: [SecretARN], with state: StateHandle) async -> Bool {
-        for start in stride(from: 0, to: secrets.count, by: proposalsMax) {
-            let commands = secrets[start...].prefix(proposalsMax).map {
-                (account: $0.account, command: Command.rotation($0.reference, .checkLogin))
-            }
-            guard await state.propose(all: commands) == commands.count else { return false }
-        }
-        return true
+        await state.propose(.checkLogin, for: secrets)
     }
 
     struct Progress: Codable, Sendable {
@@ -33,6 +25,23 @@ package enum LoginChecks {
         let arn: String
         let status: Status
         let detail: String
+    }
+}
+
+extension StateHandle {
+    private static let rotationBatchSize = 200
+
+    /// Proposes the command for each secret, in batches.
+    ///
+    /// - Returns: Whether every command was applied.
+    func propose(_ command: RotationCommand, for secrets: [SecretARN]) async -> Bool {
+        for start in stride(from: 0, to: secrets.count, by: Self.rotationBatchSize) {
+            let commands = secrets[start...].prefix(Self.rotationBatchSize).map {
+                (account: $0.account, command: Command.rotation($0.reference, command))
+            }
+            guard await propose(all: commands) == commands.count else { return false }
+        }
+        return true
     }
 }
 

@@ -30,14 +30,16 @@ final class RotationFindings: Sendable {
     init(store: StateStore) { self.store = store }
 
     /// - Parameter instant: The same moment as `now`, on the monotonic clock.
-    func findings(at now: Timestamp, _ instant: ContinuousClock.Instant) throws -> [Finding] {
+    func findings(at now: Timestamp, _ instant: ContinuousClock.Instant, hold: (any RotationHold)? = nil) throws
+        -> [Finding]
+    {
         // While the cluster is paused no rotation can proceed, so other findings are irrelevant.
         guard try !store.areRotationsPaused() else { return [Self.pausedFinding] }
         let rotatingAccounts = try store.withIndex(RotationGroup.self) { index, _ in
             Set(index.entries.keys.filter { $0.kind != .scheduled && $0.kind != .unscheduled }.map(\.account))
         }
-        return try findings(in: .summary, at: now) + missingRunnerFindings(rotatingAccounts, at: instant)
-            + overdueDeletionFindings(at: now)
+        return try findings(in: .summary, at: now) + missingRunnerFindings(rotatingAccounts, at: instant, hold: hold)
+            + overdueDeletionFindings(at: now) + dormancyFindings() + awaitedStandbyFindings(hold)
     }
 
     /// Returns the per-secret findings: rotations that are failing or overdue, and logins that are in doubt.
@@ -52,7 +54,7 @@ final class RotationFindings: Sendable {
                         index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
                 case .loginRefused, .loginUnchecked:
                     findings += try loginFindings(entries, of: group, limit: scope.listedMax, in: txn)
-                case .inProgress, .unscheduled, .loginCheckPending: break
+                case .inProgress, .unscheduled, .loginCheckPending, .dormant, .dormantAtPrimary: break
                 }
             }
             return findings
@@ -81,6 +83,47 @@ final class RotationFindings: Sendable {
                 advice: "List them, and keep those that you need: conclave rotation resume --data-dir DIRECTORY",
                 since: hold.holdsDeletionsDueBy, expires: holdEnd)
         ]
+    }
+
+    // MARK: Regions
+
+    private func dormancyFindings() throws -> [Finding] {
+        try store.withIndex(RotationGroup.self) { index, _ in
+            index.entries.compactMap { group, entries in
+                guard group.kind == .dormant || group.kind == .dormantAtPrimary else { return nil }
+                let (code, text, advice) =
+                    group.kind == .dormant
+                    ? (
+                        "rotation-dormant", "Secrets that are not rotated since this region took them over",
+                        "Stop the former primary's runners, start one here, and run: conclave rotation resume --data-dir DIRECTORY"
+                    )
+                    : (
+                        "rotation-in-neither-region",
+                        "Replicas whose primary has not resumed their rotation since its promotion",
+                        "In the primary's region, run: conclave rotation resume --data-dir ITS_DIRECTORY"
+                    )
+                return Finding(
+                    code, .warning, subject: "account \(group.account)", owner: .account(group.account),
+                    text: "\(text): \(entries.count). 'conclave rotation list' shows them as dormant.", advice: advice,
+                    since: entries.first?.time)
+            }
+        }
+    }
+
+    private func awaitedStandbyFindings(_ hold: (any RotationHold)?) throws -> [Finding] {
+        guard let hold else { return [] }
+        let hasRotations = try store.withIndex(RotationGroup.self) { index, _ in
+            index.entries.keys.contains { $0.kind == .scheduled || $0.kind == .unscheduled }
+        }
+        return (hasRotations ? hold.awaitedRegions : []).map { region in
+            Finding(
+                "rotation-awaiting-standby", .warning, subject: "region \(region)",
+                text:
+                    "A node has started, and does not rotate the secrets that have a replica in \(region) until that region confirms that it has not taken over.",
+                advice:
+                    "Restore the link. If you know that the region has not taken over: conclave rotation resume --data-dir DIRECTORY",
+                gracePeriod: .seconds(10))
+        }
     }
 
     // MARK: Secrets
@@ -183,14 +226,18 @@ final class RotationFindings: Sendable {
 
     // MARK: Runners
 
-    private func missingRunnerFindings(_ accounts: Set<AccountID>, at instant: ContinuousClock.Instant) throws
+    private func missingRunnerFindings(
+        _ accounts: Set<AccountID>, at instant: ContinuousClock.Instant, hold: (any RotationHold)?
+    ) throws
         -> [Finding]
     {
         let previousHeads = queueHeads.withLock { $0 }
         var currentHeads: [AccountID: QueueHead] = [:]
         for account in accounts {
             guard
-                let step = try store.waitingInvocations(of: account, functions: nil, limit: Self.queueScanLimit).first(
+                let step = try store.waitingInvocations(
+                    of: account, functions: nil, limit: Self.queueScanLimit, hold: hold
+                ).first(
                     where: { $0.deadline == nil })
             else { continue }
             var head =

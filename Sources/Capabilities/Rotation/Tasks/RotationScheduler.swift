@@ -8,8 +8,12 @@ package struct RotationScheduler: LeaderTask {
     private static let pollInterval = Duration.seconds(1)
 
     private let logger: Logger
+    private let gate: (any RotationGate)?
 
-    init(logger: Logger) { self.logger = logger }
+    init(logger: Logger, gate: (any RotationGate)?) {
+        self.logger = logger
+        self.gate = gate
+    }
 
     package func run(with state: StateHandle) async {
         let store = state.store
@@ -35,7 +39,8 @@ package struct RotationScheduler: LeaderTask {
     private func proposeDueCommands(with state: StateHandle) async -> Int {
         let now = state.now
         do {
-            let dueCommands = try state.store.dueCommands(by: now, limit: Self.proposalsMax)
+            let dueCommands = try state.store.dueCommands(
+                by: now, limit: Self.proposalsMax, hold: try gate?.currentHold())
             return await state.propose(all: dueCommands.map { ($0.account, $0.command) }, at: now)
         } catch {
             logger.warning("rotations that are due cannot be listed", metadata: ["error": "\(error)"])

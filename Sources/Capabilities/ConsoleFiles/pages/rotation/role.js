@@ -20,7 +20,9 @@ export const hasOwnRole = (fn) => fn.Role === roleARN(fn.FunctionName);
 const allow = (service, actions, Resource) => ({ Effect: "Allow", Action: actions.map((action) => `${service}:${action}`), Resource });
 
 function secretGrants(rotating, reading) {
-  const resources = (names) => names.map((name) => (name.startsWith("arn:") ? name : arnOf("secretsmanager", `secret:${name}-??????`)));
+  // Names every region, so that the function's copy in a standby region works after a promotion.
+  const resource = (name) => (name.startsWith("arn:") ? name : arnOf("secretsmanager", `secret:${name}-??????`));
+  const resources = (names) => names.map((name) => resource(name).replace(`:secretsmanager:${session.region}:`, ":secretsmanager:*:"));
   return [
     allow("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources([...rotating, ...reading])),
     allow("secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"], resources(rotating)),
@@ -39,7 +41,7 @@ export async function makeRole(functionName, rotating, reading) {
   await unless("EntityAlreadyExists", iam("CreateRole", { RoleName, Path: PATH, AssumeRolePolicyDocument: TRUST }));
   if (!(await exists(functionName))) throw new Error(`Another role is called ${RoleName}. Choose another name for the function.`);
   await iam("UpdateAssumeRolePolicy", { RoleName, PolicyDocument: TRUST });
-  const Condition = { StringEquals: { "kms:ViaService": `secretsmanager.${session.region}.amazonaws.com` } };
+  const Condition = { StringLike: { "kms:ViaService": "secretsmanager.*.amazonaws.com" } };
   const common = [allow("secretsmanager", ["GetRandomPassword"], ["*"]), { ...allow("kms", ["Decrypt", "GenerateDataKey"], ["*"]), Condition }];
   await iam("PutRolePolicy", { RoleName, PolicyName, PolicyDocument: policy([...secretGrants(rotating, reading), ...common]) });
   return roleARN(functionName);

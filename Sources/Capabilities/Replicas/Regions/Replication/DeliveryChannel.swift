@@ -29,6 +29,8 @@ extension Outbox {
     static let channelTypes: [any DeliveryChannel.Type] = [
         StandbyRulesChannel.self,
         ParameterChannel.self,
+        ContactChannel.self,
+        FunctionChannel.self,
         StandbyKeysChannel.self,
     ]
 }

@@ -133,6 +133,8 @@ struct Delivery {
         case standbyRules = 5
         /// See ``ParameterChannel``.
         case parameters = 6
+        case contact = 7
+        case functions = 8
         /// See ``StandbyKeysChannel``.
         case standbyKeys = 11
     }

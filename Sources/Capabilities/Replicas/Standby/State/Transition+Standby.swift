@@ -66,6 +66,7 @@ extension Transition {
             try save(StandbyRecord(region: region), direction, in: &txn)
             try deleteRegionRows(KeyReport.rowKey(direction, of: region), in: &txn)
         }
+        try removeRotationRows(of: region, in: &txn)
     }
 
     private func outgoingRecord(of region: String, adding rules: [StandbyRule], in txn: borrowing WriteTransaction)

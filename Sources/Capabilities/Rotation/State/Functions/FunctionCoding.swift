@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 import Secrets
 import State
 
@@ -49,14 +49,14 @@ extension ByteWriter {
         }
     }
 
-    mutating func write(_ function: StoredFunction) {
+    package mutating func write(_ function: StoredFunction) {
         write(rowFormat)
         write(function.revision)
         write(optional: function.code) { $0.write($1) }
         write(field: function.content)
     }
 
-    mutating func write(_ id: CodeID) {
+    package mutating func write(_ id: CodeID) {
         write(id.deadline)
         write(id.nonce)
         write(id.partCount)
@@ -131,12 +131,12 @@ extension ByteReader {
         try text(max: StateLimits.functionARNBytesMax)
     }
 
-    mutating func function() throws(DecodingFailure) -> StoredFunction {
+    package mutating func function() throws(DecodingFailure) -> StoredFunction {
         try expect(rowFormat)
         return StoredFunction(revision: try versionID(), code: try flag() ? try codeID() : nil, content: try field())
     }
 
-    mutating func codeID() throws(DecodingFailure) -> CodeID {
+    package mutating func codeID() throws(DecodingFailure) -> CodeID {
         CodeID(deadline: try timestamp(), nonce: try number(), partCount: try number())
     }
 

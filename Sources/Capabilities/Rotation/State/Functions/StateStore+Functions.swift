@@ -1,6 +1,7 @@
 import ByteCodec
 import Keyring
 import LMDB
+import Secrets
 package import State
 
 /// Queries for functions, their code and their invocations.
@@ -61,7 +62,7 @@ extension StateStore {
         try open(tables.functions, key: key.rowKey.span.bytes, in: txn).map(decodeFunction(in:))
     }
 
-    private func decodeFunction(in row: [UInt8]) throws -> StoredFunction {
+    func decodeFunction(in row: [UInt8]) throws -> StoredFunction {
         try decode(tables.functions) {
             try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.function() }
         }
@@ -95,11 +96,15 @@ extension StateStore {
     /// any, however long the queue is.
     ///
     /// - Parameter functions: The function names to include, or nil for all.
-    package func waitingInvocations(of account: AccountID, functions: [String]?, limit: Int) throws -> [Invocation] {
+    /// - Parameter hold: The steps of the rotations that it holds are skipped.
+    package func waitingInvocations(
+        of account: AccountID, functions: [String]?, limit: Int, hold: (any RotationHold)? = nil
+    ) throws -> [Invocation] {
         try environment.read { txn in
             var keys: [InvocationKey] = []
             var start = Start<[UInt8]>.edge
-            while case let functionKeys = try waitingKeysOfNextFunction(account, from: start, limit: limit, in: txn),
+            while case let functionKeys = try waitingKeysOfNextFunction(
+                account, from: start, limit: limit, hold: hold, in: txn),
                 let name = functionKeys.first?.function
             {
                 if functions?.contains(name) ?? true { keys += functionKeys }
@@ -110,7 +115,8 @@ extension StateStore {
     }
 
     private func waitingKeysOfNextFunction(
-        _ account: AccountID, from start: Start<[UInt8]>, limit: Int, in txn: borrowing ReadTransaction
+        _ account: AccountID, from start: Start<[UInt8]>, limit: Int, hold: (any RotationHold)?,
+        in txn: borrowing ReadTransaction
     ) throws -> [InvocationKey] {
         var keys: [InvocationKey] = []
         let prefix = InvocationKey.prefix(account, isClaimed: false)
@@ -120,6 +126,11 @@ extension StateStore {
                 InvocationKey(account: account, function: try reader.functionNameOrARN(), number: try reader.number())
             }
             guard keys.count < limit, key.function == (keys.first ?? key).function else { return .stop }
+            if let hold, let secret = try invocation(key, in: txn)?.secret,
+                try hold.awaitedRegion(for: SecretKey(account: account, name: secret.name), in: txn) != nil
+            {
+                return .continue
+            }
             keys.append(key)
             return .continue
         }

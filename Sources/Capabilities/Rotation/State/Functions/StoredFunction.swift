@@ -4,7 +4,7 @@ package import Secrets
 package import State
 
 /// Identifies a function within the cluster.
-package struct FunctionKey: Equatable, Sendable {
+package struct FunctionKey: Hashable, Sendable {
     package var account: AccountID
     package var name: String
 

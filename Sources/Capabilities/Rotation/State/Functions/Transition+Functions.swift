@@ -52,17 +52,25 @@ extension Transition {
     ) throws {
         let existingFunction = try store.function(key, in: txn)
         guard existingFunction?.revision == expectedRevision else { throw StoreFailure.rotation(.functionChanged) }
+        try replace(existingFunction, with: function, at: key.rowKey, in: &txn)
+    }
+
+    /// Writes or deletes a row of the table `functions`, attaches its uploaded code, and deletes the code that it had.
+    mutating func replace(
+        _ existingFunction: StoredFunction?, with function: StoredFunction?, at rowKey: ShortBytes,
+        in txn: inout WriteTransaction
+    ) throws {
         if let id = function?.code, id != existingFunction?.code {
             for part in 0..<id.partCount {
                 guard try tables.code.raw.contains(id.rowKey(part: part).span.bytes, in: txn) else {
                     throw StoreFailure.rotation(.codeIncomplete)
                 }
             }
-            try moveAlarm(.upload(id, of: key.account), from: id.deadline, to: nil, in: &txn)
+            try moveAlarm(.upload(id, of: mutation.account), from: id.deadline, to: nil, in: &txn)
         }
         if let id = existingFunction?.code, id != function?.code { try removeCode(id, in: &txn) }
-        guard let function else { return try delete(tables.functions, key: key.rowKey.span.bytes, in: &txn) }
-        try seal(tables.functions, key: key.rowKey.span.bytes, in: &txn) { $0.write(function) }
+        guard let function else { return try delete(tables.functions, key: rowKey.span.bytes, in: &txn) }
+        try seal(tables.functions, key: rowKey.span.bytes, in: &txn) { $0.write(function) }
     }
 
     private mutating func removeCode(_ id: CodeID, in txn: inout WriteTransaction) throws {

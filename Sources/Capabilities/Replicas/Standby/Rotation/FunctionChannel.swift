@@ -1,0 +1,128 @@
+internal import ByteCodec
+internal import Crypto
+internal import LMDB
+internal import NIOCore
+internal import Processes
+internal import Rotation
+internal import State
+
+/// Copies the functions that rotate a rule's secrets to the standby. It sends the list of their versions, and then the
+/// settings and code of each function that the standby asks for.
+struct FunctionChannel: DeliveryChannel {
+    static let kind = Delivery.Kind.functions
+    private static let scanIntervalMin = Duration.seconds(1)
+    /// How often an unchanged list is sent again, so that the standby retries what it could not store.
+    private static let resendInterval = Duration.seconds(15)
+
+    /// The function that is being sent.
+    private struct Transfer {
+        let export: FunctionExport
+        let code: CodeID?
+        /// Set once the standby has asked for the code.
+        var upload: CodeID?
+        var nextPart: UInt16 = 0
+    }
+
+    private let region: String
+    private let store: StateStore
+    /// The list that was last sent; nil at the start of a session.
+    private var entries: [FunctionRequest.Entry]?
+    private var scannedIndex: UInt64?
+    private var nextScanAt = ContinuousClock.now
+    private var resendAt = ContinuousClock.now
+    /// The position of the list's next page; nil if all pages are sent.
+    private var pageStart: Int?
+    private var neededKeys: [FunctionKey] = []
+    private var transfer: Transfer?
+
+    init(to region: String, of localCluster: LocalClusterContext) {
+        self.region = region
+        store = localCluster.store
+    }
+
+    mutating func nextRequest() async throws -> SecretBytes? {
+        while transfer == nil, let key = neededKeys.popLast() {
+            transfer = try export(key).map { Transfer(export: $0.export, code: $0.code) }
+        }
+        if transfer != nil { return try nextTransferRequest()?.encodeAsSecretBytes() }
+        if pageStart == nil { try await refreshList() }
+        guard let start = pageStart, let entries else { return nil }
+        let page = entries[start...].prefix(StateLimits.deliveriesPerBatchMax)
+        pageStart = page.endIndex < entries.count ? page.endIndex : nil
+        return FunctionRequest.list(Array(page), after: entries[..<start].last?.key, isLast: pageStart == nil)
+            .encodeAsSecretBytes()
+    }
+
+    mutating func handleResponse(_ response: ByteBuffer) throws {
+        switch try FunctionResponse(decoding: response.readableBytesSpan) {
+        case .needsFunctions(let keys):
+            // Sends only what was listed, whatever the standby asks for.
+            neededKeys = entries?.map(\.key).filter(Set(keys).contains) ?? []
+        case .needsCode(let upload):
+            guard transfer?.upload == nil, upload.partCount == transfer?.code?.partCount else {
+                throw DecodingFailure.unknownValue
+            }
+            transfer?.upload = upload
+        case .done where transfer?.nextPart ?? 0 < transfer?.upload?.partCount ?? 0: transfer?.nextPart += 1
+        case .done, .failed: transfer = nil
+        }
+    }
+
+    /// Returns nil, and ends the transfer, if the function's code has been replaced meanwhile.
+    private mutating func nextTransferRequest() throws -> FunctionRequest? {
+        guard let transfer else { return nil }
+        guard let upload = transfer.upload, let code = transfer.code, transfer.nextPart < code.partCount else {
+            return .put(transfer.export, upload: transfer.upload)
+        }
+        guard let bytes = try store.code(code, part: transfer.nextPart) else {
+            self.transfer = nil
+            return nil
+        }
+        return .putCode(transfer.export.key.account, upload: upload, part: transfer.nextPart, bytes)
+    }
+
+    /// Starts sending the list if it has changed, or is due again.
+    private mutating func refreshList() async throws {
+        let start = ContinuousClock.now
+        let previousEntries = entries
+        if start >= nextScanAt, case let index = try store.committedIndex(), index != scannedIndex {
+            entries = try await runBlocking { [self] in try scan() }
+            scannedIndex = index
+            // Limits scanning to 2% of the session's time.
+            nextScanAt = .now + max(Self.scanIntervalMin, (.now - start) * 50)
+        }
+        guard entries != previousEntries || start >= resendAt && entries?.isEmpty == false else { return }
+        pageStart = 0
+        resendAt = .now + Self.resendInterval
+    }
+
+    private func scan() throws -> [FunctionRequest.Entry] {
+        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }
+        let keys = try store.functions { number, txn in
+            guard
+                let plaintext = try store.open(
+                    store.tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
+            else { return false }
+            let row = try ReplicationRow(decoding: plaintext.span.bytes)
+            return row.replication.replicas.contains {
+                $0.region == region && ($0.isByRule || rules?.covers(row.resource) == true)
+            }
+        }
+        return try keys.compactMap { key in try export(key).map { .init(key: key, version: $0.export.version) } }
+    }
+
+    private func export(_ key: FunctionKey) throws -> (export: FunctionExport, code: CodeID?)? {
+        try store.exportFunction(key) { keyID, name in
+            try store.environment.read { txn in
+                try store.standbyKeyName(of: keyID, named: name, for: key.account, in: txn)
+            }
+        }
+    }
+
+    static func answer(
+        _ request: SecretBytes, from region: String, session: UInt64, in localCluster: LocalClusterContext
+    ) async throws -> ByteBuffer {
+        let receiver = FunctionReceiver(region: region, session: session, localCluster: localCluster)
+        return ByteBuffer(bytes: try await receiver.answer(try FunctionRequest(decoding: request.bytes)).encode())
+    }
+}

@@ -1,0 +1,93 @@
+internal import AuditRecords
+internal import ByteCodec
+internal import Crypto
+internal import LMDB
+internal import Rotation
+internal import State
+
+/// Commands that let rotation follow a promotion.
+enum StandbyRotationCommand: Equatable, Sendable {
+    /// Proposed by a node that has started: asks every standby region whether it has taken over.
+    case requestContact
+    /// Answers the requests up to that log index, for the standby or on the operator's word.
+    case confirmContact(region: String, upToIndex: UInt64)
+    /// Stores a part of the code of a function's copy in the mutation's account.
+    case putCode(region: String, session: UInt64, CodeID, part: UInt16, [UInt8])
+    /// Stores the copy of a function of `region`, or deletes it if the copy is nil.
+    case putFunctionCopy(region: String, session: UInt64, FunctionKey, StoredFunction?)
+}
+
+/// Encoded as `39 | case | members`.
+extension StandbyRotationCommand: StateCommand {
+    /// Numbers are never reused.
+    private enum Case: UInt8 {
+        case requestContact = 1
+        case confirmContact = 2
+        case putCode = 3
+        case putFunctionCopy = 4
+    }
+
+    static let tags = [39]
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        self =
+            switch try reader.enumCase() as Case {
+            case .requestContact: .requestContact
+            case .confirmContact: .confirmContact(region: try reader.regionName(), upToIndex: try reader.number())
+            case .putCode:
+                .putCode(
+                    region: try reader.regionName(), session: try reader.number(), try reader.codeID(),
+                    part: try reader.number(), try reader.field())
+            case .putFunctionCopy:
+                .putFunctionCopy(
+                    region: try reader.regionName(), session: try reader.number(), try reader.functionKey(),
+                    try reader.flag() ? try reader.function() : nil)
+            }
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        switch self {
+        case .requestContact: bytes.write(Case.requestContact.rawValue)
+        case .confirmContact(let region, let index):
+            bytes.write(Case.confirmContact.rawValue)
+            bytes.write(region)
+            bytes.write(index)
+        case .putCode(let region, let session, let id, let part, let code):
+            bytes.write(Case.putCode.rawValue)
+            bytes.write(region)
+            bytes.write(session)
+            bytes.write(id)
+            bytes.write(part)
+            bytes.write(field: code)
+        case .putFunctionCopy(let region, let session, let key, let copy):
+            bytes.write(Case.putFunctionCopy.rawValue)
+            bytes.write(region)
+            bytes.write(session)
+            bytes.write(key)
+            bytes.write(optional: copy) { $0.write($1) }
+        }
+    }
+
+    var level: FeatureLevel { .v0_10 }
+    var requiresConfirmedTime: Bool { true }
+
+    var lowDiskExemption: Revocation? {
+        switch self {
+        case .requestContact, .confirmContact, .putFunctionCopy(_, _, _, nil): .pairedLink
+        case .putCode, .putFunctionCopy: nil
+        }
+    }
+
+    func effects(in schema: Schema) -> CommandEffects { .none }
+    func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+
+    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+        return .done
+    }
+
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}

@@ -1,0 +1,83 @@
+internal import API
+package import ByteCodec
+internal import Keyring
+internal import LMDB
+internal import Secrets
+internal import State
+
+/// Identifies a function of any region.
+package struct FunctionSource: Hashable, Sendable {
+    package let region: String
+    package let key: FunctionKey
+
+    package init(region: String, key: FunctionKey) {
+        self.region = region
+        self.key = key
+    }
+
+    /// The row of this region's copy in the table `functions`. No account's key starts with 0xFF, so the Lambda API
+    /// can neither see, invoke nor change a copy.
+    var copyRowKey: ShortBytes {
+        var row = Self.copyPrefix(of: region)
+        row.write(key)
+        return row
+    }
+
+    static func copyPrefix(of region: String) -> ShortBytes {
+        ShortBytes {
+            $0.write(UInt8.max)
+            $0.write(region)
+        }
+    }
+}
+
+extension SecretRotation {
+    /// The function that the settings name. For a replica or a dormant rotation, it is in another region.
+    var functionSource: FunctionSource? {
+        guard let fields = settings?.function.split(separator: ":"), fields.count >= 7,
+            let account = AccountID(String(fields[4]))
+        else { return nil }
+        return FunctionSource(region: String(fields[3]), key: FunctionKey(account: account, name: String(fields[6])))
+    }
+}
+
+/// Indexes rotations by the function that they name. Entries have no meaningful timestamp.
+struct RotationFunctionGroup: RowGroup {
+    let source: FunctionSource
+    let isDormant: Bool
+
+    static var table: TableDescription { .rotations }
+
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
+        let rotation = try store.decodeRotation(
+            in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
+        guard let source = rotation.functionSource else { return [:] }
+        return [Self(source: source, isDormant: rotation.dormancy != nil): Timestamp(millisecondsSince1970: 0)]
+    }
+}
+
+extension FunctionKey: Comparable {
+    package static func < (a: Self, b: Self) -> Bool {
+        (a.account.description, a.name) < (b.account.description, b.name)
+    }
+}
+
+extension ByteWriter {
+    package mutating func write(_ key: FunctionKey) {
+        write(key.account)
+        write(key.name)
+    }
+}
+
+extension ByteReader {
+    /// Validates the name, since it may come from another region.
+    package mutating func functionKey() throws(DecodingFailure) -> FunctionKey {
+        let key = FunctionKey(account: try account(), name: try text())
+        guard StringShape(1...64, pattern: FunctionARN.namePattern).isSatisfied(by: key.name) else {
+            throw .unknownValue
+        }
+        return key
+    }
+}

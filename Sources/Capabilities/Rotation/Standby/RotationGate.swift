@@ -1,0 +1,50 @@
+package import API
+package import LMDB
+package import Secrets
+internal import State
+
+/// Keeps a node that has just started from rotating secrets that a standby region may have taken over meanwhile. The
+/// module `Replicas` supplies it.
+package protocol RotationGate: Component {
+    /// Returns nil if this node waits for no region.
+    func currentHold() throws -> (any RotationHold)?
+
+    /// Stops waiting, on all running nodes.
+    func open() async throws
+}
+
+/// The rotations that a ``RotationGate`` holds at one moment.
+package protocol RotationHold: Sendable {
+    /// The standby regions that have not confirmed this region's role since this node started.
+    var awaitedRegions: [String] { get }
+
+    /// Returns an awaited region that has a replica of the secret; nil if the secret may be rotated.
+    func awaitedRegion(for secret: SecretKey, in txn: borrowing ReadTransaction) throws -> String?
+}
+
+extension ReplicatedState {
+    /// Nil if the program has no replicas.
+    var rotationGate: (any RotationGate)? { components(of: (any RotationGate).self).first }
+}
+
+extension RotationHold {
+    func awaitedRegion(for secret: SecretKey, in store: StateStore) throws -> String? {
+        try store.environment.read { txn in try awaitedRegion(for: secret, in: txn) }
+    }
+}
+
+extension Call {
+    func rotationHold() throws -> (any RotationHold)? { try services.state.rotationGate?.currentHold() }
+
+    /// The error is retryable, since a standby that is up answers within seconds.
+    func refuseWhileAwaitingStandby(_ secret: SecretRecord) throws(APIError) {
+        guard let region = try store.runQuery({ try rotationHold()?.awaitedRegion(for: secret.key, in: $0) }) else {
+            return
+        }
+        throw APIError(
+            .serviceUnavailable,
+            "This node has not heard from the standby region \(region) since it started, and that region may have taken "
+                + "the secret over. Try again; if it has not taken over, the operator can run 'conclave rotation resume'."
+        )
+    }
+}

@@ -1,0 +1,65 @@
+import ByteCodec
+import Testing
+
+@testable import Replicas
+@testable import Rotation
+@testable import Secrets
+@testable import SecretsSupport
+@testable import State
+
+struct StandbyRotationFormatTests {
+    private let code = CodeID(deadline: Timestamp(millisecondsSince1970: 1), nonce: 2, partCount: 3)
+
+    private func key(named name: String = "f") throws -> FunctionKey {
+        FunctionKey(account: try #require(AccountID("123456789012")), name: name)
+    }
+
+    private func bytes(_ body: (inout [UInt8]) -> Void) -> [UInt8] {
+        var bytes: [UInt8] = []
+        body(&bytes)
+        return bytes
+    }
+
+    @Test func `commands keep their tags, and decode to themselves`() throws {
+        let copy = StoredFunction(revision: VersionID("v"), code: code, content: [1])
+        let commands: [StandbyRotationCommand] = [
+            .requestContact, .confirmContact(region: "r", upToIndex: 7),
+            .putCode(region: "r", session: 7, code, part: 1, [9]),
+            .putFunctionCopy(region: "r", session: 7, try key(), copy),
+        ]
+        for (index, command) in commands.enumerated() {
+            let encoded = bytes { command.write(to: &$0) }
+            #expect(encoded.starts(with: [39, UInt8(index + 1)]))
+            let decoded = try ByteReader.decode(encoded.span.bytes) { reader throws(DecodingFailure) in
+                try StandbyRotationCommand(tag: Int(try reader.number(UInt8.self)), from: &reader)
+            }
+            #expect(decoded == command)
+        }
+    }
+
+    @Test func `a request with an invalid function name is refused`() throws {
+        func roundTrip(_ name: String) throws -> FunctionRequest? {
+            let request = FunctionRequest.list(
+                [.init(key: try key(named: name), version: VersionID("v"))], after: nil, isLast: true)
+            let encoded = bytes { request.write(to: &$0) }
+            return try? FunctionRequest(decoding: encoded.span.bytes)
+        }
+        #expect(try roundTrip("f") != nil)
+        #expect(try roundTrip("a:b") == nil)
+        #expect(try roundTrip(String(repeating: "f", count: 65)) == nil)
+    }
+
+    @Test func `dormancy changes the format of a rotation's row and of its copy`() throws {
+        var rotation = SecretRotation(settings: RotationSettings(function: "f", isEnabled: false))
+        let replicated = try #require(rotation.replicatedRotation)
+        #expect(bytes { $0.write(replicated) } == [1, 102, 0, 0, 0])
+        rotation.dormancy = Dormancy(
+            account: try key().account, secret: .of("s"), isReplica: true, since: Timestamp(millisecondsSince1970: 1))
+        let dormant = try #require(rotation.replicatedRotation)
+        #expect(bytes { $0.write(dormant) } == [1, 102, 0, 2, 0])
+        let row = bytes { $0.write(rotation) }
+        #expect(row.first == 4)
+        let decoded = try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() }
+        #expect(decoded == rotation)
+    }
+}

@@ -1,0 +1,336 @@
+"""Rotation follows a promotion, and a primary that starts again waits for its standby."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import random
+import sys
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.copies import command_output, run
+from support.databases import Login, PostgreSQL, running_database
+from support.findings import findings_with_code, wait_for_finding, wait_for_no_finding
+from support.functions import (
+    STEPS,
+    Invocation,
+    call,
+    command,
+    make_role,
+    raw_call,
+    receive,
+    register,
+    rotation,
+    wait_for_event,
+    zip_archive,
+)
+from support.marks import LONG
+from support.node import Node, new_token
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.runner import running_runner
+from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("replicas", "rotation")
+
+CONFLICT = "standby-function-conflict"
+AWAITING = "rotation-awaiting-standby"
+
+
+@pytest.fixture
+def regions(standby: Regions) -> Regions:  # noqa: F811
+    """Two regions with a rule for `prod/`."""
+    standby.region_command(standby.home, "standby", "add", AWAY, "--prefix", "prod/")
+    return standby
+
+
+def rotated_secret(node: Node, name: str, function: str, schedule: str = "rate(30 days)") -> str:
+    """Creates a secret with an idle rotation, and returns its ARN."""
+    client = node.client()
+    arn: str = client.create_secret(Name=name)["ARN"]
+    rules = {"ScheduleExpression": schedule}
+    client.rotate_secret(SecretId=arn, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
+    client.put_secret_value(SecretId=arn, SecretString="first")
+    return arn
+
+
+def wait_for_copies(regions: Regions) -> None:
+    """Waits until the standby has the secrets, and copies of the functions that exist by now.
+
+    The Lambda API does not show copies, so this adds a function that conflicts with one of the standby's. Functions are
+    sent in descending order of their names, so this one arrives last.
+    """
+    role = make_role(regions.home)
+    rotated_secret(regions.home, "prod/marker", register(regions.home, FunctionName="a-marker", Role=role))
+    wait_for_value(regions.away, "prod/marker", "first")
+    register(regions.away, FunctionName="a-marker", Role=role, variables={"REGION": AWAY})
+    wait_for_finding(regions.away, CONFLICT)
+    regions.home.client().cancel_rotate_secret(SecretId="prod/marker")
+    regions.away.client(service="lambda").delete_function(FunctionName="a-marker")
+    regions.wait_until_delivered(regions.home)
+
+
+def promote(regions: Regions, node: Node, former: str) -> None:
+    regions.region_command(node, "promote", "--from", former, "--accept-data-loss")
+
+
+def resume(node: Node, *options: str) -> Any:
+    return json.loads(command_output(node, "rotation", "resume", "--format", "json", *options))
+
+
+def function_names(node: Node) -> list[str]:
+    return [function["FunctionName"] for function in node.client(service="lambda").list_functions()["Functions"]]
+
+
+@LONG
+def test_resume_starts_a_dormant_rotation_with_the_copy_of_its_function(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    code = zip_archive({"bootstrap": random.Random(1).randbytes(500_000)})
+    administrator = f"arn:aws:secretsmanager:{HOME}:123456789012:secret:prod/admin-abcdef"
+    function = register(home, "any", code=code, variables={"ADMIN": administrator}, FunctionName="f")
+    arn = rotated_secret(home, "prod/db", function)
+    functions = home.client(service="lambda")
+    functions.remove_permission(FunctionName="f", StatementId="for-rotation")
+    functions.add_permission(
+        FunctionName="f",
+        StatementId="one-secret",
+        Action="lambda:InvokeFunction",
+        Principal="secretsmanager.amazonaws.com",
+        SourceArn=arn,
+    )
+    wait_for_copies(regions)
+    assert function_names(away) == []
+    home.kill()
+
+    promote(regions, away, HOME)
+    assert (rotation(away, "prod/db")["State"], rotation(away, "prod/db")["Dormant"]) == ("off", True)
+    assert "off, dormant" in command(away, "rotation", "list").stdout
+    output = resume(away, "--no-wait")
+    assert (output["taken_over_count"], output["dormant"]) == (1, [])
+    assert function_names(away) == ["f"]
+    described = away.client().describe_secret(SecretId="prod/db")
+    assert described["RotationEnabled"] and described["RotationLambdaARN"] == function.replace(HOME, AWAY)
+
+    away.client().rotate_secret(SecretId="prod/db")
+    step = Invocation(away, "f")
+    settings = step.invocation["Function"]
+    assert settings["Environment"]["Variables"] == {"ADMIN": administrator.replace(HOME, AWAY)}
+    assert settings["CodeSha256"] == base64.b64encode(hashlib.sha256(code).digest()).decode()
+
+
+@LONG
+def test_a_rotation_that_runs_in_neither_region_is_a_finding_in_both(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    function = register(home, FunctionName="f")
+    for name in ("prod/kept", "prod/cancelled"):
+        rotated_secret(home, name, function)
+    wait_for_copies(regions)
+    promote(regions, away, HOME)
+    regions.wait_until_delivered(away)
+    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    assert ": 2." in wait_for_finding(away, "rotation-dormant")["text"]
+    wait_for_finding(home, "rotation-in-neither-region")
+    away.client().cancel_rotate_secret(SecretId="prod/cancelled")
+    wait_for(lambda: "Dormant" not in rotation(home, "prod/cancelled"), ARRIVES_SECONDS, "the cancellation")
+
+    # The dormancy survives a promotion back, and the former primary then uses its own function.
+    promote(regions, home, AWAY)
+    regions.wait_until_delivered(home)
+    regions.region_command(away, "rejoin", HOME, "--accept-data-loss")
+    wait_for_finding(away, "rotation-in-neither-region")
+    assert resume(home)["taken_over_count"] == 1
+    wait_for_no_finding(away, "rotation-in-neither-region")
+    assert [rotation(home, name)["State"] for name in ("prod/kept", "prod/cancelled")] == ["idle", "off"]
+
+
+@LONG
+def test_resume_lists_rotations_without_a_function_and_spares_detached_replicas(standby: Regions) -> None:  # noqa: F811
+    home, away = standby.home, standby.away
+    function = register(home, FunctionName="f")
+    for name in ("promoted", "detached"):
+        rotated_secret(home, name, function)
+        home.client().replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY}])
+        standby.wait_for_status(name, "InSync")
+    away.client().stop_replication_to_replica(SecretId="detached")
+    promote(standby, away, HOME)
+
+    done = run(away, "rotation", "resume", "--strict")
+    assert done.returncode == 1 and "Still dormant: 1." in done.stdout and "no function 'f'" in done.stdout
+    register(away, FunctionName="f")
+    assert resume(away, "--strict")["taken_over_count"] == 1
+    assert [rotation(away, name)["State"] for name in ("promoted", "detached")] == ["idle", "off"]
+
+
+@LONG
+def test_resume_finishes_an_interrupted_rotation(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    function = register(home, "conclave.postgresql-single-user", FunctionName="f")
+    rotated_secret(home, "prod/db", function)
+    version = home.client().rotate_secret(SecretId="prod/db")["VersionId"]
+    Invocation(home, "f").perform_step("second").end()
+    wait_for_copies(regions)
+    home.kill()
+    promote(regions, away, HOME)
+    resume(away, "--no-wait")
+    for step in STEPS:
+        invocation = Invocation(away, "f")
+        assert (invocation.event["Step"], invocation.event["ClientRequestToken"]) == (step, version)
+        invocation.perform_step("second").end()
+    assert secret_value(away, "prod/db") == "second" and "Login" not in rotation(away, "prod/db")
+
+
+@LONG
+def test_variables_under_a_kms_key_wait_for_the_standbys_key(regions: Regions) -> None:
+    def create_key(node: Node) -> str:
+        kms = node.client(service="kms")
+        key: str = kms.create_key()["KeyMetadata"]["Arn"]
+        kms.create_alias(AliasName="alias/prod", TargetKeyId=key)
+        return key
+
+    home, away = regions.home, regions.away
+    function = register(home, variables={"TOKEN": "t"}, FunctionName="f", KMSKeyArn=create_key(home))
+    rotated_secret(home, "prod/db", function)
+    assert "alias/prod" in wait_for_finding(away, "standby-function-key-missing")["text"]
+    key = create_key(away)
+    wait_for_no_finding(away, "standby-function-key-missing")
+
+    promote(regions, away, HOME)
+    regions.wait_until_delivered(away)
+    assert resume(away)["dormant"] == []
+    functions = away.client(service="lambda")
+    assert functions.get_function_configuration(FunctionName="f")["Environment"]["Variables"] == {"TOKEN": "t"}
+    away.client(service="kms").disable_key(KeyId=key)
+    assert "Error" in functions.get_function_configuration(FunctionName="f")["Environment"]
+
+
+@LONG
+def test_the_standbys_own_function_is_kept_and_a_deleted_functions_copy_is_dropped(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    role = make_role(home)
+    for name in ("changed", "deleted"):
+        rotated_secret(home, f"prod/{name}", register(home, FunctionName=name, Role=role))
+    wait_for_value(away, "prod/deleted", "first")
+    for name in ("changed", "deleted"):
+        register(away, FunctionName=name, Role=role, variables={"OWN": "1"})
+    wait_for(lambda: len(findings_with_code(away, CONFLICT)) == 2, ARRIVES_SECONDS, "both conflicts", every=0.5)
+
+    functions = home.client(service="lambda")
+    functions.update_function_configuration(FunctionName="changed", Environment={"Variables": {"OWN": "1"}})
+    functions.delete_function(FunctionName="deleted")
+    wait_for_no_finding(away, CONFLICT)
+    assert function_names(away) == ["changed", "deleted"]
+
+
+@LONG
+def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Path) -> None:
+    def restart() -> None:
+        home.kill()
+        regions.start(home)
+
+    regions = Regions(tmp_path, options=("--short-schedules", "true"))
+    try:
+        home = regions.home
+        share_accounts(regions)
+        regions.region_command(home, "standby", "add", AWAY, "--prefix", "prod/")
+        function = register(home, FunctionName="f")
+        for name in ("prod/queued", "test/uncovered"):
+            rotated_secret(home, name, function)
+        home.client().rotate_secret(SecretId="prod/queued")
+        rotated_secret(home, "prod/due", register(home, FunctionName="g"), "rate(10 seconds)")
+        regions.cut()
+        restart()
+
+        wait_for_finding(home, AWAITING)
+        assert rotation(home, "prod/due")["NextTryDate"] < time.time() and not receive(home, "g")
+        refused = raw_call(home, "TestRotation", SecretId="prod/due")
+        assert refused.status == 503 and AWAY.encode() in refused.body
+        assert home.call("RotateSecret", {"SecretId": "prod/due", "ClientRequestToken": new_token()}).status == 503
+        home.client().rotate_secret(SecretId="test/uncovered")
+        assert "test/uncovered" in Invocation(home, "f").event["SecretId"]
+        regions.heal()
+        assert "prod/queued" in Invocation(home, "f").event["SecretId"]
+        wait_for_no_finding(home, AWAITING)
+
+        regions.cut()
+        restart()
+        assert not receive(home, "g", wait=2)
+        resume(home)
+        assert Invocation(home, "g").event["Step"] == "createSecret"
+    finally:
+        regions.end()
+
+
+@LONG
+def test_a_primary_that_returns_after_a_promotion_hands_out_no_step(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    function = register(home, FunctionName="f")
+    rotated_secret(home, "prod/db", function)
+    home.client().rotate_secret(SecretId="prod/db")
+    wait_for_copies(regions)
+    regions.cut()
+    rotated_secret(home, "prod/never-arrived", register(home, FunctionName="g"))
+    home.client().rotate_secret(SecretId="prod/never-arrived")
+    home.kill()
+    promote(regions, away, HOME)
+    # While the standby sends nothing, only its answer can hold the former primary back.
+    regions.region_command(away, "pause", HOME)
+    regions.start(home)
+    regions.heal()
+    wait_for_finding(home, AWAITING)
+    assert not receive(home, "f") and not receive(home, "g")
+
+    regions.region_command(away, "resume", HOME)
+    assert "never-arrived" in Invocation(home, "g").event["SecretId"]
+    assert call(home, "DescribeRotation", SecretId="prod/db")["State"] == "replica" and not receive(home, "f")
+    assert resume(away)["dormant"] == []
+
+
+@LONG
+def test_an_application_with_a_rotating_password_moves_to_the_standby(regions: Regions, tmp_path: Path) -> None:
+    def application_login(node: Node) -> Login:
+        program = "import os; assert os.environ['POOL'] == '8'; print(os.environ['DB'])"
+        done = command(
+            node, "run", "--env", "DB=prod/db", "--prefix", "ssm:/prod/app/", "--", sys.executable, "-c", program
+        )
+        assert done.returncode == 0, done.stderr
+        return Login(json.loads(done.stdout))
+
+    def rotate(node: Node, **members: str) -> None:
+        version = node.client().rotate_secret(SecretId="prod/db", **members)["VersionId"]
+        event = wait_for_event(node, "prod/db", version, "succeeded", "stepFailed")
+        assert event["Kind"] == "succeeded", event["Detail"]
+
+    home, away = regions.home, regions.away
+    with running_database(PostgreSQL) as database:
+        trust = ("--trust-file", database.authority.file)
+        home.client(service="ssm").put_parameter(Name="/prod/app/POOL", Value="8", Type="SecureString")
+        client = home.client()
+        administrator = client.create_secret(Name="prod/admin", SecretString=json.dumps(database.administrator))["ARN"]
+        client.create_secret(
+            Name="prod/db", SecretString=json.dumps(database.new_user().with_changes(masterarn=administrator))
+        )
+        kind = ("--kind", "postgresql-alternating-users")
+        created = command(home, "function", "create", "f", *kind, "--secret", "prod/db", "--read-secret", administrator)
+        assert created.returncode == 0, created.stderr
+        with running_runner(home, tmp_path / "home", *trust):
+            rotate(home, RotationLambdaARN=created.stdout.strip())
+        before = application_login(home)
+        wait_for_copies(regions)
+        home.kill()
+
+        promote(regions, away, HOME)
+        with running_runner(away, tmp_path / "away", *trust):
+            assert command_output(away, "rotation", "resume", "--strict") == (
+                "Rotations are resumed.\n"
+                "Rotations taken over from another region: 1. Still dormant: 0.\n"
+                "Logins to check: 1. Refused: 0. Unchecked: 0.\n"
+            )
+            assert application_login(away) == before and database.accepts(before)
+            rotate(away)
+        after = application_login(away)
+        assert after != before and database.accepts(after)
