@@ -163,8 +163,9 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
     wait_until_both_serve("kept")
 
     us.power_off()
-    (promote,) = blocks(PAGE, "A region is lost")
+    promote, resume = blocks(PAGE, "A region is lost")
     eu.confirm(promote, "us-east-1")
+    eu.run(resume)
     in_eu.put_secret_value(SecretId="shop/token", SecretString="during the outage")
 
     def wait_for_rejoin_plan(node: Machine, command: str) -> None:
@@ -172,15 +173,12 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
             lambda: "shop/token" in node.attempt(command).stdout, 60, "the region to hear of the promotion", every=0.25
         )
 
-    rejoin, lag, take_back, follow = blocks(PAGE, "Fail back to the first region")
+    rejoin, switch_over = blocks(PAGE, "Fail back to the first region")
     us.run("sudo systemctl start conclave\n")
     wait_for_rejoin_plan(us.wait_until("ok"), rejoin)
     us.confirm(rejoin, "eu-west-1")
     wait_until_both_serve("during the outage")
-    wait_for(lambda: re.search(r"^us-east-1 +\w+ +0 ", eu.run(lag), flags=re.M), 30, "nothing to wait", every=0.25)
-    us.confirm(take_back, "eu-west-1")
-    wait_for_rejoin_plan(eu, follow)
-    eu.confirm(follow, "us-east-1")
+    eu.run(switch_over)
     client_for(us).put_secret_value(SecretId="shop/token", SecretString="at home again")
     wait_until_both_serve("at home again")
 

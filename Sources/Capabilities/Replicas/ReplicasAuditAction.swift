@@ -19,6 +19,8 @@ enum ReplicasAuditAction: String, AuditAction {
     case addStandbyRule = "AddStandbyRule"
     case removeStandbyRule = "RemoveStandbyRule"
     case detachParameter = "DetachParameter"
+    case switchOverRegion = "SwitchOverRegion"
+    case abortSwitchOver = "AbortSwitchOver"
 
     // System events
     case regionPaired = "RegionPaired"

@@ -21,6 +21,7 @@ package struct ReplicasCapability: Capability {
             AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(ParameterReplicaRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            AdminRoute(SwitchOverRequest.self) { try await $1.answer(by: $0.listener.handler) },
         ]
     }
 

@@ -46,6 +46,7 @@ struct ShippedSchemaTests {
                 (ParameterReplicaCommand.self, [38]),
                 (StandbyRotationCommand.self, [39]),
                 (StandbyKeysCommand.self, [42]),
+                (SwitchOverCommand.self, [40]),
             ], in: schema.commandDecoders)
     }
 
@@ -66,6 +67,7 @@ struct ShippedSchemaTests {
                 (SecretFailure.self, Array(1...16) + [22]), (RegionFailure.self, [30]), (RotationFailure.self, [31]),
                 (SealFailure.self, [cluster | 20, cluster | 21, cluster | 22]), (ParameterFailure.self, [40]),
                 (StandbyFailure.self, [41]),
+                (SwitchOverFailure.self, [42]),
             ], in: schema.refusalDecoders)
         let own: [StoreFailure] = [
             .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired, .cluster(.lastNode),

@@ -99,7 +99,19 @@ extension FuzzTarget {
         return [copy.flatMap { $0 }, ParameterReceipt.encode([ParameterReceipt(result: .done, missingVersions: [2])])]
     }
 
-    static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages) { input in
+    private static var switchOverMessages: [[UInt8]] {
+        guard let account = AccountID("111122223333"), let name = SecretName("name"), let suffix = ARNSuffix("AbCdEf")
+        else { preconditionFailure("these are well-formed") }
+        let resource = ReplicatedResource.secret(SecretKey(account: account, name: name), suffix)
+        let handover = Handover(epoch: 1, historyID: 2, movesHome: true, resources: [resource])
+        let report = SwitchOver.TargetReport(historyID: 2, highestEpoch: 1, objection: .contestedAccount(account))
+        return [
+            SwitchOverMessage.handOver(handover).encode(),
+            SwitchOverTargetState(report: report, homeRegion: "a", pairedRegions: ["a"], accounts: []).encode(),
+        ]
+    }
+
+    static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages + switchOverMessages) { input in
         var assembler = RegionFrameAssembler(byteCountMax: 1 << 20)
         let body = ByteBuffer(bytes: input)
         let bytes = input.span.bytes
@@ -112,6 +124,7 @@ extension FuzzTarget {
             try? AccountsRequest(decoding: bytes),
             try? FunctionRequest(decoding: bytes), try? FunctionResponse(decoding: bytes),
             try? KeyComparisonRequest(decoding: bytes),
+            try? SwitchOverMessage(decoding: bytes), try? SwitchOverTargetState(decoding: bytes),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
             try? ParameterBatch(decoding: bytes), try? ParameterReceipt.decode(bytes),
         ]

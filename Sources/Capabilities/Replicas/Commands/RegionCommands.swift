@@ -17,6 +17,7 @@ struct RegionCommands: AsyncParsableCommand {
             RegionAccountsCommands.self,
             ReplacedSecretsCommands.self,
             StandbyCommands.self,
+            RegionSwitchOver.self,
         ])
 
     struct Token: AsyncParsableCommand {

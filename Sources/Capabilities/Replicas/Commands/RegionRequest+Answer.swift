@@ -37,8 +37,9 @@ extension RegionRequest {
                     parameters: plan.parameters.count,
                     expiredParameters: plan.expiredParameters, movesHome: plan.movesHome,
                     followers: plan.followingRegions,
-                    unpaired: plan.unpairedRegions, isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest)
-                )
+                    unpaired: plan.unpairedRegions, isPromoted: acceptsLoss,
+                    plan: RegionHandler.id(ofPlan: plan.digest),
+                    endsSwitchOver: plan.endsSwitchOver)
                 return AdminHandler.Response(json: promotion)
             case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
                 let keepsHistory = discardsHistory != true

@@ -84,8 +84,16 @@ struct RegionPromotion: RegionPlan, Sendable {
     var unpaired: [String]
     var isPromoted: Bool
     var plan: String?
+    /// Whether the promotion ends an unfinished switch-over. Nodes of release 0.9.0 omit this field.
+    var endsSwitchOver: Bool?
 
     var text: String {
+        let switchOverText =
+            "The unfinished switch-over with region \(region) \(isPromoted ? "has ended" : "will end").\n"
+        return (endsSwitchOver == true ? switchOverText : "") + takeoverText
+    }
+
+    private var takeoverText: String {
         guard replicas > 0 || parameters ?? 0 > 0 || movesHome else {
             return "Nothing here follows region \(region).\n"
         }

@@ -19,8 +19,11 @@ package struct ReplicasParameterObserver: ParameterObserver {
     package func checkChange(
         of id: ParameterID, number: UInt64?, in transition: Transition, _ txn: borrowing WriteTransaction
     ) throws {
-        guard let number else { return }
-        try transition.checkWritable(try transition.store.replication(of: number, in: txn))
+        guard let number else {
+            let resource = try transition.localResource(id, number: transition.position.nextResourceNumber, in: txn)
+            return try transition.checkCreatable(resource.id, in: txn)
+        }
+        try transition.checkWritable(number, try transition.store.replication(of: number, in: txn), in: txn)
     }
 
     package func didCreate(

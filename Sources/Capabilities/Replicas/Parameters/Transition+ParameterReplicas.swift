@@ -5,7 +5,7 @@ internal import State
 
 /// Applies deliveries and promotions of parameters. Roles are decided as for secrets, and nothing is ever overwritten.
 extension Transition {
-    private typealias LocalParameter = (resource: LocalResource, replication: SecretReplication)
+    typealias LocalParameter = (resource: LocalResource, replication: SecretReplication)
 
     mutating func receive(
         _ copies: [ParameterCopy<ParameterValue>], from region: String, session: UInt64, in txn: inout WriteTransaction
@@ -30,7 +30,7 @@ extension Transition {
     }
 
     /// Returns nil if the parameter does not exist, or was never replicated.
-    private func replicatedParameter(_ id: ParameterID, in txn: borrowing WriteTransaction) throws -> LocalParameter? {
+    func replicatedParameter(_ id: ParameterID, in txn: borrowing WriteTransaction) throws -> LocalParameter? {
         guard let number = try store.parameterNumber(of: id, in: txn),
             let row = try store.replicationRow(of: number, in: txn)
         else { return nil }

@@ -141,8 +141,9 @@ package struct RegionHandler: Sendable {
     /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
     /// - Returns: The plan that was executed.
     package func promote(from region: String, plan approvedID: String? = nil) async throws -> PromotionPlan {
-        let plan = try await promotionPlan(from: region)
+        var plan = try await promotionPlan(from: region)
         try checkPlan(plan.digest, is: approvedID)
+        if plan.endsSwitchOver { plan = try await endSwitchOverAndReplan(with: region) }
         let replicas = plan.replicas
         guard plan.hasResources || plan.movesHome else { return plan }
         localCluster.logger.notice(
@@ -223,6 +224,9 @@ package struct RegionHandler: Sendable {
     /// Throws an error for the operator if the outcome is a failure. The message starts with `consequence`.
     func requireSuccess(_ outcome: Outcome, _ consequence: String) throws(RegionAdminFailure) {
         guard case .failed(let failure) = outcome else { return }
+        if case .refusal(let refusal as SwitchOverFailure) = failure {
+            throw RegionAdminFailure(description: "\(consequence): \(refusal)")
+        }
         let reason: String =
             switch failure.regionFailure {
             case .regionNotFound(let name): "no region '\(name)' is paired; 'conclave region list' shows those that are"

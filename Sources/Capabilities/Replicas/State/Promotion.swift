@@ -41,6 +41,8 @@ package struct PromotionPlan: Sendable {
     package var followingRegions: [String] = []
     /// Third regions that cannot follow, because they are not paired with this one.
     package var unpairedRegions: [String] = []
+    /// Whether a switch-over from or to the lost region is unfinished.
+    package var endsSwitchOver = false
 
     var hasResources: Bool { !replicas.isEmpty || !parameters.isEmpty }
 

@@ -19,11 +19,17 @@ package struct ReplicasSecretObserver: SecretObserver {
         if let link = try store.accountLink(of: record, in: txn) { record.annexes[AccountLink.self] = link }
     }
 
+    package func checkCreation(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction)
+        throws
+    {
+        try transition.checkCreatable(record.localResource.id, in: txn)
+    }
+
     package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction)
         throws
     {
         guard !record.annexes.isEmpty else { return }
-        try transition.checkWritable(record.replication)
+        try transition.checkWritable(record.number, record.replication, in: txn)
         if let link = record.annexes[AccountLink.self] {
             try transition.checkLinkAllowsMutation(link, of: record, in: txn)
         }

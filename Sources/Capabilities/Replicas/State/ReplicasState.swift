@@ -13,9 +13,10 @@ package enum ReplicasState {
             RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, ParameterReplicaCommand.self,
             StandbyRotationCommand.self,
             StandbyKeysCommand.self,
+            SwitchOverCommand.self,
         ],
         answers: [RegionAnswer.self],
-        refusals: [RegionFailure.self, StandbyFailure.self],
+        refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
         tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
         salvage: { try $0.salvageReplicas() },
         listOverdueDeletions: { store, time, limit in

@@ -80,6 +80,9 @@ extension StateStore {
                 if case .parameter(let id, _) = row.resource { plan.parameters.append(id) }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
+            plan.endsSwitchOver =
+                try activeSwitchOver(in: txn)?.target == region
+                || tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
             otherRegions.remove(scope.region)
             plan.epoch = PromotionRank(promotionEpoch: highestEpoch, region: region).nextPromotionEpoch
             plan.followingRegions = otherRegions.intersection(pairedRegions.map(\.region.name)).sorted()

@@ -133,6 +133,7 @@ extension Transition {
         try delete(tables.regions, key: StateKeys.region(name).span.bytes, in: &txn)
         try removeLevel(ofRegion: name, in: &txn)
         try removeStandbyRows(of: name, in: &txn)
+        try endSwitchOvers(with: name, in: &txn)
         try stopSharingAccounts(with: name, in: &txn)
         return .done
     }

@@ -34,6 +34,7 @@ extension Transition {
         _ request: ReplicaRequest, existing replicas: [SecretReplication.Replica], in txn: borrowing WriteTransaction
     ) throws {
         for target in request.targets { _ = try requireRegion(target.region, in: txn) }
+        try checkNotFenced(in: txn) { target in request.targets.contains { $0.region == target } }
         let regions = Set(replicas.map(\.region)).union(request.targets.map(\.region))
         guard regions.count <= StateLimits.replicasPerSecretMax else { throw RegionFailure.tooManyReplicas.asFailure }
     }

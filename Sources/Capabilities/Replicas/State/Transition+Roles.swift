@@ -11,9 +11,10 @@ struct PrimaryClaim: Equatable, Sendable {
 
 /// Decides which region is the primary, and so may write. The rules are the same for every kind of resource.
 extension Transition {
-    /// Refuses a caller's change to a resource unless this region is its primary.
-    func checkWritable(_ replication: SecretReplication?) throws {
+    /// Refuses a caller's change to a resource unless this region is its primary, and no switch-over has fenced it.
+    func checkWritable(_ number: UInt64, _ replication: SecretReplication?, in txn: borrowing WriteTransaction) throws {
         guard replication?.primaryRegion == nil else { throw RegionFailure.isReplica.asFailure }
+        try checkNotFenced(number, replication, in: txn)
     }
 
     /// Handles the notice that `region` has promoted its replica, or declines to follow this region.

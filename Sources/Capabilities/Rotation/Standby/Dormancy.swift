@@ -33,6 +33,16 @@ extension Transition {
         try save(rotation, of: record, replacing: originalRotation, in: &txn)
     }
 
+    /// Resumes the rotation of a secret that a switch-over has just moved here. Its login needs no check, since no
+    /// rotation was under way.
+    package mutating func resumeSwitchedRotation(of record: SecretRecord, in txn: inout WriteTransaction) throws {
+        let originalRotation = try store.rotation(of: record, in: txn)
+        var rotation = originalRotation
+        var record = record
+        try resumeDormant(&rotation, of: &record, checksLogin: false, in: &txn)
+        try save(rotation, of: record, replacing: originalRotation, in: &txn)
+    }
+
     /// Applies ``RotationCommand/resumeDormant(checksLogin:)``.
     mutating func resumeDormant(
         _ rotation: inout SecretRotation, of record: inout SecretRecord, checksLogin: Bool,

@@ -9,6 +9,9 @@ package protocol RotationGate: Component {
     /// Returns nil if this node waits for no region.
     func currentHold() throws -> (any RotationHold)?
 
+    /// Whether `apply` would refuse to start the secret's rotation, because a switch-over is moving the secret.
+    func isSwitchingOver(_ secret: SecretKey, in txn: borrowing ReadTransaction) throws -> Bool
+
     /// Stops waiting, on all running nodes.
     func open() async throws
 }

@@ -85,11 +85,12 @@ extension StateStore {
     }
 
     /// Returns the commands that the leader should propose for due alarms, most overdue first. Rotation alarms are
-    /// skipped during the ``RestorePause``, and if `hold` covers their secret.
-    func dueCommands(by now: Timestamp, limit: Int, hold: (any RotationHold)? = nil) throws -> [(
+    /// skipped during the ``RestorePause``, and if `gate` holds their secret back.
+    func dueCommands(by now: Timestamp, limit: Int, gate: (any RotationGate)? = nil) throws -> [(
         account: AccountID, command: Command
     )] {
-        try environment.read { txn in
+        let hold = try gate?.currentHold()
+        return try environment.read { txn in
             var commands: [(account: AccountID, command: Command)] = []
             let isPaused = try areRotationsPaused(in: txn)
             try tables.alarms.raw.forEach(in: txn) { key, encodedTarget in
@@ -100,11 +101,13 @@ extension StateStore {
                 }
                 guard commands.count < limit, time <= now else { return .stop }
                 if isPaused, kind == .rotation { return .continue }
-                if let hold, kind == .rotation {
+                if let gate, kind == .rotation {
                     let secret = try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in
                         SecretKey(account: try reader.account(), name: try reader.reference().name)
                     }
-                    guard try hold.awaitedRegion(for: secret, in: txn) == nil else { return .continue }
+                    guard try hold?.awaitedRegion(for: secret, in: txn) == nil,
+                        try !gate.isSwitchingOver(secret, in: txn)
+                    else { return .continue }
                 }
                 commands.append(
                     try ByteReader.decode(encodedTarget) { reader throws(DecodingFailure) in

@@ -9,6 +9,8 @@ package struct RotationSecretObserver: SecretObserver {
     package func attach(
         to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction
     ) {}
+    package func checkCreation(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) {}
+
     package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) {}
     package func checkDeletion(of record: SecretRecord, in transition: Transition) {}
 

@@ -40,7 +40,7 @@ package struct RotationScheduler: LeaderTask {
         let now = state.now
         do {
             let dueCommands = try state.store.dueCommands(
-                by: now, limit: Self.proposalsMax, hold: try gate?.currentHold())
+                by: now, limit: Self.proposalsMax, gate: gate)
             return await state.propose(all: dueCommands.map { ($0.account, $0.command) }, at: now)
         } catch {
             logger.warning("rotations that are due cannot be listed", metadata: ["error": "\(error)"])

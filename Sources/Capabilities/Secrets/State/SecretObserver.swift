@@ -13,6 +13,9 @@ package protocol SecretObserver: Sendable {
     func attach(to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction)
         throws
 
+    /// - Throws: ``StoreFailure`` if the mutation may not create the secret, which is not stored yet.
+    func checkCreation(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) throws
+
     /// - Throws: ``StoreFailure`` if the mutation may not change the secret.
     func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) throws
 

@@ -15,7 +15,8 @@ extension LocalClusterContext {
         case .heartbeat: break
         case .announceHome(let home):
             guard home.region == region else { throw RegionRefusal.malformed }
-            answer.write(summaries: try await applyAnnouncement(home, session: session) ? try summaries() : nil)
+            answer.write(
+                summaries: try await applyAnnouncement(home, session: session) ? try store.accountSummaries() : nil)
         case .listRowDigests(let account, let key):
             guard try store.accountsHome()?.region == region else { throw RegionRefusal.sessionEnded }
             answer.write(try [RowDigest](of: account, in: store, after: key, max: RowDigest.pageSizeMax))
@@ -51,14 +52,17 @@ extension LocalClusterContext {
         }
         return try store.accountsHome()?.region == home.region
     }
+}
 
-    private func summaries() throws -> [AccountSummary] {
-        let keys = Dictionary(grouping: try store.accessKeys(), by: \.account)
-        return try store.accountSyncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
+extension StateStore {
+    /// Summarizes the accounts that follow the home region.
+    func accountSummaries() throws -> [AccountSummary] {
+        let keys = Dictionary(grouping: try accessKeys(), by: \.account)
+        return try accountSyncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
             account, _ in
             let rootKeys = (keys[account] ?? []).prefix(AccountSummary.rootKeysMax).map { ($0.id, $0.isActive) }
             return AccountSummary(
-                account: account, digest: try [RowDigest](of: account, in: store).digest,
+                account: account, digest: try [RowDigest](of: account, in: self).digest,
                 isActiveByRootKey: Dictionary(uniqueKeysWithValues: rootKeys))
         }
     }

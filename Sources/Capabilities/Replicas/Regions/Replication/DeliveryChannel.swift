@@ -32,5 +32,6 @@ extension Outbox {
         ContactChannel.self,
         FunctionChannel.self,
         StandbyKeysChannel.self,
+        SwitchOverChannel.self,
     ]
 }

@@ -137,6 +137,8 @@ struct Delivery {
         case functions = 8
         /// See ``StandbyKeysChannel``.
         case standbyKeys = 11
+        /// See ``SwitchOverChannel``.
+        case switchOver = 9
     }
 
     var session: UInt64

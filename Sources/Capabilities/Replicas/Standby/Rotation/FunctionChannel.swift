@@ -96,7 +96,8 @@ struct FunctionChannel: DeliveryChannel {
         resendAt = .now + Self.resendInterval
     }
 
-    private func scan() throws -> [FunctionRequest.Entry] {
+    /// Lists the functions that the standby must have.
+    func scan() throws -> [FunctionRequest.Entry] {
         let rules = try store.standbyRecords(.outgoing).first { $0.region == region }
         let keys = try store.functions { number, txn in
             guard

@@ -59,6 +59,15 @@ final class StandbyGate: RotationGate {
         return nil
     }
 
+    func isSwitchingOver(_ secret: SecretKey, in txn: borrowing ReadTransaction) throws -> Bool {
+        guard let target = try store.activeSwitchOver(in: txn)?.target,
+            let number = try store.record(secret, in: txn)?.number
+        else { return false }
+        return try store.movingReplica(of: number, try store.replication(of: number, in: txn), to: target, in: txn)
+            != nil
+            && !store.hasActiveRotation(ofSecret: number, in: txn)
+    }
+
     func open() async throws {
         if progress.withLock({ $0.requestIndices == nil }) { try await requestContact() }
         for region in try store.standbyRecords(.outgoing).map(\.region) {

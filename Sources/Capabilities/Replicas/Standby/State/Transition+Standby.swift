@@ -43,6 +43,7 @@ extension Transition {
             throw StandbyFailure.regionNeedsUpgrade.asFailure
         }
         guard try store.sharesAccounts(with: region, in: txn) else { throw StandbyFailure.accountsNotShared.asFailure }
+        try checkNotFenced(in: txn) { $0 == region }
         for case let account? in rules.map(\.account) where try store.accountRevision(of: account, in: txn) == nil {
             throw StoreFailure.accountNotFound
         }

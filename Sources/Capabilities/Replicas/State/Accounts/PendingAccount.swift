@@ -79,6 +79,11 @@ extension Transition {
     /// Marks every account as pending for regions that start to receive the accounts from this one.
     mutating func markAllAccountsPending(for regions: [String], in txn: inout WriteTransaction) throws {
         guard mutation.level >= .v0_9 else { return }
+        let accounts = try allAccounts(in: txn)
+        for region in regions { for account in accounts { try markAccountPending(account, for: region, in: &txn) } }
+    }
+
+    func allAccounts(in txn: borrowing WriteTransaction) throws -> [AccountID] {
         var accounts: [AccountID] = []
         try tables.accounts.raw.forEach(in: txn) { key, _ in
             if let account = StateKeys.number(decoding: key).flatMap({ AccountID(rawValue: $0) }) {
@@ -86,7 +91,7 @@ extension Transition {
             }
             return .continue
         }
-        for region in regions { for account in accounts { try markAccountPending(account, for: region, in: &txn) } }
+        return accounts
     }
 
     /// Clears the pending changes that `region` has confirmed.

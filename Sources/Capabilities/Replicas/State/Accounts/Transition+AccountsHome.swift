@@ -46,12 +46,24 @@ extension Transition {
         return .done
     }
 
-    /// Refuses a change to the mutation's account if another region is its home.
+    /// Refuses a change to the mutation's account if another region is its home, or is about to be.
     func checkAccountIsWritable(in txn: borrowing WriteTransaction) throws {
         guard let home = try store.accountsHome(in: txn) else { return }
         guard !home.isSuperseded, try store.accountSyncState(of: mutation.account, in: txn) != .follows else {
             throw RegionFailure.homeIs(home.region).asFailure
         }
+        try checkNotFenced(in: txn) { _ in home.region == store.scope.region }
+    }
+
+    /// Makes all accounts follow the target of a switch-over, which has confirmed that it has them.
+    mutating func handOverAccounts(to name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction) throws {
+        let otherRegions = try store.accountsHome(in: txn)?.sharedWithRegions.filter { $0 != name } ?? []
+        try stopSharingAllAccounts(in: &txn)
+        try save(
+            AccountsHome(
+                region: name, promotionEpoch: promotionEpoch, sharedWithRegions: [store.scope.region] + otherRegions),
+            in: &txn)
+        for account in try allAccounts(in: txn) { try save(.follows, of: account, in: &txn) }
     }
 
     mutating func takeOverAccounts(from name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction) throws {

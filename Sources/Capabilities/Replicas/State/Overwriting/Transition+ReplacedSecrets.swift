@@ -56,6 +56,7 @@ extension Transition {
         }
         guard let newestMatch else { throw StoreFailure.secretNotFound }
         guard try find(secret.name, in: txn) == nil else { throw StoreFailure.secretAlreadyExists(secret.name) }
+        try checkCreatable(newestMatch.record.localResource.id, in: txn)
         try deleteRows(of: newestMatch, in: &txn)
         var record = newestMatch.record
         record.deletion = nil

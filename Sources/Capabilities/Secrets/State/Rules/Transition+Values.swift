@@ -17,6 +17,7 @@ extension Transition {
             description: command.description?.nonEmpty,
             kmsKeyID: command.kmsKeyID?.nonEmpty, type: command.type?.nonEmpty, tags: nil, versions: [],
             others: try store.level(in: txn) >= .v0_3 ? .separateRows(VersionIndex()) : .inRecord([]))
+        for observer in store.secretObservers { try observer.checkCreation(of: record, in: self, txn) }
         _ = try record.add(command.tags)
         try resolveKey(of: &record, in: txn)
         guard let version = command.version else {

@@ -1,0 +1,140 @@
+internal import LMDB
+internal import Logging
+internal import State
+
+/// Operator commands for a switch-over.
+extension RegionHandler {
+    private static let switchOverPollInterval = Duration.milliseconds(100)
+    private static let switchOverPollsPerRequest = 10
+    /// Writes are not fenced while the target's lag is higher, since they would stay stopped for about that long.
+    private static let fenceLagSecondsMax = 5.0
+
+    private var store: StateStore { localCluster.store }
+
+    /// Returns the status of the switch-over that is under way, or else the plan of a new one.
+    ///
+    /// - Throws: ``RegionAdminFailure`` if this region alone can tell that a switch-over is impossible.
+    func planSwitchOver(to target: String) async throws -> SwitchOverStatus {
+        func failure(_ reason: String) -> RegionAdminFailure {
+            RegionAdminFailure(description: "cannot switch over: \(reason)")
+        }
+        try validateName(target)
+        try await localCluster.handle.catchUp()
+        guard target != store.scope.region else {
+            throw failure("this is region \(target); run the command in the region that gives up its primaries")
+        }
+        guard try store.level() >= .v0_10 else { throw failure("this cluster has not finished its upgrade") }
+        guard let record = try store.region(target) else {
+            throw failure("no region '\(target)' is paired; 'conclave region list' shows those that are")
+        }
+        if let switchOver = try store.activeSwitchOver() {
+            guard switchOver.target == target else {
+                throw failure("a switch-over to \(switchOver.target) is unfinished; finish or abort that one first")
+            }
+            return try status(of: switchOver)
+        }
+        if try store.level(ofRegion: target) ?? .v0_1 < .v0_10 { try await refreshLevel(of: record.region) }
+        return try store.environment.read { txn in
+            let survey = try store.switchOverSurvey(to: target, in: txn)
+            if let blocker = try store.pairingBlocker(to: target, in: txn) ?? survey.blocker {
+                throw failure(blocker.text)
+            }
+            let rules = try store.standbyRecord(.outgoing, of: target, in: txn)
+            if survey.scope.movesHome, survey.scope.secretCount + survey.scope.parameterCount == 0, rules.rules.isEmpty
+            {
+                throw failure("nothing is replicated to \(target); run: conclave region standby add \(target)")
+            }
+            return SwitchOverStatus(to: target, .planned, survey.scope)
+        }
+    }
+
+    func beginSwitchOver(to target: String) async throws -> SwitchOverStatus {
+        let plan = try await planSwitchOver(to: target)
+        guard plan.state == .planned else { return plan }
+        guard try store.hasRoles(movingTo: target) else {
+            return SwitchOverStatus(to: target, .completed, SwitchOverScope())
+        }
+        try requireSuccess(
+            try await localCluster.handle.proposeAndWait(.switchOver(.begin(target: target))), "cannot switch over")
+        localCluster.logger.notice("an operator started a switch-over", metadata: ["region": "\(target)"])
+        return SwitchOverStatus(try lastSwitchOver(to: target, id: nil))
+    }
+
+    func advanceSwitchOver(to target: String, id: String) async throws -> SwitchOverStatus {
+        var pollCount = 0
+        while true {
+            try await localCluster.handle.catchUp()
+            let switchOver = try lastSwitchOver(to: target, id: id)
+            var status = try status(of: switchOver)
+            if !switchOver.isReleased, status.waitingFor == nil, status.problem == nil {
+                let step: SwitchOverCommand =
+                    switchOver.phase == .quiescing ? .fence(id: switchOver.id) : .release(id: switchOver.id)
+                if try await localCluster.handle.proposeAndWait(.switchOver(step)) == .done {
+                    return SwitchOverStatus(try lastSwitchOver(to: target, id: id))
+                }
+                status.problem = try store.environment.read { txn in
+                    try store.switchOverSurvey(to: target, in: txn).blocker?.text
+                }
+            }
+            pollCount += 1
+            if status.state == .completed || status.problem != nil || pollCount == Self.switchOverPollsPerRequest {
+                return status
+            }
+            try await Task.sleep(for: Self.switchOverPollInterval)
+        }
+    }
+
+    func abortSwitchOver(to target: String, id: String?) async throws -> SwitchOverStatus {
+        try validateName(target)
+        try await localCluster.handle.catchUp()
+        guard let switchOver = try store.activeSwitchOver(), switchOver.target == target,
+            id == nil || id == "\(switchOver.id)"
+        else { throw RegionAdminFailure(description: "nothing is aborted: no switch-over to \(target) is under way") }
+        guard !switchOver.isReleased else {
+            throw RegionAdminFailure(
+                description: "it is too late to abort, since region \(target) may be taking writes; run the command "
+                    + "without --abort, or if that region is lost: conclave region promote --from \(target)")
+        }
+        try requireSuccess(
+            try await localCluster.handle.proposeAndWait(.switchOver(.abort(id: switchOver.id))), "nothing is aborted")
+        localCluster.logger.notice("an operator aborted a switch-over", metadata: ["region": "\(target)"])
+        return SwitchOverStatus(to: target, .aborted, SwitchOverScope())
+    }
+
+    /// Prepares a promotion. The plan is made again, since the switch-over may demote primaries until it has ended.
+    func endSwitchOverAndReplan(with region: String) async throws -> PromotionPlan {
+        try requireSuccess(
+            try await localCluster.handle.proposeAndWait(.switchOver(.endForPromotion(from: region))),
+            "nothing is taken over")
+        var plan = try await promotionPlan(from: region)
+        plan.endsSwitchOver = true
+        return plan
+    }
+
+    private func lastSwitchOver(to target: String, id: String?) throws -> SwitchOver {
+        guard let switchOver = try store.environment.read({ txn in try store.lastSwitchOver(in: txn) }),
+            switchOver.target == target, id == nil || id == "\(switchOver.id)"
+        else {
+            throw RegionAdminFailure(
+                description: "an abort, a promotion or the end of the pairing has stopped the switch-over; "
+                    + "see 'conclave region list'")
+        }
+        return switchOver
+    }
+
+    private func status(of switchOver: SwitchOver) throws -> SwitchOverStatus {
+        guard switchOver.phase != .completed else { return SwitchOverStatus(switchOver) }
+        let target = switchOver.target
+        var blocker = try store.environment.read { txn in try store.blocker(of: switchOver, in: txn) }
+        if blocker == nil, switchOver.phase == .quiescing {
+            let lag = try RegionLag(of: target, in: store, at: localCluster.clock())
+            if lag.seconds > Self.fenceLagSecondsMax {
+                blocker = .waiting(for: "region \(target) to catch up (\(lag.changeCount) changes left)")
+            }
+        } else if blocker == nil, switchOver.phase == .released {
+            let total = switchOver.scope.secretCount + switchOver.scope.parameterCount
+            blocker = .waiting(for: "region \(target) to take over (\(switchOver.demotedCount) of \(total) offered)")
+        }
+        return SwitchOverStatus(switchOver, blocker)
+    }
+}

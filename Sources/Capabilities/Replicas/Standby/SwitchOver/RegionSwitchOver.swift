@@ -1,0 +1,80 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Encodings
+internal import Operator
+
+/// `conclave region switch-over`: drives a ``SwitchOver`` to its end, and prints its progress.
+struct RegionSwitchOver: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "switch-over",
+        abstract: "While both regions run: move the primaries and the accounts' home to another region, without loss.",
+        discussion: """
+            Run it in the region that takes the writes now. Writes stop for a moment; reads do not.
+            If it is interrupted, run it again. To go back, run it in the other region.
+            Example:
+              conclave region switch-over --to eu-west-1 --data-dir /var/lib/conclave
+            """)
+
+    /// How long the command waits without any progress.
+    private static let stallTimeoutSeconds = 60
+
+    @OptionGroup var node: LocalNodeOptions
+
+    @Option(name: .customLong("to"), help: "The region that takes over.")
+    var region: String
+
+    @Flag(help: "Show what would move, or how far an unfinished switch-over is, and change nothing.")
+    var dryRun = false
+
+    @Flag(help: "End an unfinished switch-over, unless the other region may have started to take over.")
+    var abort = false
+
+    func run() async throws {
+        let target = region.trimmed
+        guard !dryRun || !abort else { throw CommandFailure(description: "give either --dry-run or --abort") }
+        var status = try send(
+            abort ? .abort(target: target, id: nil) : dryRun ? .plan(target: target) : .begin(target: target))
+        if !dryRun { status = try waitForCompletion(of: status) }
+        FileHandles.print(node.format == .json ? JSONText.line(status) : status.text)
+    }
+
+    private func waitForCompletion(of initialStatus: SwitchOverStatus) throws -> SwitchOverStatus {
+        var status = initialStatus
+        var lastText = ""
+        var lastProgressAt = ContinuousClock.now
+        while status.state != .completed, let id = status.id {
+            if status.text != lastText {
+                lastText = status.text
+                lastProgressAt = .now
+                if node.format != .json { FileHandles.print(lastText) }
+            }
+            if let problem = status.problem { try fail(status, because: problem) }
+            if .now - lastProgressAt > .seconds(Self.stallTimeoutSeconds) {
+                let awaited = status.waitingFor ?? "its next step"
+                try fail(status, because: "it has waited \(Self.stallTimeoutSeconds) seconds for \(awaited)")
+            }
+            do {
+                status = try send(.advance(target: status.region, id: id))
+            } catch {
+                FileHandles.printToStandardError("The switch-over may be unfinished. Run the command again.")
+                throw error
+            }
+        }
+        return status
+    }
+
+    /// Aborts the switch-over if that is still possible, so that writes do not stay stopped.
+    private func fail(_ status: SwitchOverStatus, because reason: String) throws -> Never {
+        guard status.state != .released else {
+            let advice = "; run the command again, or 'conclave region promote' in the region that survives"
+            throw CommandFailure(
+                description: "the switch-over is unfinished: \(reason)\(status.problem == nil ? advice : "")")
+        }
+        _ = try send(.abort(target: status.region, id: status.id))
+        throw CommandFailure(description: "the switch-over is aborted, and this region takes writes: \(reason)")
+    }
+
+    private func send(_ request: SwitchOverRequest) throws -> SwitchOverStatus {
+        try JSONText.value(SwitchOverStatus.self, from: try node.sendRequest(request))
+    }
+}

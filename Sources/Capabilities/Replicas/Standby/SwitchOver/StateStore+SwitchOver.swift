@@ -1,0 +1,205 @@
+internal import ByteCodec
+internal import Keyring
+internal import LMDB
+internal import Rotation
+internal import State
+
+/// What keeps a switch-over from taking its next step.
+struct SwitchOverBlocker: Equatable, Sendable {
+    /// For a transient blocker, what is awaited; otherwise the cause and its fix.
+    var text: String
+    /// Whether it should end without an operator.
+    var isTransient = false
+
+    static func waiting(for text: String) -> Self { Self(text: text, isTransient: true) }
+}
+
+/// The result of one scan of the primaries that a switch-over moves.
+struct SwitchOverSurvey {
+    var scope = SwitchOverScope()
+    /// The highest promotion epoch of anything that moves, or of any promotion of this region.
+    var highestEpoch: UInt32 = 0
+    /// Set if the target lacks a resource, or part of one, because its replica has failed.
+    var blocker: SwitchOverBlocker?
+}
+
+/// Queries about switch-overs. `apply` decides by the same functions that tell the operator what is missing.
+extension StateStore {
+    /// Returns the switch-over that is under way, if any.
+    func activeSwitchOver() throws -> SwitchOver? { try environment.read { txn in try activeSwitchOver(in: txn) } }
+
+    func activeSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
+        try lastSwitchOver(in: txn).flatMap { $0.phase == .completed ? nil : $0 }
+    }
+
+    func lastSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
+        try open(tables.regions, key: SwitchOver.key.span.bytes, in: txn).map { row in
+            try decode(tables.regions) { try SwitchOver(decoding: row.span.bytes) }
+        }
+    }
+
+    func incomingSwitchOvers() throws -> [IncomingSwitchOver] {
+        try environment.read { txn in
+            try regionRows(prefix: IncomingSwitchOver.keyPrefix, in: txn).map { _, row in
+                try decode(tables.regions) { try IncomingSwitchOver(decoding: row.span.bytes) }
+            }
+        }
+    }
+
+    /// Returns the resource's replica in `target` if a switch-over moves its primary there.
+    ///
+    /// A cross-account replica does not move, since only this region knows its link and copies values to it.
+    func movingReplica(
+        of number: UInt64, _ replication: SecretReplication?, to target: String,
+        in txn: borrowing some Transaction & ~Copyable
+    ) throws -> SecretReplication.Replica? {
+        guard let replica = replication?.replicas.first(where: { $0.region == target }) else { return nil }
+        guard let row = try open(tables.regions, key: AccountLink.key(number).span.bytes, in: txn),
+            case .replica = try decode(tables.regions, { try AccountLink(decoding: row.span.bytes) })
+        else { return replica }
+        return nil
+    }
+
+    /// Whether the replica has confirmed every change of its primary.
+    func isUpToDate(
+        _ replica: SecretReplication.Replica, of number: UInt64, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        try replica.status == .inSync && deliveryRow(to: replica.region, number, in: txn)?.changedSince == nil
+    }
+
+    /// The highest epoch of the accounts' home and of this region's promotions.
+    func highestRegionEpoch(in txn: borrowing some Transaction & ~Copyable) throws -> UInt32 {
+        try regions(in: txn).reduce(try accountsHome(in: txn)?.promotionEpoch ?? 0) {
+            max($0, $1.lastPromotion?.epoch ?? 0)
+        }
+    }
+
+    func switchOverSurvey(to target: String, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverSurvey
+    {
+        var survey = SwitchOverSurvey(highestEpoch: try highestRegionEpoch(in: txn))
+        var regions: Set<String> = []
+        if let home = try accountsHome(in: txn), home.region == scope.region {
+            survey.scope.movesHome = true
+            regions.formUnion(home.sharedWithRegions)
+        }
+        try scanReplication(after: 0, in: txn) { resource, replication in
+            guard let replica = try movingReplica(of: resource.number, replication, to: target, in: txn) else {
+                return .continue
+            }
+            if resource.id.kind == .secret { survey.scope.secretCount += 1 } else { survey.scope.parameterCount += 1 }
+            survey.highestEpoch = max(survey.highestEpoch, replication.promotionEpoch)
+            regions.formUnion(replication.replicas.map(\.region))
+            guard survey.blocker == nil, case .failed(let result) = replica.status else { return .continue }
+            survey.blocker = SwitchOverBlocker(
+                text: result == .superseded
+                    ? "region \(target) has not rejoined; run there: conclave region rejoin \(scope.region)"
+                    : "the replica of \(resource.id.arn(in: scope)) in \(target) has failed (\(result)); "
+                        + "'conclave status' shows the fix")
+            return .continue
+        }
+        survey.scope.followingRegions = regions.subtracting([target]).sorted()
+        return survey
+    }
+
+    /// Visits the rows of the table `replication` whose resource numbers exceed `number`.
+    func scanReplication(
+        after number: UInt64, in txn: borrowing some Transaction & ~Copyable,
+        _ body: (LocalResource, SecretReplication) throws -> Step
+    ) throws {
+        let table = tables.replication
+        try table.raw.forEach(prefix: RawSpan(), from: .after(StateKeys.number(number).array), in: txn) { key, sealed in
+            let plaintext = try keyring.openRecord(sealed, table: table.name, key: key)
+            let row = try decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
+            guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
+            return try body(LocalResource(number: number, id: row.resource), row.replication)
+        }
+    }
+
+    // MARK: Blockers
+
+    /// Checks what a switch-over needs from its start to its release.
+    func pairingBlocker(to target: String, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverBlocker?
+    {
+        let text: String
+        if try level(ofRegion: target, in: txn) ?? .v0_1 < .v0_10 {
+            text = "region \(target) has not reported that it runs release 0.10.0; finish its upgrade"
+        } else if try region(target, in: txn)?.isPaused != false {
+            text = "region \(target) is paused; run: conclave region resume \(target)"
+        } else if try !sharesAccounts(with: target, in: txn) {
+            text = "the regions do not share their accounts; see 'conclave region accounts show'"
+        } else {
+            return nil
+        }
+        return SwitchOverBlocker(text: text)
+    }
+
+    /// Checks the conditions of the next step. The step also needs a ``SwitchOverSurvey`` without a blocker.
+    func blocker(of switchOver: SwitchOver, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverBlocker?
+    {
+        let target = switchOver.target
+        let historyID = try region(target, in: txn)?.remoteHistoryID ?? 0
+        if switchOver.isReleased {
+            guard historyID != 0, historyID != switchOver.report?.historyID else {
+                return try region(target, in: txn)?.isPaused == true ? try pairingBlocker(to: target, in: txn) : nil
+            }
+            return SwitchOverBlocker(
+                text: "region \(target) was restored or recovered meanwhile, and may have lost changes; "
+                    + "take everything back with: conclave region promote --from \(target)")
+        }
+        if let blocker = try pairingBlocker(to: target, in: txn) { return blocker }
+        guard let report = switchOver.report, report.historyID == historyID else {
+            return .waiting(for: "an answer from region \(target)")
+        }
+        if let objection = report.objection { return objection.blocker(target: target, source: scope.region) }
+        if let backfill = try standbyRecord(.outgoing, of: target, in: txn).backfill {
+            return .waiting(
+                for: "the rules to cover existing secrets and parameters (\(backfill.visitedCount) checked)")
+        }
+        return try switchOver.phase == .quiescing ? rotationBlocker(target, in: txn) : drainBlocker(target, in: txn)
+    }
+
+    private func rotationBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SwitchOverBlocker?
+    {
+        for number in try secretNumbersWithActiveRotation(in: txn) {
+            guard let plaintext = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else {
+                continue
+            }
+            let row = try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
+            if try movingReplica(of: number, row.replication, to: target, in: txn) != nil {
+                return .waiting(for: "the rotation of \(row.resource.arn(in: scope)) to finish")
+            }
+        }
+        return nil
+    }
+
+    private func drainBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SwitchOverBlocker?
+    {
+        var count = try regionRows(prefix: PendingAccount.keyPrefix(of: target), in: txn).count
+        try tables.deliveries.raw.forEach(prefix: StateKeys.deliveries(to: target).span.bytes, in: txn) { _, row in
+            if try decode(tables.deliveries, { try DeliveryRow(decoding: row) }).changedSince != nil { count += 1 }
+            return .continue
+        }
+        return count == 0 ? nil : .waiting(for: "region \(target) to confirm the last changes (\(count) left)")
+    }
+}
+
+extension SwitchOverObjection {
+    fileprivate func blocker(target: String, source: String) -> SwitchOverBlocker {
+        let text: String
+        switch self {
+        case .accountBehind(let account): return .waiting(for: "account \(account) to reach region \(target)")
+        case .functionBehind(let key): return .waiting(for: "the function \(key.name) to reach region \(target)")
+        case .hasOwnSwitchOver: text = "region \(target) has a switch-over of its own; finish or abort that one first"
+        case .isPaused: text = "region \(target) has paused this one; run there: conclave region resume \(source)"
+        case .accountsNotShared:
+            text = "region \(target) has another home of the accounts; run there: conclave region accounts show"
+        case .contestedAccount(let account):
+            text = "account \(account) does not follow in \(target); run there: conclave region accounts show"
+        case .notPaired(let region):
+            text = "region \(region) follows this one, and could not follow \(target); pair those two first"
+        }
+        return SwitchOverBlocker(text: text)
+    }
+}

@@ -1,0 +1,192 @@
+internal import ByteCodec
+internal import Rotation
+internal import State
+
+/// A planned move of this region's primaries to another region. Since ``FeatureLevel/v0_10``.
+///
+/// The source first fences writes and drains its deliveries. It then demotes its primaries to replicas, and only
+/// afterwards names them to the target, which promotes exactly those. So a resource never has two primaries, whatever
+/// is lost or repeated on the way. A cluster stores one switch-over, sealed, in the table `regions`.
+struct SwitchOver: Equatable, Sendable {
+    /// Numbers are never reused.
+    enum Phase: UInt8, Sendable {
+        /// No rotation starts, and running ones finish.
+        case quiescing = 1
+        /// Writes are refused, and pending changes drain.
+        case fenced = 2
+        /// The target has everything, and the primaries are handed over. Only a promotion takes them back.
+        case released = 3
+        /// The row only tells a waiting command that its switch-over has succeeded.
+        case completed = 4
+    }
+
+    /// The target's answer to ``SwitchOverMessage/prepare``.
+    struct TargetReport: Equatable, Sendable {
+        /// The target's history ID. If it changes, the target may have lost what it had confirmed.
+        var historyID: UInt64
+        var highestEpoch: UInt32
+        var objection: SwitchOverObjection?
+    }
+
+    private static let format: UInt8 = 1
+    static var key: ShortBytes { ShortBytes { $0.write(UInt8(24)) } }
+
+    var target: String
+    var id: UInt64
+    var startedAt: Timestamp
+    var phase = Phase.quiescing
+    /// What moves. Counted at the start, and again at the release.
+    var scope = SwitchOverScope()
+    /// Cleared when writes are fenced, so that the release depends on a later answer.
+    var report: TargetReport?
+    /// The epoch of the target's promotion; 0 before the release.
+    var epoch: UInt32 = 0
+    var demotedCount: UInt64 = 0
+
+    var isReleased: Bool { phase == .released || phase == .completed }
+
+    func handover(of resources: [ReplicatedResource]) -> Handover {
+        Handover(epoch: epoch, historyID: report?.historyID ?? 0, movesHome: scope.movesHome, resources: resources)
+    }
+
+    func encode(to writer: inout [UInt8]) {
+        writer.write(Self.format)
+        writer.write(target)
+        writer.write(id)
+        writer.write(startedAt)
+        writer.write(phase.rawValue)
+        writer.write(scope.secretCount)
+        writer.write(scope.parameterCount)
+        writer.write(scope.movesHome)
+        writer.write(list: scope.followingRegions) { $0.write($1) }
+        writer.write(optional: report) { $0.write($1) }
+        writer.write(epoch)
+        writer.write(demotedCount)
+    }
+}
+
+extension SwitchOver {
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            return SwitchOver(
+                target: try reader.regionName(), id: try reader.number(), startedAt: try reader.timestamp(),
+                phase: try reader.enumCase(),
+                scope: SwitchOverScope(
+                    secretCount: try reader.number(), parameterCount: try reader.number(), movesHome: try reader.flag(),
+                    followingRegions: try reader.pairedRegionNames()),
+                report: try reader.flag() ? try reader.targetReport() : nil, epoch: try reader.number(),
+                demotedCount: try reader.number())
+        }
+    }
+}
+
+/// What a switch-over moves.
+struct SwitchOverScope: Equatable, Sendable {
+    var secretCount: UInt64 = 0
+    var parameterCount: UInt64 = 0
+    var movesHome = false
+    /// Third regions that have replicas or accounts from the source, and must follow the target.
+    var followingRegions: [String] = []
+
+    var isEmpty: Bool { secretCount == 0 && parameterCount == 0 && !movesHome }
+}
+
+/// Why the target cannot take over.
+enum SwitchOverObjection: Equatable, Sendable {
+    case hasOwnSwitchOver
+    /// The target has paused the source, as after a restore.
+    case isPaused
+    /// The target does not have the same home of the accounts.
+    case accountsNotShared
+    case contestedAccount(AccountID)
+    /// The target lacks the account, or some of its changes.
+    case accountBehind(AccountID)
+    case notPaired(with: String)
+    /// The target lacks a rotation function, or its last change.
+    case functionBehind(FunctionKey)
+}
+
+/// Notes in the target that a switch-over is under way, for its finding. It grants nothing.
+struct IncomingSwitchOver: Equatable, Sendable {
+    private static let format: UInt8 = 1
+    static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(25)) } }
+
+    var source: String
+    var startedAt: Timestamp
+
+    static func key(of source: String) -> ShortBytes {
+        var key = keyPrefix
+        key.write(source)
+        return key
+    }
+
+    func encode(to writer: inout [UInt8]) {
+        writer.write(Self.format)
+        writer.write(source)
+        writer.write(startedAt)
+    }
+}
+
+extension IncomingSwitchOver {
+    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+        self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
+            try reader.expect(Self.format)
+            return IncomingSwitchOver(source: try reader.regionName(), startedAt: try reader.timestamp())
+        }
+    }
+}
+
+extension SecretReplication.Origin {
+    /// The request index of a primary that a switch-over has demoted, until the new primary's first delivery. Unlike a
+    /// rejoined primary, whose index is 0, it has all of the new primary's data, so a promotion can take it back.
+    static let demotedRequestIndex = UInt64.max
+}
+
+extension [UInt8] {
+    mutating func write(_ report: SwitchOver.TargetReport) {
+        write(report.historyID)
+        write(report.highestEpoch)
+        switch report.objection {
+        case nil: write(UInt8(0))
+        case .hasOwnSwitchOver: write(UInt8(1))
+        case .isPaused: write(UInt8(2))
+        case .accountsNotShared: write(UInt8(3))
+        case .contestedAccount(let account):
+            write(UInt8(4))
+            write(account)
+        case .accountBehind(let account):
+            write(UInt8(5))
+            write(account)
+        case .notPaired(let region):
+            write(UInt8(6))
+            write(region)
+        case .functionBehind(let key):
+            write(UInt8(7))
+            write(key)
+        }
+    }
+}
+
+extension ByteReader {
+    mutating func targetReport() throws(DecodingFailure) -> SwitchOver.TargetReport {
+        var report = SwitchOver.TargetReport(historyID: try number(), highestEpoch: try number())
+        switch try number(UInt8.self) {
+        case 0: break
+        case 1: report.objection = .hasOwnSwitchOver
+        case 2: report.objection = .isPaused
+        case 3: report.objection = .accountsNotShared
+        case 4: report.objection = .contestedAccount(try account())
+        case 5: report.objection = .accountBehind(try account())
+        case 6: report.objection = .notPaired(with: try regionName())
+        case 7: report.objection = .functionBehind(try functionKey())
+        default: throw .unknownValue
+        }
+        return report
+    }
+
+    /// Reads a list of region names. The number of pairings has no limit, so only the input's size bounds it.
+    mutating func pairedRegionNames() throws(DecodingFailure) -> [String] {
+        try list(max: Int(UInt16.max)) { reader throws(DecodingFailure) in try reader.regionName() }
+    }
+}

@@ -1,0 +1,125 @@
+internal import ByteCodec
+internal import Crypto
+internal import Logging
+internal import NIOCore
+internal import Processes
+internal import State
+
+/// Asks the target of a switch-over for its objections and, once the operator's command has released the switch-over,
+/// hands the primaries over. It never fences or releases, so a restored copy of the source does not continue by itself.
+struct SwitchOverChannel: DeliveryChannel {
+    static let kind = Delivery.Kind.switchOver
+    /// The delay before a question or an unfinished pass of the handover is repeated.
+    private static let retryInterval = Duration.milliseconds(500)
+
+    private let region: String
+    private let localCluster: LocalClusterContext
+    /// The switch-over as of the last request; nil if that was ``SwitchOverMessage/idle``.
+    private var switchOver: SwitchOver?
+    private var hasSentRequest = false
+    private var retryAt = ContinuousClock.now
+    private var sentBatch = HandoverBatch()
+    private var cursor: UInt64 = 0
+    /// Whether the current pass has left a primary behind.
+    private var needsAnotherPass = false
+
+    private var store: StateStore { localCluster.store }
+
+    init(to region: String, of localCluster: LocalClusterContext) {
+        self.region = region
+        self.localCluster = localCluster
+    }
+
+    mutating func nextRequest() async throws -> SecretBytes? {
+        guard let message = try await nextMessage() else { return nil }
+        hasSentRequest = true
+        return message.encode().withUnsafeBytes { SecretBytes(copying: $0) }
+    }
+
+    private mutating func nextMessage() async throws -> SwitchOverMessage? {
+        guard let current = try store.activeSwitchOver(), current.target == region else {
+            return switchOver.take() != nil || !hasSentRequest ? .idle : nil
+        }
+        if current.id != switchOver?.id || current.phase != switchOver?.phase {
+            self = Self(to: region, of: localCluster)
+        }
+        switchOver = current
+        guard .now >= retryAt else { return nil }
+        guard current.isReleased else {
+            retryAt = .now + Self.retryInterval
+            if try store.hasRoles(movingTo: region) {
+                let channel = FunctionChannel(to: region, of: localCluster)
+                let functions = try await runBlocking { try channel.scan() }
+                // The rotations of further functions stay dormant, with a finding, if their copies are missing.
+                return .prepare(Array(functions.prefix(StateLimits.deliveriesPerBatchMax)))
+            }
+            // A promotion in the target has superseded everything that the fence was guarding.
+            try await propose(.abort(id: current.id))
+            return nil
+        }
+        guard var batch = try store.handoverBatch(of: current, after: cursor) else { return nil }
+        if !batch.primaries.isEmpty {
+            try await propose(.demote(id: current.id, batch.primaries))
+            guard let updatedBatch = try store.handoverBatch(of: current, after: cursor) else { return nil }
+            batch = updatedBatch
+        }
+        sentBatch = batch
+        return .handOver(current.handover(of: batch.demoted))
+    }
+
+    mutating func handleResponse(_ response: ByteBuffer) async throws {
+        guard let switchOver else { return }
+        guard switchOver.isReleased else {
+            let report = try store.report(
+                for: switchOver, from: try SwitchOverTargetState(decoding: response.readableBytesSpan))
+            guard report != switchOver.report else { return }
+            return try await propose(.storeReport(id: switchOver.id, phase: switchOver.phase, report))
+        }
+        let results = try [DeliveryResult](decoding: response)
+        guard results.count == sentBatch.demoted.count else { throw RegionRefusal.malformed }
+        for (resource, result) in zip(sentBatch.demoted, results) where result != .done {
+            localCluster.logger.warning(
+                "a region has deleted or detached its replica during a switch-over; the former primary stays read-only",
+                metadata: ["region": "\(region)", "resource": "\(resource.arn(in: store.scope))"])
+        }
+        if sentBatch.hasLaggingPrimary || !sentBatch.primaries.isEmpty { needsAnotherPass = true }
+        cursor = sentBatch.nextCursor ?? 0
+        guard sentBatch.nextCursor == nil else { return }
+        if !needsAnotherPass { try await propose(.complete(id: switchOver.id)) }
+        needsAnotherPass = false
+        retryAt = .now + Self.retryInterval
+    }
+
+    /// Ignores a refusal: it means that the switch-over has changed, which the next request sees.
+    private func propose(_ command: SwitchOverCommand) async throws {
+        _ = try await localCluster.handle.proposeAndWait(.switchOver(command))
+    }
+
+    static func answer(
+        _ request: SecretBytes, from region: String, session: UInt64, in localCluster: LocalClusterContext
+    ) async throws -> ByteBuffer {
+        func propose(_ command: SwitchOverCommand) async throws -> Outcome {
+            let outcome = try await localCluster.handle.proposeAndWait(.switchOver(command))
+            if let refusal = RegionRefusal(outcome) { throw refusal }
+            return outcome
+        }
+        let message = try SwitchOverMessage(decoding: request.bytes)
+        let store = localCluster.store
+        if try store.incomingSwitchOvers().contains(where: { $0.source == region }) == (message == .idle) {
+            _ = try await propose(.setIncoming(message != .idle, source: region, session: session))
+        }
+        switch message {
+        case .idle: return ByteBuffer()
+        case .prepare(let functions):
+            try await localCluster.handle.catchUp()
+            guard let source = try store.region(region), source.session == session else {
+                throw RegionRefusal.sessionEnded
+            }
+            return ByteBuffer(bytes: try store.switchOverTargetState(for: source, needing: functions).encode())
+        case .handOver(let handover):
+            let outcome = try await propose(.takeOver(source: region, session: session, handover))
+            guard case .deliveries(let results)? = outcome.regionAnswer else { throw RegionRefusal.unavailable }
+            return results.body
+        }
+    }
+}

@@ -1,0 +1,112 @@
+internal import AuditRecords
+internal import CommandLine
+internal import Operator
+
+/// The requests that `conclave region switch-over` sends to a running node. The response body of each is a
+/// ``SwitchOverStatus``.
+enum SwitchOverRequest: AdminRequest {
+    case plan(target: String)
+    /// Starts a switch-over, or finds the one that is under way.
+    case begin(target: String)
+    /// Takes the steps that are possible, and returns after a change of phase or about a second.
+    case advance(target: String, id: String)
+    /// With an ID, aborts only that switch-over.
+    case abort(target: String, id: String?)
+
+    static var jsonWrapperKey: String? { "switchOver" }
+
+    var timeoutSeconds: Int { 60 }
+
+    var auditFields: AuditFields? {
+        switch self {
+        case .plan(let target): AuditFields(.read, ReplicasAuditAction.switchOverRegion, ["to": target])
+        case .begin(let target): AuditFields(.write, ReplicasAuditAction.switchOverRegion, ["to": target])
+        case .abort(let target, _): AuditFields(.write, ReplicasAuditAction.abortSwitchOver, ["to": target])
+        case .advance: nil
+        }
+    }
+
+    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
+        guard let handler else { throw CommandFailure.notServingYet }
+        do {
+            let status =
+                switch self {
+                case .plan(let target): try await handler.planSwitchOver(to: target)
+                case .begin(let target): try await handler.beginSwitchOver(to: target)
+                case .advance(let target, let id): try await handler.advanceSwitchOver(to: target, id: id)
+                case .abort(let target, let id): try await handler.abortSwitchOver(to: target, id: id)
+                }
+            return AdminHandler.Response(json: status)
+        } catch let failure as RegionAdminFailure {
+            return AdminHandler.Response(error: "\(failure)")
+        }
+    }
+}
+
+/// The plan, progress or result of a switch-over.
+struct SwitchOverStatus: Codable, Sendable {
+    enum State: String, Codable, Sendable {
+        case planned, quiescing, fenced, released, completed, aborted
+    }
+
+    var region: String
+    /// Nil if no switch-over has been started.
+    var id: String?
+    var state: State
+    var secrets: UInt64
+    var parameters: UInt64
+    var movesHome: Bool
+    /// The third regions that follow the target afterwards.
+    var followers: [String]
+    var waitingFor: String?
+    /// What an operator must fix before the switch-over can continue.
+    var problem: String?
+
+    init(to region: String, _ state: State, _ scope: SwitchOverScope) {
+        self.region = region
+        self.state = state
+        secrets = scope.secretCount
+        parameters = scope.parameterCount
+        movesHome = scope.movesHome
+        followers = scope.followingRegions
+    }
+
+    init(_ switchOver: SwitchOver, _ blocker: SwitchOverBlocker? = nil) {
+        let state: State =
+            switch switchOver.phase {
+            case .quiescing: .quiescing
+            case .fenced: .fenced
+            case .released: .released
+            case .completed: .completed
+            }
+        self.init(to: switchOver.target, state, switchOver.scope)
+        id = "\(switchOver.id)"
+        if blocker?.isTransient == true { waitingFor = blocker?.text } else { problem = blocker?.text }
+    }
+
+    var text: String {
+        let counts =
+            "\(secrets) secret\(secrets == 1 ? "" : "s") and \(parameters) parameter\(parameters == 1 ? "" : "s")"
+        let roles = "the primary of \(counts)" + (movesHome ? ", and the home of the accounts" : "")
+        let waiting = waitingFor.map { " Waiting for \($0)." } ?? ""
+        var lines: [String]
+        switch state {
+        case .planned, .completed:
+            guard secrets > 0 || parameters > 0 || movesHome else {
+                return "Nothing is left to move to region \(region).\n"
+            }
+            let isDone = state == .completed
+            lines = ["Region \(region) \(isDone ? "is now" : "would become") \(roles)."]
+            lines += followers.map { "Region \($0) \(isDone ? "follows" : "would follow") it." }
+            lines.append(
+                isDone
+                    ? "Point the programs that write at \(region). This region follows it, and still serves reads."
+                    : "Their rotations move too, and need a runner in \(region). Nothing was changed.")
+        case .quiescing: lines = ["No new rotation starts here.\(waiting)"]
+        case .fenced: lines = ["Writes are stopped.\(waiting)"]
+        case .released: lines = ["Handing over.\(waiting)"]
+        case .aborted: lines = ["The switch-over to \(region) is aborted. This region takes writes as before."]
+        }
+        return lines.map { $0 + "\n" }.joined()
+    }
+}

@@ -1,0 +1,218 @@
+internal import ByteCodec
+internal import LMDB
+internal import Requests
+internal import Rotation
+internal import Secrets
+internal import State
+
+/// Applies the steps of a ``SwitchOver``, and enforces its write fence.
+extension Transition {
+    mutating func execute(_ command: SwitchOverCommand, in txn: inout WriteTransaction) throws -> Outcome {
+        switch command {
+        case .begin(let target): try beginSwitchOver(to: target, in: &txn)
+        case .storeReport(let id, let phase, let report):
+            var switchOver = try requireSwitchOver(id, in: phase, txn)
+            guard !switchOver.isReleased else { throw SwitchOverFailure.stepRefused.asFailure }
+            switchOver.report = report
+            try save(switchOver, in: &txn)
+        case .fence(let id):
+            var switchOver = try requireSwitchOver(id, in: .quiescing, txn)
+            switchOver.scope = try requireUnblocked(switchOver, in: txn).scope
+            switchOver.phase = .fenced
+            switchOver.report = nil
+            try save(switchOver, in: &txn)
+        case .release(let id): try release(try requireSwitchOver(id, in: .fenced, txn), in: &txn)
+        case .demote(let id, let resources):
+            var switchOver = try requireSwitchOver(id, in: .released, txn)
+            guard try store.region(switchOver.target, in: txn)?.remoteHistoryID == switchOver.report?.historyID else {
+                throw SwitchOverFailure.stepRefused.asFailure
+            }
+            for resource in resources where try demote(resource, for: switchOver, in: &txn) {
+                switchOver.demotedCount += 1
+            }
+            try save(switchOver, in: &txn)
+        case .complete(let id):
+            var switchOver = try requireSwitchOver(id, in: .released, txn)
+            switchOver.phase = .completed
+            try save(switchOver, in: &txn)
+        case .abort(let id):
+            guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.id == id, !switchOver.isReleased
+            else { throw SwitchOverFailure.stepRefused.asFailure }
+            try delete(tables.regions, key: SwitchOver.key.span.bytes, in: &txn)
+        case .setIncoming(let isActive, let source, let session):
+            try requireCurrentSession(session: session, of: source, in: txn)
+            let key = IncomingSwitchOver.key(of: source)
+            try delete(tables.regions, key: key.span.bytes, in: &txn)
+            guard isActive else { break }
+            let incoming = IncomingSwitchOver(source: source, startedAt: mutation.at)
+            try seal(tables.regions, key: key.span.bytes, in: &txn) { incoming.encode(to: &$0) }
+        case .takeOver(let source, let session, let handover):
+            try requireCurrentSession(session: session, of: source, in: txn)
+            return .deliveries(try takeOver(handover, from: source, in: &txn))
+        case .endForPromotion(let region): try endSwitchOvers(with: region, in: &txn)
+        }
+        return .done
+    }
+
+    /// Ends a switch-over with `region` in either direction, because of a promotion or the end of the pairing. What
+    /// has been demoted stays a replica, and the region has not been offered anything else.
+    mutating func endSwitchOvers(with region: String, in txn: inout WriteTransaction) throws {
+        try delete(tables.regions, key: IncomingSwitchOver.key(of: region).span.bytes, in: &txn)
+        guard try store.activeSwitchOver(in: txn)?.target == region else { return }
+        try delete(tables.regions, key: SwitchOver.key.span.bytes, in: &txn)
+    }
+
+    // MARK: The fence
+
+    /// Refuses a change to a primary that is moving. Before the fence, refuses only the start of a rotation.
+    func checkNotFenced(_ number: UInt64, _ replication: SecretReplication?, in txn: borrowing WriteTransaction) throws
+    {
+        guard replication != nil, let switchOver = try store.activeSwitchOver(in: txn),
+            try store.movingReplica(of: number, replication, to: switchOver.target, in: txn) != nil,
+            try switchOver.phase != .quiescing || startsRotation(ofSecret: number, in: txn)
+        else { return }
+        throw SwitchOverFailure.inProgress(target: switchOver.target).asFailure
+    }
+
+    /// Refuses a change if writes are fenced, and `isAffected` says that it would have to reach the target.
+    func checkNotFenced(in txn: borrowing WriteTransaction, if isAffected: (_ target: String) throws -> Bool) throws {
+        guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.phase != .quiescing,
+            try isAffected(switchOver.target)
+        else { return }
+        throw SwitchOverFailure.inProgress(target: switchOver.target).asFailure
+    }
+
+    /// Refuses to create or restore a resource that a rule would replicate to the target of a fenced switch-over.
+    func checkCreatable(_ resource: ReplicatedResource, in txn: borrowing WriteTransaction) throws {
+        try checkNotFenced(in: txn) { try store.standbyRecord(.outgoing, of: $0, in: txn).covers(resource) }
+    }
+
+    // MARK: The source
+
+    private mutating func beginSwitchOver(to target: String, in txn: inout WriteTransaction) throws {
+        _ = try requireRegion(target, in: txn)
+        if let other = try store.activeSwitchOver(in: txn) {
+            throw SwitchOverFailure.inProgress(target: other.target).asFailure
+        }
+        guard try store.pairingBlocker(to: target, in: txn) == nil else {
+            throw SwitchOverFailure.stepRefused.asFailure
+        }
+        let scope = try store.switchOverSurvey(to: target, in: txn).scope
+        try save(SwitchOver(target: target, id: mutation.id.low, startedAt: mutation.at, scope: scope), in: &txn)
+    }
+
+    private mutating func release(_ fenced: SwitchOver, in txn: inout WriteTransaction) throws {
+        let survey = try requireUnblocked(fenced, in: txn)
+        let highestEpoch = max(survey.highestEpoch, fenced.report?.highestEpoch ?? 0)
+        // The target takes over only what has a lower epoch.
+        guard highestEpoch < .max else { throw SwitchOverFailure.stepRefused.asFailure }
+        var switchOver = fenced
+        switchOver.phase = .released
+        switchOver.scope = survey.scope
+        switchOver.epoch = highestEpoch + 1
+        try save(switchOver, in: &txn)
+        if survey.scope.movesHome {
+            try handOverAccounts(to: switchOver.target, promotionEpoch: switchOver.epoch, in: &txn)
+        }
+    }
+
+    /// - Returns: Whether the resource has become a replica. It keeps all its versions.
+    private mutating func demote(_ resource: LocalResource, for switchOver: SwitchOver, in txn: inout WriteTransaction)
+        throws -> Bool
+    {
+        let target = switchOver.target
+        guard let replication = try store.replication(of: resource.number, in: txn),
+            let replica = try store.movingReplica(of: resource.number, replication, to: target, in: txn),
+            try store.isUpToDate(replica, of: resource.number, in: txn)
+        else { return false }
+        let otherReplicas = replication.replicas.filter { $0.region != target }
+        let origin = SecretReplication.Origin(
+            region: target, requestIndex: SecretReplication.Origin.demotedRequestIndex,
+            promotionEpoch: switchOver.epoch,
+            otherReplicas: otherReplicas.map { ReplicaRequest.Target(region: $0.region, kmsKeyID: $0.kmsKeyID) },
+            retainedUpToValueNumber: lastValueNumber, isByRule: replica.isByRule)
+        try movePrimary(resource, to: .replica(origin), in: &txn)
+        for replica in replication.replicas {
+            let key = StateKeys.delivery(to: replica.region, secret: resource.number)
+            try delete(tables.deliveries, key: key.span.bytes, in: &txn)
+        }
+        return true
+    }
+
+    private func requireSwitchOver(_ id: UInt64, in phase: SwitchOver.Phase, _ txn: borrowing WriteTransaction) throws
+        -> SwitchOver
+    {
+        guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.id == id, switchOver.phase == phase
+        else { throw SwitchOverFailure.stepRefused.asFailure }
+        return switchOver
+    }
+
+    private func requireUnblocked(_ switchOver: SwitchOver, in txn: borrowing WriteTransaction) throws
+        -> SwitchOverSurvey
+    {
+        guard try store.blocker(of: switchOver, in: txn) == nil,
+            case let survey = try store.switchOverSurvey(to: switchOver.target, in: txn), survey.blocker == nil
+        else { throw SwitchOverFailure.stepRefused.asFailure }
+        return survey
+    }
+
+    private mutating func save(_ switchOver: SwitchOver, in txn: inout WriteTransaction) throws {
+        try seal(tables.regions, key: SwitchOver.key.span.bytes, in: &txn) { switchOver.encode(to: &$0) }
+    }
+
+    // MARK: The target
+
+    /// Every step compares epochs, so a handover that is repeated, even after a later switch-over, changes nothing.
+    private mutating func takeOver(_ handover: Handover, from source: String, in txn: inout WriteTransaction) throws
+        -> [DeliveryResult]
+    {
+        var record = try requireRegion(source, in: txn)
+        guard record.localHistoryID == handover.historyID else { throw RegionFailure.sessionEnded.asFailure }
+        if handover.movesHome, try store.accountsHome(in: txn)?.promotionEpoch ?? .max < handover.epoch {
+            try takeOverAccounts(from: source, promotionEpoch: handover.epoch, in: &txn)
+        }
+        if record.lastPromotion?.epoch ?? 0 < handover.epoch {
+            record.lastPromotion = Promotion(epoch: handover.epoch, at: mutation.at)
+            try save(record, in: &txn)
+            try adoptStandbyRules(of: source, in: &txn)
+        }
+        return try handover.resources.map { try takeOver($0, from: source, epoch: handover.epoch, in: &txn) }
+    }
+
+    private mutating func takeOver(
+        _ id: ReplicatedResource, from source: String, epoch: UInt32, in txn: inout WriteTransaction
+    ) throws -> DeliveryResult {
+        guard let resource = try localResource(id, in: txn),
+            let replication = try store.replication(of: resource.number, in: txn)
+        else { return .detached }
+        guard case .replica(let origin) = replication, origin.region == source, origin.promotionEpoch < epoch,
+            origin.requestIndex != 0
+        else { return replication.replicas.contains { $0.region == source } ? .done : .detached }
+        let wasRotating = try store.rotation(of: resource.number, in: txn)?.settings?.isEnabled == true
+        try promote(resource, takingOver: true, in: &txn)
+        if wasRotating, let key = id.secret?.key, let record = try find(key, in: txn), record.deletion == nil {
+            try resumeSwitchedRotation(of: record, in: &txn)
+        }
+        auditEvent(.replicaTakenOver, on: id, region: source, error: nil)
+        // The source has all of a secret's values. Sent again in parts, they would lose their labels meanwhile.
+        if id.kind == .secret,
+            case .primary(var replicas, let formerPrimary)? = try store.replication(of: resource.number, in: txn),
+            let sourceIndex = replicas.firstIndex(where: { $0.region == source })
+        {
+            replicas[sourceIndex].deliveredUpToValueNumber = lastValueNumber
+            try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
+        }
+        return .done
+    }
+
+    private mutating func localResource(_ id: ReplicatedResource, in txn: borrowing WriteTransaction) throws
+        -> LocalResource?
+    {
+        let resource: LocalResource?
+        switch id {
+        case .secret(let key, _): resource = try find(key, in: txn)?.localResource
+        case .parameter(let parameter, _): resource = try replicatedParameter(parameter, in: txn)?.resource
+        }
+        return resource?.id == id ? resource : nil
+    }
+}

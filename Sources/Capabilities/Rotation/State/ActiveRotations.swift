@@ -1,0 +1,39 @@
+internal import Keyring
+package import LMDB
+package import State
+
+// Lets a switch-over between regions wait for running rotations, and keep new ones from starting.
+
+extension SecretRotation {
+    /// Whether a rotation or test is unfinished and will continue, or its function may still be running.
+    fileprivate var isActive: Bool { invocation != nil || run.map { $0.phase != .paused } ?? false }
+}
+
+extension StateStore {
+    package func hasActiveRotation(ofSecret number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+        -> Bool
+    {
+        try rotation(of: number, in: txn)?.isActive == true
+    }
+
+    package func secretNumbersWithActiveRotation(in txn: borrowing some Transaction & ~Copyable) throws -> [UInt64] {
+        var numbers: [UInt64] = []
+        try tables.rotations.raw.forEach(in: txn) { key, sealed in
+            let rotation = try decodeRotation(
+                in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+            if rotation.isActive, let number = StateKeys.number(decoding: key) { numbers.append(number) }
+            return .continue
+        }
+        return numbers
+    }
+}
+
+extension Transition {
+    /// Whether the mutation may start a rotation or test of the secret, instead of continuing or ending an active one.
+    package func startsRotation(ofSecret number: UInt64, in txn: borrowing WriteTransaction) throws -> Bool {
+        switch (mutation.command.value as? SecretRotationCommand)?.command {
+        case .rotate, .test, .startIfDue, .resumeDormant: try !store.hasActiveRotation(ofSecret: number, in: txn)
+        default: false
+        }
+    }
+}

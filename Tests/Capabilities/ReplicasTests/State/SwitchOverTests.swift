@@ -1,0 +1,274 @@
+import ByteCodec
+import SeededRandom
+import Testing
+
+@testable import Replicas
+@testable import Secrets
+@testable import SecretsSupport
+@testable import State
+@testable import StateSupport
+
+@Suite("A switch-over loses no write, and never leaves two primaries")
+struct SwitchOverTests {
+    private static let names = ["requested", "ruled-1", "ruled-2"]
+    private static let fenced = SwitchOverFailure.inProgress(target: "b").asFailure
+    private static let refused = SwitchOverFailure.stepRefused.asFailure
+
+    let a: RegionFixture
+    let b: RegionFixture
+
+    /// `a` is the home of the accounts, and has the primaries.
+    init() throws {
+        a = try RegionFixture("a")
+        b = try RegionFixture("b")
+        try a.pair(with: b)
+        try a.apply(.setLevel(.newest, region: "b"))
+        try b.apply(.setLevel(.newest, region: "a"))
+        try a.apply(.accounts(.share(with: "b")))
+        try b.apply(.accounts(.follow("a")))
+        let session = try TestDelivery(from: a, to: b).session
+        let part = AccountPart(isFirst: true, isLast: true, rows: [], rootKeys: [])
+        try b.apply(.accounts(.storePart(part, from: "a", session: session)))
+        try a.fixture.apply(.standby(.addRules(region: "b", [StandbyRule(prefix: "ruled")])))
+        try a.create("requested", "0", replicas: ReplicaRequest([.init(region: "b")]))
+        for name in Self.names.dropFirst() { try a.create(name, "0") }
+        try a.create("local", "0")
+        try a.drain(to: b)
+    }
+
+    private func fence() throws {
+        try a.apply(switchOver: .begin(target: "b"))
+        try a.advance(to: b)
+        try #require(try a.store.activeSwitchOver()?.phase == .fenced)
+    }
+
+    private func release() throws {
+        try fence()
+        try a.advance(to: b)
+        try #require(try a.store.activeSwitchOver()?.phase == .released)
+    }
+
+    private func primaries(of name: String) throws -> [String] {
+        try [a, b].filter { try $0.replication(name)?.primaryRegion == nil }.map(\.region)
+    }
+
+    @Test("random steps with lost and repeated messages", arguments: sampled(1...8))
+    func randomSteps(seed: UInt64) throws {
+        var generator = SplitMix(seed: seed)
+        var lastTokens = Dictionary(uniqueKeysWithValues: Self.names.map { ($0, "v1") })
+        var sentHandovers: [(handover: Handover, source: RegionFixture, target: RegionFixture)] = []
+        for step in 0..<200 {
+            let (source, target) = generator.chance(50) ? (a, b) : (b, a)
+            switch Int.random(in: 0..<10, using: &generator) {
+            case 0, 1:
+                let name = Self.names[Int.random(in: Self.names.indices, using: &generator)]
+                if try source.fixture.put(name, "t\(step)").failure == nil { lastTokens[name] = "t\(step)" }
+            case 2:
+                var delivery = try TestDelivery(from: source, to: target)
+                if let batch = try delivery.next() { try target.apply(batch.command) }
+            case 3, 4: try source.drain(to: target)
+            case 5, 6:
+                try source.apply(switchOver: .begin(target: target.region))
+                try source.advance(to: target)
+            case 7:
+                guard let handover = try source.demoteAll() else { break }
+                sentHandovers.append((handover, source, target))
+                if generator.chance(30) { break }
+                try target.accept(handover, from: source)
+                if generator.chance(70) { try source.completeSwitchOver() }
+            case 8:
+                if let id = try source.store.activeSwitchOver()?.id { try source.apply(switchOver: .abort(id: id)) }
+            default:
+                guard let sent = sentHandovers.randomElement(using: &generator) else { break }
+                try sent.target.accept(sent.handover, from: sent.source)
+            }
+            #expect(try [a, b].count { try $0.store.accountsHome()?.region == $0.region } <= 1)
+            for name in Self.names {
+                let primaries = try primaries(of: name)
+                try #require(primaries.count <= 1)
+                for region in [a, b] where primaries == [region.region] {
+                    try #require(
+                        try region.fixture.record(name)?.version(labelled: .current)?.id.rawValue == lastTokens[name])
+                }
+            }
+        }
+        for (source, target) in [(a, b), (b, a)] {
+            try source.drain(to: target)
+            if let handover = try source.demoteAll() { try target.accept(handover, from: source) }
+        }
+        for name in Self.names { #expect(try primaries(of: name).count == 1) }
+    }
+
+    @Test("the fence refuses only what would have to reach the target, until an abort")
+    func fenceAndAbort() throws {
+        try fence()
+        for name in Self.names { #expect(try a.fixture.put(name, "v2").failure == Self.fenced) }
+        #expect(try a.create("ruled-3", "0").failure == Self.fenced)
+        #expect(try a.apply(.addReplicas(.of("local"), ReplicaRequest([.init(region: "b")]))).failure == Self.fenced)
+        #expect(try a.fixture.put("local", "v2").failure == nil)
+        #expect(try a.create("local-2", "0").failure == nil)
+        try a.apply(switchOver: .abort(id: try #require(try a.store.activeSwitchOver()).id))
+        for name in Self.names { #expect(try a.fixture.put(name, "v2").failure == nil) }
+    }
+
+    @Test("the release waits for the last change, and cannot be aborted")
+    func releaseNeedsDrain() throws {
+        _ = try a.fixture.put("ruled-1", "v2")
+        try fence()
+        try a.advance(to: b)
+        #expect(try a.store.activeSwitchOver()?.phase == .fenced)
+        try a.drain(to: b)
+        try a.advance(to: b)
+        let switchOver = try #require(try a.store.activeSwitchOver())
+        #expect(switchOver.phase == .released)
+        #expect(try a.apply(switchOver: .abort(id: switchOver.id)).failure == Self.refused)
+    }
+
+    @Test("the former primary follows without a rejoin, and keeps its versions")
+    func formerPrimaryFollows() throws {
+        for token in ["v2", "v3", "v4"] { _ = try a.fixture.put("ruled-1", token) }
+        try a.drain(to: b)
+        try release()
+        try b.accept(try #require(try a.demoteAll()), from: a)
+        _ = try b.fixture.put("ruled-1", "v5")
+        try b.drain(to: a)
+        #expect(try a.content("ruled-1") == b.content("ruled-1"))
+        #expect(try a.fixture.record("ruled-1")?.versions.map(\.id.rawValue) == ["v1", "v2", "v3", "v4", "v5"])
+        #expect(try a.store.takenOverCountByRegion().isEmpty)
+        #expect(try [a, b].map { try $0.store.accountsHome()?.region } == ["b", "b"])
+    }
+
+    @Test("a target that has lost state takes nothing over")
+    func changedHistory() throws {
+        try release()
+        var handover = try #require(try a.demoteAll())
+        handover.historyID &+= 1
+        #expect(try b.accept(handover, from: a).failure == RegionFailure.sessionEnded.asFailure)
+        #expect(try primaries(of: "ruled-1").isEmpty)
+    }
+
+    @Test("a promotion in the source takes everything back", arguments: [false, true])
+    func takeBack(hasTargetAccepted: Bool) throws {
+        try release()
+        let handover = try #require(try a.demoteAll())
+        if hasTargetAccepted { try b.accept(handover, from: a) }
+        try a.apply(switchOver: .endForPromotion(from: "b"))
+        let plan = try a.store.promotionPlan(from: "b")
+        #expect(plan.movesHome && plan.replicas.count == Self.names.count && plan.epoch > handover.epoch)
+        try a.apply(.beginPromotion(from: "b", number: plan.epoch))
+        for name in Self.names { try a.apply(.takeOver(.of(name))) }
+        try b.drain(to: a)
+        try a.drain(to: b)
+        try b.accept(handover, from: a)
+        for name in Self.names {
+            #expect(try primaries(of: name) == ["a"])
+            #expect(try a.fixture.put(name, "v2").failure == nil)
+        }
+    }
+
+    @Test("the stored and sent bytes are fixed")
+    func formats() throws {
+        func number(_ value: UInt64) -> [UInt8] {
+            var bytes: [UInt8] = []
+            bytes.write(value)
+            return bytes
+        }
+        func encode(_ command: SwitchOverCommand) -> [UInt8] {
+            var bytes: [UInt8] = []
+            command.write(to: &bytes)
+            return bytes
+        }
+        let report = SwitchOver.TargetReport(historyID: 3, highestEpoch: 0, objection: .notPaired(with: "c"))
+        let reportBytes = number(3) + [0, 0, 0, 0, 6, 1, 99]
+        let handover = Handover(epoch: 0, historyID: 3, movesHome: true, resources: [])
+        let handoverBytes = [0, 0, 0, 0] + number(3) + [1, 0]
+        let commands: [(SwitchOverCommand, [[UInt8]])] = [
+            (.begin(target: "b"), [[1, 1, 98]]),
+            (.storeReport(id: 7, phase: .fenced, report), [[2], number(7), [2], reportBytes]),
+            (.fence(id: 7), [[3], number(7)]), (.release(id: 7), [[4], number(7)]),
+            (.demote(id: 7, []), [[5], number(7), [0]]), (.complete(id: 7), [[6], number(7)]),
+            (.abort(id: 7), [[7], number(7)]),
+            (.setIncoming(true, source: "a", session: 7), [[8, 1, 1, 97], number(7)]),
+            (.takeOver(source: "a", session: 7, handover), [[9, 1, 97], number(7), handoverBytes]),
+            (.endForPromotion(from: "b"), [[10, 1, 98]]),
+        ]
+        for (command, parts) in commands {
+            let body = Array(parts.joined())
+            #expect(encode(command) == [40] + body)
+            let decoded = try ByteReader.decode(body.span.bytes) { reader throws(DecodingFailure) in
+                try SwitchOverCommand(tag: 40, from: &reader)
+            }
+            #expect(decoded == command)
+        }
+        #expect(
+            [SwitchOverMessage.idle, .prepare([]), .handOver(handover)].map { $0.encode() } == [
+                [1], [2, 0], [3] + handoverBytes,
+            ])
+
+        let switchOver = SwitchOver(
+            target: "b", id: 7, startedAt: StoreFixture.start, phase: .released,
+            scope: SwitchOverScope(secretCount: 4, parameterCount: 5, movesHome: true, followingRegions: ["c"]),
+            report: report, demotedCount: 2)
+        var time: [UInt8] = []
+        time.write(StoreFixture.start)
+        var row: [UInt8] = []
+        switchOver.encode(to: &row)
+        let parts: [[UInt8]] = [
+            [1, 1, 98], number(7), time, [3], number(4), number(5), [1, 1, 1, 99, 1], reportBytes, [0, 0, 0, 0],
+            number(2),
+        ]
+        #expect(row == Array(parts.joined()))
+        let decoded = try SwitchOver(decoding: row.span.bytes)
+        #expect(decoded == switchOver)
+    }
+}
+
+/// Takes the steps of the operator's command and of the ``SwitchOverChannel`` one at a time.
+extension RegionFixture {
+    @discardableResult
+    fileprivate func apply(switchOver command: SwitchOverCommand) throws -> Outcome {
+        try fixture.apply(.switchOver(command))
+    }
+
+    /// Finishes the backfill, and delivers the home of the accounts and all pending changes.
+    fileprivate func drain(to target: RegionFixture) throws {
+        while try store.standbyRecords(.outgoing).contains(where: { $0.backfill != nil }) {
+            try fixture.apply(.standby(.backfill(region: target.region)))
+        }
+        if let home = try store.accountsHome(), home.region == region {
+            let session = try TestDelivery(from: self, to: target).session
+            try target.apply(.accounts(.announceHome(home, session: session)))
+            try apply(.settleAccounts(region: target.region, try store.pendingAccounts(for: target.region)))
+        }
+        try TestDelivery.all(from: self, to: target)
+    }
+
+    /// Asks the target for its objections, and tries to enter the next phase.
+    fileprivate func advance(to target: RegionFixture) throws {
+        guard let switchOver = try store.activeSwitchOver(), !switchOver.isReleased else { return }
+        let state = try target.store.switchOverTargetState(
+            for: try #require(try target.store.region(region)), needing: [])
+        let report = try store.report(for: switchOver, from: state)
+        try apply(switchOver: .storeReport(id: switchOver.id, phase: switchOver.phase, report))
+        try apply(switchOver: switchOver.phase == .quiescing ? .fence(id: switchOver.id) : .release(id: switchOver.id))
+    }
+
+    /// - Returns: The handover to send; nil before the release.
+    fileprivate func demoteAll() throws -> Handover? {
+        guard let switchOver = try store.activeSwitchOver(),
+            let batch = try store.handoverBatch(of: switchOver, after: 0)
+        else { return nil }
+        try apply(switchOver: .demote(id: switchOver.id, batch.primaries))
+        return try store.handoverBatch(of: switchOver, after: 0).map { switchOver.handover(of: $0.demoted) }
+    }
+
+    @discardableResult
+    fileprivate func accept(_ handover: Handover, from source: RegionFixture) throws -> Outcome {
+        let session = try TestDelivery(from: source, to: self).session
+        return try apply(switchOver: .takeOver(source: source.region, session: session, handover))
+    }
+
+    fileprivate func completeSwitchOver() throws {
+        if let id = try store.activeSwitchOver()?.id { try apply(switchOver: .complete(id: id)) }
+    }
+}
