@@ -16,6 +16,11 @@ enum ReplicasAuditAction: String, AuditAction {
     case followAccounts = "FollowAccounts"
     case replaceAccount = "ReplaceAccount"
     case leaveAccounts = "LeaveAccounts"
+    case addStandbyRule = "AddStandbyRule"
+    case removeStandbyRule = "RemoveStandbyRule"
+    case detachParameter = "DetachParameter"
+    case switchOverRegion = "SwitchOverRegion"
+    case abortSwitchOver = "AbortSwitchOver"
 
     // System events
     case regionPaired = "RegionPaired"
@@ -25,6 +30,8 @@ enum ReplicasAuditAction: String, AuditAction {
     case replicaTakenOver = "ReplicaTakenOver"
     case replicaOrphaned = "ReplicaOrphaned"
     case secretReplaced = "SecretReplaced"
+    case parameterReplaced = "ParameterReplaced"
+    case replacedParameterPurged = "ReplacedParameterPurged"
     case accountReceived = "AccountReceived"
     case acceptCrossAccountReplication = "AcceptCrossAccountReplication"
 }

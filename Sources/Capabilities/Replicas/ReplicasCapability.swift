@@ -17,7 +17,12 @@ package struct ReplicasCapability: Capability {
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) }]
+        [
+            AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            AdminRoute(ParameterReplicaRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            AdminRoute(SwitchOverRequest.self) { try await $1.answer(by: $0.listener.handler) },
+        ]
     }
 
     private let node: NodeContext
@@ -38,11 +43,13 @@ package struct ReplicasCapability: Capability {
     }
 
     package func makeComponents() -> [any Component] {
-        let findings = ResourceFindings<Self>(codes: ["replica-failed", "account-replica-failed"]) {
+        let findings = ResourceFindings<Self>(codes: [
+            "replica-failed", "account-replica-failed", "standby-name-conflict",
+        ]) {
             [store = node.store, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)
         }
-        return [findings]
+        return [findings, StandbyGate(node.member.stateHandle)]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
@@ -54,7 +61,12 @@ package struct ReplicasCapability: Capability {
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)
         replicator.contactTracker = contactTracker
-        return [AccountReplicator(services), replicator]
+        return [
+            AccountReplicator(services),
+            replicator,
+            StandbyBackfiller(logger: node.logger),
+            ReplacedParameterSweeper(logger: node.logger),
+        ]
     }
 
     package func addMetrics(to page: inout MetricsPage) {
@@ -73,6 +85,12 @@ package struct ReplicasCapability: Capability {
             "conclave_region_waiting_changes", .gauge,
             "Secrets and shared accounts with changes that a paired region has not confirmed.",
             lags.map { (labels: $0.labels, value: $0.lag.changeCount) })
+        let failedCounts = try? node.store.regions().map(\.region.name).map {
+            (labels: [("region", $0)], value: try node.store.failedStandbyReplicaCount(in: $0))
+        }
+        page.add(
+            "conclave_standby_failed_replicas", .gauge,
+            "Secrets and parameters that a standby rule cannot replicate to a paired region.", failedCounts ?? [])
     }
 
     package func findings() async throws -> [Finding] {

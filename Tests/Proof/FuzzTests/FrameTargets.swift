@@ -69,9 +69,16 @@ extension FuzzTarget {
             value: .random(count: 4))
         let content = SecretCopy<SecretBytes>.Content(
             requestIndex: 1, conflictPolicy: .replace, description: "a", tags: [], policy: "{}", versions: [version])
-        let copies = [
-            SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: .stored(content))
+        var ruleContent = content
+        ruleContent.isByRule = true
+        ruleContent.deletion = SecretRecord.Deletion(requestedAt: version.createdAt, date: version.createdAt)
+        let changes: [SecretCopy<SecretBytes>.Change] = [
+            .stored(content), .stored(ruleContent),
+            .attributesAndDeletion(content.accessAttributes, ruleContent.deletion),
         ]
+        let copies = changes.map {
+            SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: $0)
+        }
         let greeting = GreetingResponse(
             dialsCaller: true, endpoints: [], members: RegionMembership(activeNodeIDs: [NodeID(1)]), level: .newest)
         return [copies.encode(), AccountsRequest.listRowDigests(account, after: [1, 2]).encode()].map {
@@ -79,10 +86,32 @@ extension FuzzTarget {
         }
             + [greeting.body, RegionFrame(kind: .greet, body: greeting.body).encode()].map {
                 Array($0.readableBytesView)
-            }
+            } + parameterMessages
     }
 
-    static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages) { input in
+    /// A copy of the parameter `/a` with one older version, and its receipt.
+    private static var parameterMessages: [[UInt8]] {
+        func number(_ value: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, value] }
+        let copy: [[UInt8]] = [
+            [1], number(1), [2, 0x2F, 0x61, 6], Array("abcdef".utf8), [1], number(7), [0, 0, 0, 2, 1, 0, 0, 0, 1],
+            number(2), number(5), number(3), number(5), [1, 0x72, 1, 1, 0, 0, 1, 0, 0, 1, 0x76, 0],
+        ]
+        return [copy.flatMap { $0 }, ParameterReceipt.encode([ParameterReceipt(result: .done, missingVersions: [2])])]
+    }
+
+    private static var switchOverMessages: [[UInt8]] {
+        guard let account = AccountID("111122223333"), let name = SecretName("name"), let suffix = ARNSuffix("AbCdEf")
+        else { preconditionFailure("these are well-formed") }
+        let resource = ReplicatedResource.secret(SecretKey(account: account, name: name), suffix)
+        let handover = Handover(epoch: 1, historyID: 2, movesHome: true, resources: [resource])
+        let report = SwitchOver.TargetReport(historyID: 2, highestEpoch: 1, objection: .contestedAccount(account))
+        return [
+            SwitchOverMessage.handOver(handover).encode(),
+            SwitchOverTargetState(report: report, homeRegion: "a", pairedRegions: ["a"], accounts: []).encode(),
+        ]
+    }
+
+    static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages + switchOverMessages) { input in
         var assembler = RegionFrameAssembler(byteCountMax: 1 << 20)
         let body = ByteBuffer(bytes: input)
         let bytes = input.span.bytes
@@ -93,7 +122,11 @@ extension FuzzTarget {
             try? [DeliveryResult](decoding: body),
             try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input),
             try? AccountsRequest(decoding: bytes),
+            try? FunctionRequest(decoding: bytes), try? FunctionResponse(decoding: bytes),
+            try? KeyComparisonRequest(decoding: bytes),
+            try? SwitchOverMessage(decoding: bytes), try? SwitchOverTargetState(decoding: bytes),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
+            try? ParameterBatch(decoding: bytes), try? ParameterReceipt.decode(bytes),
         ]
         return decoded.contains { $0 != nil }
     }

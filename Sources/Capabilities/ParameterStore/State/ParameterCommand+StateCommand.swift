@@ -34,10 +34,7 @@ extension ParameterCommand: StateCommand {
             case .delete, .label, .unlabel, .tag, .untag, .enforcePolicies, .pruneTombstones: []
             }
         // A sweep that returns to the parameter's row also passes its older versions again.
-        return values.compactMap {
-            guard case .underDefaultKey(let value) = $0 else { return nil }
-            return WrappedKey(value.wrappedDataKey.span.bytes, in: .parameters, key: parameterIDs[0].key.array)
-        }
+        return values.compactMap { $0.wrappedKey(of: parameterIDs[0]) }
     }
 
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) throws -> Digest? {

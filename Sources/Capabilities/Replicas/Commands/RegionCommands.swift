@@ -16,6 +16,8 @@ struct RegionCommands: AsyncParsableCommand {
             Token.self, Add.self, List.self, Pause.self, Resume.self, Remove.self, Promote.self, Rejoin.self,
             RegionAccountsCommands.self,
             ReplacedSecretsCommands.self,
+            StandbyCommands.self,
+            RegionSwitchOver.self,
         ])
 
     struct Token: AsyncParsableCommand {

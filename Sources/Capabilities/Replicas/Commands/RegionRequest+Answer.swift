@@ -33,10 +33,13 @@ extension RegionRequest {
                     ? try await handler.promote(from: region, plan: approvedPlanID)
                     : try await handler.promotionPlan(from: region)
                 let promotion = RegionPromotion(
-                    region: region, number: plan.epoch, replicas: plan.replicas.count, movesHome: plan.movesHome,
+                    region: region, number: plan.epoch, replicas: plan.replicas.count,
+                    parameters: plan.parameters.count,
+                    expiredParameters: plan.expiredParameters, movesHome: plan.movesHome,
                     followers: plan.followingRegions,
-                    unpaired: plan.unpairedRegions, isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest)
-                )
+                    unpaired: plan.unpairedRegions, isPromoted: acceptsLoss,
+                    plan: RegionHandler.id(ofPlan: plan.digest),
+                    endsSwitchOver: plan.endsSwitchOver)
                 return AdminHandler.Response(json: promotion)
             case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
                 let keepsHistory = discardsHistory != true
@@ -46,9 +49,8 @@ extension RegionRequest {
                     : try await handler.rejoinPlan(region, keepingHistory: keepsHistory)
                 let answer = RegionRejoin(plan, region: region, isDone: acceptsLoss)
                 return AdminHandler.Response(json: answer)
-            case .replacedSecrets:
-                let rows = try await handler.replacedSecrets().map { ReplacedSecrets.Row($0.arn, $0.secret) }
-                return AdminHandler.Response(json: ReplacedSecrets(secrets: rows))
+            case .replacedSecrets(let prefix):
+                return AdminHandler.Response(json: try await handler.replacedSecrets(namePrefix: prefix ?? ""))
             case .restoreReplaced(let arn): try await handler.restoreReplaced(arn)
             }
             return AdminHandler.Response()

@@ -2,14 +2,15 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
 internal import Operator
+internal import ParameterStore
 internal import Secrets
 internal import State
 
-/// `conclave region replaced ...`: lists and restores secrets that a forced replica has overwritten.
+/// `conclave region replaced ...`: lists and restores secrets that another region has overwritten or deleted.
 struct ReplacedSecretsCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replaced",
-        abstract: "Restore secrets that a forced replica has overwritten. They are kept for 30 days.",
+        abstract: "Restore secrets that another region has overwritten or deleted.",
         subcommands: [List.self, Restore.self])
 
     struct List: AsyncParsableCommand {
@@ -17,13 +18,24 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
             commandName: "list", abstract: "Show the secrets that can be restored, and until when.",
             discussion: "Example:\n  conclave region replaced list --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
+        @Option(help: "Only names that start with this.")
+        var prefix: String?
 
-        func run() async throws { try node.sendAndPrint(.replacedSecrets, \ReplacedSecrets.text) }
+        func run() async throws {
+            var list = try JSONText.value(
+                ReplacedSecrets.self, from: try node.sendRequest(RegionRequest.replacedSecrets(prefix: prefix)))
+            // Filters again, because a node of release 0.9.0 ignores the prefix.
+            if let prefix {
+                list.secrets.removeAll { $0.arn.split(separator: ":", maxSplits: 6).last?.hasPrefix(prefix) != true }
+            }
+            FileHandles.print(node.format == .json ? JSONText.line(list) : list.text)
+        }
     }
 
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "restore", abstract: "Restore one secret, with its ARN, versions, tags and policy.",
+            commandName: "restore",
+            abstract: "Restore one secret or parameter, with its ARN, versions, tags and policy.",
             discussion: """
                 Its name must be free: remove the replica first, with RemoveRegionsFromReplication in the region of its primary.
 
@@ -36,12 +48,15 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
 
         func run() async throws {
             _ = try node.sendRequest(RegionRequest.restoreReplaced(arn: arn.trimmed))
-            node.printSuccess("The secret is back. If it was rotated, switch that on again with RotateSecret.")
+            node.printSuccess(
+                arn.split(separator: ":").dropFirst(2).first == "ssm"
+                    ? "The parameter is back. If it had expired, it has no policies now."
+                    : "The secret is back. If it was rotated, switch that on again with RotateSecret.")
         }
     }
 }
 
-/// The response body for ``RegionRequest/replacedSecrets``.
+/// The response body for ``RegionRequest/replacedSecrets(prefix:)``.
 struct ReplacedSecrets: Codable, Sendable {
     struct Row: Codable, Sendable {
         var arn: String
@@ -56,14 +71,30 @@ struct ReplacedSecrets: Codable, Sendable {
             replacedAt = UTCTime(millisecondsSince1970: secret.replacedAt.millisecondsSince1970).text
             deletionDate = UTCTime(millisecondsSince1970: secret.deletionDate.millisecondsSince1970).text
         }
+
+        init(_ replaced: ReplacedParameter, in scope: ARNScope) {
+            arn = replaced.parameter.id.arn(in: scope)
+            replacedBy = replaced.region
+            replacedAt = UTCTime(millisecondsSince1970: replaced.replacedAt.millisecondsSince1970).text
+            deletionDate = UTCTime(millisecondsSince1970: replaced.deletionDate.millisecondsSince1970).text
+        }
     }
 
+    static let listedMax = 1_000
+
     var secrets: [Row]
+    /// Nodes of release 0.9.0 omit this field.
+    var parameters: [Row]?
+    /// The number of further matches beyond ``listedMax`` of each kind; nil if there are none.
+    var omitted: Int?
 
     var text: String {
-        guard !secrets.isEmpty else { return "No replaced secret is in its recovery window.\n" }
-        return TextTable.text(
-            ["SECRET", "REPLACED BY", "AT", "KEPT UNTIL"],
-            secrets.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })
+        let tables = [("SECRET", secrets), ("PARAMETER", parameters ?? [])].filter { !$1.isEmpty }.map { kind, rows in
+            TextTable.text(
+                [kind, "REPLACED BY", "AT", "KEPT UNTIL"],
+                rows.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })
+        }
+        let omittedNote = omitted.map { "Not listed: \($0) more. Narrow the list with --prefix.\n" } ?? ""
+        return tables.isEmpty ? "No replaced secret is in its recovery window.\n" : tables.joined() + omittedNote
     }
 }

@@ -3,6 +3,7 @@ package import Crypto
 package import Encodings
 internal import Logging
 package import NIOCore
+internal import ParameterStore
 package import State
 
 /// Runs the operator's `conclave region` commands. Works on any node. Thread-safe.
@@ -122,28 +123,34 @@ package struct RegionHandler: Sendable {
     package func promotionPlan(from region: String) async throws -> PromotionPlan {
         try validateName(region)
         try await localCluster.handle.catchUp()
-        let plan = try localCluster.store.promotionPlan(from: region)
+        var plan = try localCluster.store.promotionPlan(from: region)
         // Replicas remain after a pairing is removed, so an unknown region is an error only if it has no replicas here.
-        if plan.replicas.isEmpty, try localCluster.store.region(region) == nil {
+        if !plan.hasResources, try localCluster.store.region(region) == nil {
             try requireSuccess(.failed(.region(.regionNotFound(region))), "there is nothing to take over")
         }
+        let now = localCluster.clock()
+        plan.expiredParameters = try plan.parameters.filter {
+            try localCluster.store.expiration(of: $0).map { $0 <= now } ?? false
+        }.map { $0.arn(in: localCluster.store.scope) }
         return plan
     }
 
-    /// Takes over the secrets whose primary is in `region`, and the accounts if it is their home. Safe to repeat after
-    /// an interruption.
+    /// Takes over the secrets and parameters whose primary is in `region`, and the accounts if it is their home. Safe
+    /// to repeat after an interruption.
     ///
     /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
     /// - Returns: The plan that was executed.
     package func promote(from region: String, plan approvedID: String? = nil) async throws -> PromotionPlan {
-        let plan = try await promotionPlan(from: region)
+        var plan = try await promotionPlan(from: region)
         try checkPlan(plan.digest, is: approvedID)
+        if plan.endsSwitchOver { plan = try await endSwitchOverAndReplan(with: region) }
         let replicas = plan.replicas
-        guard !replicas.isEmpty || plan.movesHome else { return plan }
+        guard plan.hasResources || plan.movesHome else { return plan }
         localCluster.logger.notice(
             "an operator promotes the replicas of a region",
             metadata: [
-                "region": "\(region)", "count": "\(replicas.count)", "promotion": "\(plan.epoch)",
+                "region": "\(region)", "count": "\(replicas.count + plan.parameters.count)",
+                "promotion": "\(plan.epoch)",
                 "moves_home": "\(plan.movesHome)",
             ])
         if try localCluster.store.region(region) != nil {
@@ -160,6 +167,7 @@ package struct RegionHandler: Sendable {
                 try await group.waitForAll()
             }
         }
+        try await takeOver(plan.parameters, from: region)
         return plan
     }
 
@@ -216,6 +224,9 @@ package struct RegionHandler: Sendable {
     /// Throws an error for the operator if the outcome is a failure. The message starts with `consequence`.
     func requireSuccess(_ outcome: Outcome, _ consequence: String) throws(RegionAdminFailure) {
         guard case .failed(let failure) = outcome else { return }
+        if case .refusal(let refusal as SwitchOverFailure) = failure {
+            throw RegionAdminFailure(description: "\(consequence): \(refusal)")
+        }
         let reason: String =
             switch failure.regionFailure {
             case .regionNotFound(let name): "no region '\(name)' is paired; 'conclave region list' shows those that are"

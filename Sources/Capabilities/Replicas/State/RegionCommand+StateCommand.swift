@@ -24,7 +24,8 @@ extension RegionCommand: StateCommand {
         case .createSecret(let command, let request):
             request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
         case .addReplicas(_, let request): request.requester == nil ? .v0_5 : .v0_9
-        case .deliver(_, _, let copies): copies.map { $0.hasExpiryOrAuthor ? .v0_9 : $0.level }.max() ?? .v0_5
+        case .deliver(_, _, let copies):
+            copies.map { max($0.hasExpiryOrAuthor ? .v0_9 : .v0_5, $0.level) }.max() ?? .v0_5
         case .settleDeliveries(_, let settlements):
             settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
         case .rejoinAsPlanned, .restoreReplaced, .settleAccounts, .setLevel: .v0_9
@@ -129,7 +130,7 @@ extension RegionCommand: StateCommand {
             transition.auditSecretEvent(ReplicasAuditAction.replicaTakenOver, on: scope.arn(account: account, secret))
         case .deliver(let region, _, let copies):
             guard case .deliveries(let results)? = outcome.regionAnswer else { break }
-            for (copy, result) in zip(copies, results) where !copy.isReadNotification {
+            for (copy, result) in zip(copies, results) where copy.isAudited(with: result) {
                 transition.recordDeliveryEvent(
                     .replicationReceived, on: scope.arn(account: copy.account, copy.secret), region: region, result)
             }
@@ -167,6 +168,16 @@ extension Transition {
 extension SecretCopy {
     var resource: ResourceKey { SecretKey(account: account, name: secret.name).resource }
 
+    /// Whether receiving the copy is recorded in the audit trail. A rule's failed replicas are retried indefinitely, so
+    /// only the sender records their failure, and `apply` records their attributes only if they change.
+    fileprivate func isAudited(with result: DeliveryResult) -> Bool {
+        switch change {
+        case .read, .attributesAndDeletion: false
+        case .stored(let content): !content.isByRule || ![.nameTaken, .noAccount, .keyNotFound].contains(result)
+        default: true
+        }
+    }
+
     /// Whether the copy carries no values, and so at most changes a policy, tags or labels, or ends a replica. Such
     /// copies can revoke access, and are accepted even when disk space is low.
     package var canRevokeAccess: Bool {
@@ -183,7 +194,7 @@ extension SecretCopy<ReplicaValue> {
         switch change {
         case .stored(let content): content.versions.contains { $0.value?.expiry != nil || $0.author != nil }
         case .values(let versions): versions.contains { $0.value?.expiry != nil || $0.author != nil }
-        case .removed, .detached, .resendRequested, .read, .accessAttributes: false
+        case .removed, .detached, .resendRequested, .read, .accessAttributes, .attributesAndDeletion: false
         }
     }
 

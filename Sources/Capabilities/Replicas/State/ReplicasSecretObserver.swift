@@ -19,25 +19,37 @@ package struct ReplicasSecretObserver: SecretObserver {
         if let link = try store.accountLink(of: record, in: txn) { record.annexes[AccountLink.self] = link }
     }
 
+    package func checkCreation(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction)
+        throws
+    {
+        try transition.checkCreatable(record.localResource.id, in: txn)
+    }
+
     package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction)
         throws
     {
         guard !record.annexes.isEmpty else { return }
-        if let refusal = record.readOnlyRefusal { throw refusal }
+        try transition.checkWritable(record.number, record.replication, in: txn)
         if let link = record.annexes[AccountLink.self] {
             try transition.checkLinkAllowsMutation(link, of: record, in: txn)
         }
     }
 
-    /// A secret can be deleted only after its replicas are removed (behaviour 3.10).
+    /// A secret can be deleted only after its requested replicas are removed (behaviour 3.10).
     package func checkDeletion(of record: SecretRecord, in transition: Transition) throws(StoreFailure) {
-        guard let replicas = record.replication?.replicas, !replicas.isEmpty else { return }
+        guard let replicas = record.replication?.requestedReplicas, !replicas.isEmpty else { return }
         throw .region(.hasReplicas(transition.arn(record), regions: replicas.map(\.region)))
     }
 
     package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction)
         -> Outcome?
     { nil }
+
+    package func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws
+    {
+        try transition.enroll(record.localResource, in: &txn)
+    }
 
     package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
@@ -57,13 +69,14 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws
     {
-        try transition.delete(transition.tables.replication, key: StateKeys.number(record.number).span.bytes, in: &txn)
+        try transition.removeReplication(of: record.localResource, in: &txn)
         try transition.removeLink(record, in: &txn)
     }
 
     package func purge(_ secret: SecretReference, in transition: inout Transition, _ txn: inout WriteTransaction) throws
     {
         try transition.purgeReplaced(secret, in: &txn)
+        try transition.retainReplicaIfDue(secret, in: &txn)
     }
 
     package func attachVisibleState(
@@ -84,7 +97,10 @@ package struct ReplicasSecretObserver: SecretObserver {
     package func addPolicyAttributes(
         _ attributes: inout SecretAccessAttributes, of record: SecretRecord, in store: StateStore,
         _ txn: borrowing some Transaction & ~Copyable
-    ) {}
+    ) throws {
+        guard attributes.primaryRegion != store.scope.region else { return }
+        attributes.isRuleReplica = try store.replication(of: record.number, in: txn)?.followsByRule == true
+    }
 
     package func dueDeletions(
         after start: Timestamp?, by time: Timestamp, limit: Int, in store: StateStore, _ txn: borrowing ReadTransaction

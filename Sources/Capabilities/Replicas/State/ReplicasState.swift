@@ -1,6 +1,7 @@
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
+internal import ParameterStore
 internal import Secrets
 package import State
 
@@ -8,10 +9,21 @@ package import State
 /// secrets.
 package enum ReplicasState {
     package static let description = StateDescription(
-        commands: [RegionCommand.self, AccountReplicaCommand.self], answers: [RegionAnswer.self],
-        refusals: [RegionFailure.self],
+        commands: [
+            RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, ParameterReplicaCommand.self,
+            StandbyRotationCommand.self,
+            StandbyKeysCommand.self,
+            SwitchOverCommand.self,
+        ],
+        answers: [RegionAnswer.self],
+        refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
         tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
-        salvage: { try $0.salvageReplicas() })
+        salvage: { try $0.salvageReplicas() },
+        listOverdueDeletions: { store, time, limit in
+            try store.expiredReplacedParameters(by: time, limit: limit).map {
+                OverdueDeletion(.parameter, arn: $0.parameter.id.arn(in: store.scope))
+            }
+        })
 }
 
 extension StateTables {
@@ -54,7 +66,7 @@ extension SweepRule {
                         identity: stagedRow.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
                 return rewrappedRow
             }
-            guard row.key.starts(with: ReplacedSecret.keyPrefix.array) else { return cost }
+            guard ReplacedSecret.keyPrefixes.contains(where: { row.key.starts(with: $0.array) }) else { return cost }
             return cost
                 + (try transition.rewrapDataKeys(
                     of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))

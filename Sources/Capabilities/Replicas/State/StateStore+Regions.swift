@@ -42,12 +42,14 @@ extension StateStore {
             var deliveries: [PendingDelivery] = []
             var byteCount: Int = 0
             var buffer: [UInt8] = []
+            var keys = StandbyKeyResolver(store: self)
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.logIndex) { return .continue }
                 if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
                 guard deliveries.count < StateLimits.deliveriesPerBatchMax, byteCount < StateLimits.deliveryBytesMax
                 else { return .stop }
-                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer) else {
+                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer, keys: &keys)
+                else {
                     return .continue
                 }
                 // A partial delivery may be followed by its tags and policy alone. Count those too, so that they also
@@ -74,9 +76,13 @@ extension StateStore {
             try forEachReplication(in: txn) { row in
                 guard case .replica(let origin) = row.replication, origin.region == region else { return }
                 highestEpoch = max(highestEpoch, origin.promotionEpoch)
-                plan.replicas.append((row.key.account, SecretReference(name: row.key.name, suffix: row.suffix)))
+                if let (key, reference) = row.resource.secret { plan.replicas.append((key.account, reference)) }
+                if case .parameter(let id, _) = row.resource { plan.parameters.append(id) }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
+            plan.endsSwitchOver =
+                try activeSwitchOver(in: txn)?.target == region
+                || tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
             otherRegions.remove(scope.region)
             plan.epoch = PromotionRank(promotionEpoch: highestEpoch, region: region).nextPromotionEpoch
             plan.followingRegions = otherRegions.intersection(pairedRegions.map(\.region.name)).sorted()
@@ -143,6 +149,14 @@ extension StateStore {
         return try replication(of: secretNumber, in: txn, opening: &buffer)
     }
 
+    /// Like ``replication(of:in:)``, but with the resource that the row names.
+    func replicationRow(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> ReplicationRow? {
+        guard let row = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else {
+            return nil
+        }
+        return try decode(tables.replication) { try ReplicationRow(decoding: row.span.bytes) }
+    }
+
     /// Like ``replication(of:in:)``, but decrypts into the reusable `buffer`, replacing its contents.
     func replication(
         of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable, opening buffer: inout [UInt8]
@@ -179,8 +193,10 @@ extension StateStore {
         return try decode(tables.deliveries) { try DeliveryRow(decoding: row) }
     }
 
+    /// Visits the pending changes of one kind of resource. Rows of other kinds are skipped without being decoded.
     func forEachDelivery(
-        to region: String, after number: UInt64 = 0, in txn: borrowing ReadTransaction,
+        to region: String, of kind: ReplicatedResource.Kind = .secret, after number: UInt64 = 0,
+        in txn: borrowing ReadTransaction,
         _ body: (UInt64, DeliveryRow) throws -> Step
     ) throws {
         let prefix = StateKeys.deliveries(to: region)
@@ -188,6 +204,11 @@ extension StateStore {
         try tables.deliveries.raw.forEach(prefix: prefix.span.bytes, from: .after(start.array), in: txn) { key, row in
             guard let number = StateKeys.number(decoding: key.extracting(droppingFirst: prefix.count)) else {
                 throw StoreError.corrupted(table: tables.deliveries.name)
+            }
+            if !row.isEmpty, let rowKind = ReplicatedResource.Kind(rawValue: row.unsafeLoad(as: UInt8.self)),
+                rowKind != kind
+            {
+                return .continue
             }
             return try body(number, try decode(tables.deliveries) { try DeliveryRow(decoding: row) })
         }
@@ -199,13 +220,14 @@ extension StateStore {
 extension StateStore {
     private func delivery(
         of row: DeliveryRow, _ secretNumber: UInt64, to region: String, in txn: borrowing ReadTransaction,
-        opening buffer: inout [UInt8]
+        opening buffer: inout [UInt8], keys: inout StandbyKeyResolver
     ) throws -> PendingDelivery? {
+        guard let (key, reference) = row.resource.secret else { return nil }
         func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, requestIndex: UInt64 = 0) -> PendingDelivery {
             PendingDelivery(
                 secretNumber: secretNumber,
                 copy: SecretCopy(
-                    account: row.key.account, secret: SecretReference(name: row.key.name, suffix: row.suffix),
+                    account: key.account, secret: reference,
                     change: change),
                 logIndex: row.logIndex, requestIndex: requestIndex)
         }
@@ -215,20 +237,25 @@ extension StateStore {
         case .resendRequested: return makeDelivery(.resendRequested)
         case .read(let day): return makeDelivery(.read(day))
         case .changed, .behind:
-            guard let record = try record(row.key, in: txn, opening: &buffer), record.number == secretNumber,
+            guard let record = try record(key, in: txn, opening: &buffer), record.number == secretNumber,
                 let replication = try replication(of: secretNumber, in: txn, opening: &buffer),
                 var replica = replication.replicas.first(where: { $0.region == region })
             else { throw StoreError.corrupted(table: tables.deliveries.name) }
             if case .behind(let deliveredUpToValueNumber) = row.kind {
                 replica.deliveredUpToValueNumber = deliveredUpToValueNumber
             }
+            let standbyKey = replica.isByRule ? try keys.key(of: record, in: txn) : nil
             var content = try copyContent(of: record, in: txn) {
-                $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
+                standbyKey?.refusal == nil && $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
             }
             content.requestIndex = replica.requestIndex
             content.conflictPolicy = replica.conflictPolicy
             content.promotionEpoch = replication.promotionEpoch
-            content.kmsKeyID = replica.kmsKeyID
+            content.isByRule = replica.isByRule
+            content.kmsKeyID = replica.isByRule ? standbyKey?.name : replica.kmsKeyID
+            if content.rotation?.isDormant == true, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10 {
+                content.rotation?.isDormant = false
+            }
             for otherReplica in replication.replicas where otherReplica.region != region {
                 content.otherReplicas.append(
                     ReplicaRequest.Target(region: otherReplica.region, kmsKeyID: otherReplica.kmsKeyID))
@@ -237,6 +264,9 @@ extension StateStore {
             delivery.deliveredUpToValueNumber = max(
                 replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester
+            delivery.isByRule = replica.isByRule
+            delivery.keyRefusal = standbyKey?.refusal
+            delivery.deletion = content.deletion
             delivery.accessAttributes = content.accessAttributes
             guard delivery.copy.byteCount > StateLimits.deliveryBytesMax else { return delivery }
             return partialDelivery(of: delivery, content, record, replica)
@@ -261,7 +291,7 @@ extension StateStore {
             type: record.type,
             tags: record.tags,
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions,
-            rotation: try rotation(of: record.number, in: txn)?.replicatedRotation
+            rotation: try rotation(of: record.number, in: txn)?.replicatedRotation, deletion: record.deletion
         )
     }
 
@@ -335,7 +365,7 @@ extension SecretCopy<EncryptedValue>.Change {
             return content.accessAttributes.byteCount + textByteCount + replicasByteCount
                 + content.versions.reduce(0) { $0 + $1.byteCount }
         case .values(let versions): return versions.reduce(0) { $0 + $1.byteCount }
-        case .accessAttributes(let protection): return protection.byteCount
+        case .accessAttributes(let protection), .attributesAndDeletion(let protection, _): return protection.byteCount
         case .removed, .detached, .resendRequested, .read: return 0
         }
     }

@@ -1,5 +1,7 @@
+internal import AuditRecords
 import ByteCodec
 import LMDB
+internal import ParameterStore
 import Secrets
 import State
 
@@ -34,15 +36,17 @@ extension Transition {
         let isFinal =
             settlement.result == .done
             ? settlement.isFinalPart : settlement.result != .incomplete && !settlement.result.isRetryable
-        if isFinal || settlement.result.isRetryable, mutation.origin != nil, originalRow.changedSince != nil {
-            let secret = store.scope.arn(
-                account: originalRow.key.account,
-                SecretReference(name: originalRow.key.name, suffix: originalRow.suffix))
-            recordDeliveryEvent(.replicationSent, on: secret, region: region, settlement.result)
+        if isFinal || settlement.result.isRetryable, mutation.origin != nil, originalRow.changedSince != nil,
+            try !isRepeatedRuleFailure(settlement, region: region, in: txn)
+        {
+            let resource = originalRow.resource
+            auditEvent(
+                .replicationSent, on: resource, region: region,
+                error: settlement.result == .done ? nil : "\(settlement.result)")
             // An orphaned replica is kept, since it may be the last copy: it was promoted after the snapshot, or the
             // primary's region was restored too.
             if originalRow.kind == .resendRequested, settlement.result == .detached {
-                auditSecretEvent(ReplicasAuditAction.replicaOrphaned, on: secret, ["region": region])
+                auditEvent(.replicaOrphaned, on: resource, region: region, error: nil)
             }
         }
         var row = originalRow
@@ -63,6 +67,20 @@ extension Transition {
         }
         if case .behind = row.kind { return }
         try settleReplica(settlement, region: region, originalRow, in: &txn)
+        // Once a former primary knows that its replica is independent, this region's rules apply to the resource.
+        if case .detached = row.kind, let current = try replicationRow(settlement.secretNumber, in: txn) {
+            try enroll(current.resource, in: &txn)
+        }
+    }
+
+    /// Whether a rule's replica has failed again for the same reason, which needs no further audit record.
+    private func isRepeatedRuleFailure(_ settlement: Settlement, region: String, in txn: borrowing WriteTransaction)
+        throws -> Bool
+    {
+        guard settlement.result != .done else { return false }
+        return try store.replication(of: settlement.secretNumber, in: txn)?.replicas.contains {
+            $0.region == region && $0.isByRule && $0.status == .failed(settlement.result)
+        } ?? false
     }
 
     /// - Parameter row: The delivery row before this settlement.
@@ -78,9 +96,10 @@ extension Transition {
         else { return }
         let originalReplicas = replicas
         if case .behind(let valueNumber) = row.kind { replicas[replicaIndex].deliveredUpToValueNumber = valueNumber }
-        if settlement.result == .takenOver, let record = try find(row.key, in: txn) {
+        let resource = LocalResource(number: settlement.secretNumber, id: row.resource)
+        if settlement.result == .takenOver {
             return try markSuperseded(
-                record, by: replicas[replicaIndex], promotionEpoch: formerPrimary?.promotionEpoch ?? 0, in: &txn)
+                resource, by: replicas[replicaIndex], promotionEpoch: formerPrimary?.promotionEpoch ?? 0, in: &txn)
         }
         if settlement.result == .detached {
             replicas.remove(at: replicaIndex)
@@ -96,7 +115,28 @@ extension Transition {
             }
         }
         guard replicas != originalReplicas else { return }
-        try save(.primary(replicas, former: formerPrimary), of: settlement.secretNumber, row.key, row.suffix, in: &txn)
+        try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
+        if settlement.result == .detached { try enroll(resource, in: &txn) }
+    }
+
+    mutating func auditEvent(
+        _ action: ReplicasAuditAction, on resource: ReplicatedResource, region: String, error: String?
+    ) {
+        let scope = store.scope
+        switch resource {
+        case .secret(let key, let suffix):
+            let arn = scope.arn(account: key.account, SecretReference(name: key.name, suffix: suffix))
+            auditSecretEvent(action, on: arn, ["region": region], error: error)
+        case .parameter(let id, _): auditEvent(action, on: id, region: region, error: error)
+        }
+    }
+
+    mutating func auditEvent(_ action: ReplicasAuditAction, on id: ParameterID, region: String, error: String?) {
+        let scope = store.scope
+        recordSystemEvent(action, of: "ssm", ["region": region, "error": error]) {
+            $0.add(.account, id.account.description)
+            $0.add(.resource, id.arn(in: scope))
+        }
     }
 }
 
@@ -113,7 +153,7 @@ extension SecretReplication.Replica {
         case .incomplete: deliveredUpToValueNumber = deliveredUpToValueNumber == 0 ? nil : 0
         case .nameTaken, .keyNotFound, .noAccount, .superseded, .keyDisabled, .keyPendingDeletion, .unreadable,
             .keyDenied, .overwriteDenied,
-            .overwriteUndecided, .diskLow:
+            .overwriteUndecided, .diskLow, .tierFull, .mixedKeys, .keyWithoutAlias, .primaryKeyUnusable:
             status = .failed(settlement.result)
         case .detached, .takenOver: break
         }

@@ -9,6 +9,8 @@ package struct RotationSecretObserver: SecretObserver {
     package func attach(
         to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction
     ) {}
+    package func checkCreation(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) {}
+
     package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) {}
     package func checkDeletion(of record: SecretRecord, in transition: Transition) {}
 
@@ -18,6 +20,8 @@ package struct RotationSecretObserver: SecretObserver {
         guard try transition.removesEmptyVersion(move, in: txn) else { return nil }
         return try transition.execute(.abandon, on: move.secret, in: &txn)
     }
+
+    package func didCreate(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) {}
 
     package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
         throws

@@ -129,6 +129,16 @@ struct Delivery {
         case digests = 3
         /// Asks which existing secrets have the names of forced replicas. Since `FeatureLevel.v0_9`.
         case nameConflicts = 4
+        /// See ``StandbyRulesChannel``. This and all later kinds belong to a ``DeliveryChannel``.
+        case standbyRules = 5
+        /// See ``ParameterChannel``.
+        case parameters = 6
+        case contact = 7
+        case functions = 8
+        /// See ``StandbyKeysChannel``.
+        case standbyKeys = 11
+        /// See ``SwitchOverChannel``.
+        case switchOver = 9
     }
 
     var session: UInt64

@@ -17,6 +17,7 @@ extension Transition {
             description: command.description?.nonEmpty,
             kmsKeyID: command.kmsKeyID?.nonEmpty, type: command.type?.nonEmpty, tags: nil, versions: [],
             others: try store.level(in: txn) >= .v0_3 ? .separateRows(VersionIndex()) : .inRecord([]))
+        for observer in store.secretObservers { try observer.checkCreation(of: record, in: self, txn) }
         _ = try record.add(command.tags)
         try resolveKey(of: &record, in: txn)
         guard let version = command.version else {
@@ -35,6 +36,7 @@ extension Transition {
         var record = newRecord
         _ = takeResourceNumber()
         try save(&record, replacing: nil, in: &txn)
+        for observer in store.secretObservers { try observer.didCreate(record, in: &self, &txn) }
     }
 
     /// Handles CreateSecret for a name that already exists: either a retry of the request that created one of its
