@@ -333,7 +333,7 @@ OTHERS = {
     "secretsmanager": """
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
-        DescribeBackups DescribeRotationSchedule ListRunners ListSeals
+        CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals
         DescribeCluster DescribeRotation ExplainAccess GetAuditCost GetClusterStatus GetFunctionCode GetSecretUsage GetStatus ListRegions
         DescribeSignIn ListRotations ListSecretAccess ListSignInSessions ListSnapshots SearchAuditRecords SearchSecrets VerifyAuditTrail
         EndConsoleSession ListMissingRights EndSignInSessions RenewConsoleSession SearchParameters WatchSecrets""",

@@ -52,7 +52,7 @@ CONCLAVE_INPUTS = {
         "ParameterNames": [f"/{number:0300}" for number in range(1_000)],
         "ParameterPaths": [f"/{number:0900}" for number in range(100)],
     },
-    **dict.fromkeys(("DescribeBackups", "DescribeCluster", "ListSeals"), lambda stock: {}),
+    **dict.fromkeys(("CheckStandby", "DescribeBackups", "DescribeCluster", "ListSeals"), lambda stock: {}),
     **dict.fromkeys(
         ("GetStatus", "GetClusterStatus", "GetAuditCost", "VerifyAuditTrail", "ListRegions", "ListSnapshots"),
         lambda stock: {},

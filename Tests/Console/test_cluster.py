@@ -9,7 +9,8 @@ from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, new_value
 from support.operator import conclave
-from support.regions import AWAY, Regions
+from support.regions import AWAY, HOME, Regions
+from support.standby import share_accounts
 
 MARKUP = "<img src=x onerror=alert(1)>"
 
@@ -84,6 +85,25 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
     node.kill()
     console.assert_text("As it was on")
     expect(console.page.locator("main .good")).to_have_count(0)
+
+
+@LONG
+def test_standby_card_shows_what_a_takeover_would_lose(window, tmp_path, request):
+    regions = Regions(tmp_path)
+    request.addfinalizer(regions.end)
+    share_accounts(regions)
+    regions.home.client().create_secret(Name="forgotten/db", SecretString=new_value())
+    assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", regions.home.data).returncode == 0
+    console = window(regions.home).load("cluster").sign_in()
+    console.assert_text(f"{AWAY} as the standby of {HOME}", "No rule", "Ciphertexts of KMS keys")
+
+    regions.region_command(regions.home, "standby", "add", AWAY, "--prefix", "prod/")
+    expect(console.page.get_by_text("Ready", exact=True)).to_be_visible(timeout=30_000)
+    console.assert_text(f"Last report of {AWAY}", f"forgotten/ in account {ACCOUNT} (1)")
+    check_accessibility(console, "cluster-standby")
+
+    regions.away.kill()
+    expect(console.page.get_by_text("Not ready", exact=True)).to_be_visible(timeout=40_000)
 
 
 @LONG

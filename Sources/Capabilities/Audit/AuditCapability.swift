@@ -94,6 +94,9 @@ package struct AuditCapability: Capability, RemovalObserver {
         }
     }
 
+    /// Whether this node sends its records to an archive, a sink or a syslog server.
+    package var forwardsTrail: Bool { audit?.forwarders.isEmpty == false }
+
     package func makeComponents() -> [any Component] {
         [SharedVerification(on: node)] + (audit.map { [$0.recorder] } ?? [])
     }

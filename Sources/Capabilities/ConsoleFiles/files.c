@@ -162,6 +162,9 @@ static const ConsoleFile files[] = {
     {"cluster/safety.js", (Text){
         #embed "pages/cluster/safety.js" suffix(, 0)
     }},
+    {"cluster/standby.js", (Text){
+        #embed "pages/cluster/standby.js" suffix(, 0)
+    }},
     {"cluster/status.js", (Text){
         #embed "pages/cluster/status.js" suffix(, 0)
     }},

@@ -42,6 +42,12 @@ package struct ProvidersCapability: SimpleCapability {
         try node.store.providerRecords().compactMap { $0.record.finding(at: providers.handle.now) }
     }
 
+    /// The allowed issuers, except those that the cluster needs for itself.
+    package func clientIssuers() throws -> [String] {
+        let ownIssuers = try node.capabilities.compactMap { try ($0 as? any IssuerUser)?.issuerInUse() }
+        return try node.store.providerRecords().map(\.record.issuer).filter { !ownIssuers.contains($0) }
+    }
+
     package func close() async {}
 }
 

@@ -12,13 +12,14 @@ internal import Telemetry
 /// module.
 package struct ReplicasCapability: Capability {
     package static var stateDescription: StateDescription { ReplicasState.description }
-    package static var services: [Service] { [.adminQueries(ListRegions.self)] }
+    package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
     package static var auditActions: [any AuditAction] { ReplicasAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
         [
-            AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) },
+            AdminRoute(RegionRequest.self) { try await $1.answer(on: $0.node) },
+            .adminQuery(CheckStandby.self),
             AdminRoute(StandbyRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(ParameterReplicaRequest.self) { try await $1.answer(by: $0.listener.handler) },
             AdminRoute(SwitchOverRequest.self) { try await $1.answer(by: $0.listener.handler) },
@@ -63,6 +64,7 @@ package struct ReplicasCapability: Capability {
         replicator.contactTracker = contactTracker
         return [
             AccountReplicator(services),
+            ReadinessReporter(node: node),
             replicator,
             StandbyBackfiller(logger: node.logger),
             ReplacedParameterSweeper(logger: node.logger),
@@ -94,6 +96,14 @@ package struct ReplicasCapability: Capability {
     }
 
     package func findings() async throws -> [Finding] {
+        let standbyFindings = try await runBlocking { [store = node.store] in
+            try store.standbyPeers().flatMap { try store.standbyComparisons(with: $0, at: WallClock.now) }
+                .flatMap(\.findings)
+        }
+        return try await replicationFindings() + standbyFindings
+    }
+
+    func replicationFindings() async throws -> [Finding] {
         try await runBlocking {
             try ReplicaFindings(store: node.store, contactTracker: contactTracker).findings(at: WallClock.now)
         }

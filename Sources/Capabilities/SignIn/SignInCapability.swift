@@ -56,5 +56,8 @@ package struct SignInCapability: SimpleCapability {
         }
     }
 
+    /// Nil while sign-in is disabled.
+    package func issuer() throws -> String? { try node.store.storedSignInSettings()?.settings.issuer }
+
     package func close() async {}
 }

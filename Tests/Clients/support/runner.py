@@ -61,11 +61,12 @@ def write_credentials(node: Any, file: Path) -> None:
 
 @contextmanager
 def running_runner(
-    node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, **environment: str
+    node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, home: Any = None, **environment: str
 ) -> Iterator[Runner]:
     """Starts a runner for a node, a list of nodes or a cluster. `options` override the defaults.
 
-    The runner uses the tests' Python, unless `user` is given, since another user may not have access to it.
+    The runner uses the tests' Python, unless `user` is given, since another user may not have access to it. `home`
+    is the node that creates the runner's key, for a region that follows its accounts.
     """
     nodes = (
         node_or_nodes if isinstance(node_or_nodes, (list, tuple)) else getattr(node_or_nodes, "nodes", [node_or_nodes])
@@ -73,7 +74,7 @@ def running_runner(
     directory = Path(directory) / "runner"
     directory.mkdir(parents=True, exist_ok=True)
     alive = next(node for node in nodes if node.is_running)
-    write_credentials(alive, directory / "credentials")
+    write_credentials(home or alive, directory / "credentials")
     (directory / "ca.pem").write_bytes(Path(alive.ca_file).read_bytes())
     command = [
         executable(),

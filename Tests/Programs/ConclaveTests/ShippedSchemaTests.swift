@@ -45,6 +45,7 @@ struct ShippedSchemaTests {
                 (StandbyCommand.self, [37]),
                 (ParameterReplicaCommand.self, [38]),
                 (StandbyRotationCommand.self, [39]),
+                (ReadinessCommand.self, [41]),
                 (StandbyKeysCommand.self, [42]),
                 (SwitchOverCommand.self, [40]),
             ], in: schema.commandDecoders)

@@ -38,6 +38,7 @@ struct ShippedServicesTests {
                 \.operations)
         #expect(
             adminQueries.map { $0.name }.sorted() == [
+                "CheckStandby",
                 "DescribeBackups", "DescribeSignIn", "ExplainAccess", "GetAuditCost", "GetClusterStatus",
                 "GetSecretUsage", "GetStatus",
                 "ListRegions",

@@ -86,7 +86,7 @@ extension FuzzTarget {
         }
             + [greeting.body, RegionFrame(kind: .greet, body: greeting.body).encode()].map {
                 Array($0.readableBytesView)
-            } + parameterMessages
+            } + parameterMessages + [RegionFacts().encode()]
     }
 
     /// A copy of the parameter `/a` with one older version, and its receipt.
@@ -125,6 +125,7 @@ extension FuzzTarget {
             try? FunctionRequest(decoding: bytes), try? FunctionResponse(decoding: bytes),
             try? KeyComparisonRequest(decoding: bytes),
             try? SwitchOverMessage(decoding: bytes), try? SwitchOverTargetState(decoding: bytes),
+            try? StoredFacts(decoding: bytes), RegionFacts(json: input),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
             try? ParameterBatch(decoding: bytes), try? ParameterReceipt.decode(bytes),
         ]

@@ -9,7 +9,7 @@ struct ListRegions: AdminQuery {
     static let requiresQuorum = true
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> RegionList {
-        let answer = try await RegionRequest.list.answer(by: node.capability(ReplicasCapability.self).listener.handler)
+        let answer = try await RegionRequest.list.answer(on: node)
         if let error = answer.error { throw CommandFailure(description: error) }
         var list = try JSONText.value(RegionList.self, from: answer.body)
         guard !viewer.canSeeCluster else { return list }

@@ -4,10 +4,13 @@ internal import Crypto
 internal import Encodings
 internal import Node
 internal import Operator
+internal import State
 
 extension RegionRequest {
-    func answer(by handler: RegionHandler?) async throws -> AdminHandler.Response {
-        guard let handler else { throw CommandFailure.notServingYet }
+    func answer(on node: NodeContext) async throws -> AdminHandler.Response {
+        guard let handler = try node.capability(ReplicasCapability.self).listener.handler else {
+            throw CommandFailure.notServingYet
+        }
         do {
             switch self {
             case .list:
@@ -32,7 +35,7 @@ extension RegionRequest {
                     acceptsLoss
                     ? try await handler.promote(from: region, plan: approvedPlanID)
                     : try await handler.promotionPlan(from: region)
-                let promotion = RegionPromotion(
+                var promotion = RegionPromotion(
                     region: region, number: plan.epoch, replicas: plan.replicas.count,
                     parameters: plan.parameters.count,
                     expiredParameters: plan.expiredParameters, movesHome: plan.movesHome,
@@ -40,6 +43,8 @@ extension RegionRequest {
                     unpaired: plan.unpairedRegions, isPromoted: acceptsLoss,
                     plan: RegionHandler.id(ofPlan: plan.digest),
                     endsSwitchOver: plan.endsSwitchOver)
+                promotion.leavesRotationsDormant = try node.store.level() >= .v0_10
+                if !acceptsLoss { await promotion.addReadiness(on: node) }
                 return AdminHandler.Response(json: promotion)
             case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
                 let keepsHistory = discardsHistory != true

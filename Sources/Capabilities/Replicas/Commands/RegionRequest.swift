@@ -82,6 +82,11 @@ struct RegionPromotion: RegionPlan, Sendable {
     /// The regions that also replicate from the lost region, but cannot switch to this one because they are not paired
     /// with it.
     var unpaired: [String]
+    /// Whether rotations become dormant instead of disabled. Nodes of release 0.9.0 omit this field.
+    var leavesRotationsDormant: Bool?
+    /// What the promotion would lose. This and the warnings exist only in a standby's plan, and are not part of its ID.
+    var readiness: StandbyReport?
+    var warnings: [String]?
     var isPromoted: Bool
     var plan: String?
     /// Whether the promotion ends an unfinished switch-over. Nodes of release 0.9.0 omit this field.
@@ -114,15 +119,21 @@ struct RegionPromotion: RegionPlan, Sendable {
             "\($0) has expired, and is deleted once this region is its primary. Read it before, if you need it."
         }
         if replicas > 0 {
-            lines.append("A promotion switches the rotation of these secrets off. RotateSecret here switches it on.")
+            lines.append(
+                leavesRotationsDormant == true
+                    ? "After the promotion, these secrets do not rotate until you run 'conclave rotation resume' here."
+                    : "A promotion switches the rotation of these secrets off. RotateSecret here switches it on.")
         }
         if !isPromoted {
             lines.append("Changes that have not arrived here are lost.")
             lines.append(
-                "If \(region) is only cut off, it still accepts writes until the link is back: stop its programs first."
+                "If \(region) is only cut off, it still accepts writes until the link is back, and still rotates. "
+                    + "Stop its nodes and its runners first."
             )
         }
-        return lines.map { $0 + "\n" }.joined()
+        lines += (warnings ?? []).map { "Warning: \($0.asOneLine)" }
+        return (readiness.map { "What this region lacks:\n\($0.details.plainText)\n" } ?? "")
+            + lines.map { $0 + "\n" }.joined()
     }
 }
 

@@ -14,6 +14,7 @@ package enum ReplicasState {
             StandbyRotationCommand.self,
             StandbyKeysCommand.self,
             SwitchOverCommand.self,
+            ReadinessCommand.self,
         ],
         answers: [RegionAnswer.self],
         refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],

@@ -30,14 +30,8 @@ struct SecretAdapter: ResourceAdapter {
     func resources(after key: [UInt8]?, limit: Int, in transition: Transition, _ txn: borrowing WriteTransaction)
         throws -> [(key: [UInt8], resource: LocalResource)]
     {
-        var keys: [[UInt8]] = []
-        let start: Start<[UInt8]> = key.map { .after($0) } ?? .edge
-        try transition.tables.secrets.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, _ in
-            keys.append(key.withUnsafeBytes { [UInt8]($0) })
-            return keys.count < limit ? .continue : .stop
-        }
         var resources: [(key: [UInt8], resource: LocalResource)] = []
-        for key in keys {
+        for key in try transition.store.secretRowKeys(after: key, limit: limit, in: txn) {
             if let record = try transition.store.record(row: key, in: txn) {
                 resources.append((key, record.localResource))
             }
@@ -58,5 +52,20 @@ struct SecretAdapter: ResourceAdapter {
         record.touch(at: transition.mutation.at)
         try transition.stopRotation(of: record, in: &txn)
         try transition.save(&record, replacing: originalSortKeys, in: &txn)
+    }
+}
+
+extension StateStore {
+    /// Returns up to `limit` keys of the table `secrets`, in order.
+    func secretRowKeys(after key: [UInt8]?, limit: Int, in txn: borrowing some Transaction & ~Copyable) throws
+        -> [[UInt8]]
+    {
+        var keys: [[UInt8]] = []
+        let start: Start<[UInt8]> = key.map { .after($0) } ?? .edge
+        try tables.secrets.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, _ in
+            keys.append(key.withUnsafeBytes { [UInt8]($0) })
+            return keys.count < limit ? .continue : .stop
+        }
+        return keys
     }
 }

@@ -11,6 +11,7 @@ import { findingList } from "./findings.js";
 import { answers, nodeLink, nodeRole, regionState } from "./links.js";
 import { describeCluster } from "./outage.js";
 import { backupsCard, sealsCard } from "./safety.js";
+import { standbyCard } from "./standby.js";
 import { isComplete, isFault, loadStatus, look, toneOf, total } from "./status.js";
 
 /** `conclave cluster status` reports a cluster as degraded if a certificate has fewer days left than this. */
@@ -24,12 +25,13 @@ const TRAILS = { on: ["On"], off: ["Off", "warn"], failing: ["Cannot be written"
 
 export async function clusterPage() {
   const follows = checkbox({ checked: true });
-  const [backups, seals, dial] = ["DescribeBackups", "ListSeals", "ListRegions"].map(seldom);
+  const [backups, seals, dial, checkStandby] = ["DescribeBackups", "ListSeals", "ListRegions", "CheckStandby"].map(seldom);
 
   async function load() {
     const described = describeCluster();
     const dialled = described.then(({ regions }) => (regions.length ? dial() : {}));
-    return Promise.all([described, loadStatus(), dialled, backups(), seals()]);
+    const standby = described.then(({ regions }) => (regions.length ? checkStandby() : {}));
+    return Promise.all([described, loadStatus(), dialled, standby, backups(), seals()]);
   }
 
   const actions = checkField("Keep up to date", follows);
@@ -53,7 +55,7 @@ function seldom(action) {
   };
 }
 
-function draw([{ cluster, regions: paired }, status, dialled, backups, seals]) {
+function draw([{ cluster, regions: paired }, status, dialled, standby, backups, seals]) {
   const regions = paired.map((row) => ({ ...row, state: regionState(row, status, dialled) }));
   const advice = status.findings.filter((finding) => !finding.account && !isFault(finding));
   return [
@@ -61,6 +63,7 @@ function draw([{ cluster, regions: paired }, status, dialled, backups, seals]) {
     findingsCard(status),
     nodesCard(cluster),
     regionsCard(regions, dialled),
+    standbyCard(standby),
     backupsCard(backups, status),
     sealsCard(seals, cluster, status),
     advice.length > 0 && card("Advice", [], findingList(advice)),

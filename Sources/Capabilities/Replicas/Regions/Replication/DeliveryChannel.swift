@@ -33,5 +33,6 @@ extension Outbox {
         FunctionChannel.self,
         StandbyKeysChannel.self,
         SwitchOverChannel.self,
+        ReadinessChannel.self,
     ]
 }

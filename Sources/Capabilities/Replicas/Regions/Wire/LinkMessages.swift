@@ -135,6 +135,8 @@ struct Delivery {
         case parameters = 6
         case contact = 7
         case functions = 8
+        /// See ``ReadinessChannel``.
+        case readiness = 10
         /// See ``StandbyKeysChannel``.
         case standbyKeys = 11
         /// See ``SwitchOverChannel``.

@@ -7,7 +7,7 @@ internal import Operator
 struct StandbyCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "standby", abstract: "Replicate all present and future secrets and parameters to another region.",
-        subcommands: [Add.self, List.self, Remove.self, DetachParameterCommand.self])
+        subcommands: [Add.self, List.self, StandbyCheckCommand.self, Remove.self, DetachParameterCommand.self])
 
     struct RuleOptions: ParsableArguments {
         @Argument(help: "The standby region.")

@@ -15,14 +15,18 @@ struct StandbyRule: Equatable, Sendable {
     /// The start of the names; empty for all names.
     var prefix: String
 
-    /// As everywhere else, a parameter's name matches with or without its leading slash.
     func covers(_ resource: ReplicatedResource) -> Bool {
-        guard account == nil || account == resource.account else { return false }
-        return switch resource {
-        case .secret(let key, _): key.name.rawValue.utf8.starts(with: prefix.utf8)
-        case .parameter(let id, _):
-            id.name.path.utf8.starts(with: prefix.utf8) || id.name.path.utf8.dropFirst().starts(with: prefix.utf8)
+        switch resource {
+        case .secret(let key, _): covers(.secret, named: key.name.rawValue, in: key.account)
+        case .parameter(let id, _): covers(.parameter, named: id.name.path, in: id.account)
         }
+    }
+
+    /// As everywhere else, a parameter's name matches with or without its leading slash.
+    func covers(_ kind: ReplicatedResource.Kind, named name: String, in owner: AccountID) -> Bool {
+        guard account == nil || account == owner else { return false }
+        return name.utf8.starts(with: prefix.utf8)
+            || kind == .parameter && name.utf8.dropFirst().starts(with: prefix.utf8)
     }
 }
 

@@ -63,6 +63,7 @@ extension Transition {
     }
 
     mutating func removeStandbyRows(of region: String, in txn: inout WriteTransaction) throws {
+        for author in StoredFacts.Author.allCases { try deleteRegionRows(author.rowKey(of: region), in: &txn) }
         for direction in [StandbyRecord.Direction.outgoing, .incoming] {
             try save(StandbyRecord(region: region), direction, in: &txn)
             try deleteRegionRows(KeyReport.rowKey(direction, of: region), in: &txn)

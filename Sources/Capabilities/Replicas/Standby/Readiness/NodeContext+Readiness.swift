@@ -1,0 +1,71 @@
+internal import API
+internal import Crypto
+internal import LMDB
+internal import Node
+internal import Telemetry
+internal import Operator
+internal import Processes
+internal import Rotation
+internal import State
+
+/// Collects this region's ``RegionFacts``.
+extension NodeContext {
+    /// The starts of the codes that concern a standby, and the codes which mean that other findings may be missing.
+    private static let relevantCodePrefixes = [
+        "region-", "standby-", "switch-over-", "replica-failed", "rotation-dormant", "rotation-in-neither-region",
+        "rotation-awaiting-standby", "rotation-paused", "disk-low", "no-majority", "no-leader", "node-starting",
+        "check-failed",
+    ]
+
+    /// - Parameter uncovered: The result of a recent scan; nil to scan now.
+    func regionFacts(for region: String, uncovered: RegionFacts.Uncovered? = nil) async throws -> RegionFacts {
+        var facts = try await runBlocking { [store] in
+            RegionFacts(
+                sharesAccounts: try store.environment.read { txn in try store.sharesAccounts(with: region, in: txn) },
+                primary: try store.primaryFacts(for: region, uncovered: uncovered))
+        }
+        for case let source as any ReadinessSource in capabilities {
+            try source.addFeatures(to: &facts.features, on: self)
+        }
+        let runners = try services().state.component(RunnerRegistry.self)
+        let remoteAccounts = try store.storedFacts(.remote, of: region)?.facts?.primary?.rotatingAccounts ?? []
+        for account in remoteAccounts.prefix(RegionFacts.rotatingAccountsMax).compactMap({ AccountID($0) })
+        where try await runners.hasActiveRunner(in: account) {
+            facts.accountsWithRunner.append(account.description)
+        }
+        let findings = try await findings(concerning: region)
+        facts.findings = findings.prefix(RegionFacts.listedMax).map { StandbyReport.Item($0, in: store.scope.region) }
+        facts.omittedFindingCount = UInt32(clamping: findings.count - facts.findings.count)
+        return facts
+    }
+
+    /// Includes replication faults that are still in their grace period, since a takeover would not wait for it.
+    private func findings(concerning region: String) async throws -> [Finding] {
+        let replicas = try capability(ReplicasCapability.self)
+        let all = try await replicas.replicationFindings() + statusReport().findings
+        let thirdRegions = Set(try store.regions().map(\.region.name)).subtracting([region])
+        return StatusReport(findings: all).findings.filter { finding in
+            guard Self.relevantCodePrefixes.contains(where: finding.code.hasPrefix),
+                StandbyGap(rawValue: finding.code) == nil
+            else { return false }
+            let words = "\(finding.subject) \(finding.text)".split { !$0.isLetter && !$0.isNumber && $0 != "-" }
+            return words.contains(region[...]) || thirdRegions.isDisjoint(with: words.map(String.init))
+        }
+    }
+}
+
+extension StateStore {
+    fileprivate func primaryFacts(for region: String, uncovered: RegionFacts.Uncovered?) throws -> RegionFacts.Primary?
+    {
+        guard let record = try standbyRecords(.outgoing).first(where: { $0.region == region }) else { return nil }
+        let lag = try RegionLag(of: region, in: self, at: WallClock.now)
+        let accounts = try rotatingAccounts().filter { account in
+            record.rules.contains { $0.account == nil || $0.account == account }
+        }
+        return RegionFacts.Primary(
+            rulesDigest: KeyReport.digest(of: record.rules).hex, isBackfilling: record.backfill != nil,
+            pendingChanges: lag.changeCount, lagSeconds: Int(lag.seconds),
+            uncovered: try uncovered ?? uncoveredResources(by: record),
+            rotatingAccounts: Array(accounts.map(\.description).sorted().prefix(RegionFacts.rotatingAccountsMax)))
+    }
+}

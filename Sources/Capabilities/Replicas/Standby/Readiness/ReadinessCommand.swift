@@ -1,0 +1,58 @@
+internal import AuditRecords
+internal import ByteCodec
+internal import Crypto
+internal import LMDB
+internal import State
+
+/// Stores the JSON of ``RegionFacts`` without parsing it. It ignores the mutation's account.
+struct ReadinessCommand: Equatable, Sendable {
+    var region: String
+    /// The session in which `region` has sent its facts; nil for this region's own facts.
+    var session: UInt64?
+    var json: [UInt8]
+}
+
+/// Encoded as `41 | region | optional session | JSON`.
+extension ReadinessCommand: StateCommand {
+    static let tags = [41]
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        region = try reader.regionName()
+        session = try reader.flag() ? try reader.number() : nil
+        json = try reader.field(max: RegionFacts.byteCountMax)
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        bytes.write(region)
+        bytes.write(optional: session) { $0.write($1) }
+        bytes.write(field: json)
+    }
+
+    var level: FeatureLevel { .v0_10 }
+    var requiresConfirmedTime: Bool { false }
+    /// A refusal would end the delivery session, which also carries revocations.
+    var lowDiskExemption: Revocation? { .pairedLink }
+
+    func effects(in schema: Schema) -> CommandEffects {
+        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
+    }
+
+    func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+
+    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        if let session {
+            try transition.requireCurrentSession(session: session, of: region, in: txn)
+        } else {
+            _ = try transition.requireRegion(region, in: txn)
+        }
+        let key = (session == nil ? StoredFacts.Author.local : .remote).rowKey(of: region)
+        let row = StoredFacts(storedAt: transition.mutation.at, json: json)
+        try transition.seal(transition.tables.regions, key: key.span.bytes, in: &txn) { row.encode(to: &$0) }
+        return .done
+    }
+
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}

@@ -1,0 +1,49 @@
+internal import Logging
+internal import Operator
+internal import Processes
+internal import State
+
+/// Stores this region's ``RegionFacts`` for each region with which it has a standby rule, so that every node can answer
+/// from its state, and ``ReadinessChannel`` can send them.
+struct ReadinessReporter: LeaderTask {
+    private typealias Scan = (at: ContinuousClock.Instant, record: StandbyRecord, result: RegionFacts.Uncovered)
+
+    private static let pollInterval = Duration.seconds(3)
+    /// Limits the scans for uncovered resources, which read every secret and parameter.
+    private static let scanInterval = Duration.seconds(60)
+
+    let node: NodeContext
+
+    func run(with state: StateHandle) async {
+        var scans: [String: Scan] = [:]
+        while !Task.isCancelled {
+            do {
+                for region in try state.store.standbyPeers() {
+                    try await storeFacts(for: region, reusing: &scans[region], with: state)
+                }
+            } catch {
+                if !Task.isCancelled {
+                    node.logger.warning("cannot check a standby's readiness; retrying", metadata: ["error": "\(error)"])
+                }
+            }
+            await state.sleep(Self.pollInterval)
+        }
+    }
+
+    private func storeFacts(for region: String, reusing scan: inout Scan?, with state: StateHandle) async throws {
+        let store = state.store
+        var record = try store.standbyRecords(.outgoing).first { $0.region == region } ?? StandbyRecord(region: region)
+        record.backfill = nil
+        if scan.map({ $0.record != record || .now - $0.at >= Self.scanInterval }) ?? true {
+            let result = try await runBlocking { [record] in try store.uncoveredResources(by: record) }
+            scan = (.now, record, result)
+        }
+        let json = try await node.regionFacts(for: region, uncovered: scan?.result).encode()
+        if let row = try store.storedFacts(.local, of: region), row.json == json,
+            row.ageSeconds(at: state.now) < StoredFacts.refreshSeconds
+        {
+            return
+        }
+        _ = try await state.proposeAndWait(Command(ReadinessCommand(region: region, session: nil, json: json)))
+    }
+}

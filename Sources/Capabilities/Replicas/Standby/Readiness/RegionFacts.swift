@@ -1,0 +1,80 @@
+internal import CommandLine
+internal import Crypto
+package import Operator
+
+/// The features that each region sets up for itself, and that therefore do not follow a promotion.
+package struct RegionFeatures: Codable, Equatable, Sendable {
+    /// Nil while sign-in is disabled.
+    package var signInIssuer: String?
+    /// The identity providers whose keys the nodes may fetch.
+    package var providerIssuers: [String] = []
+    package var hasBackupSchedule = false
+    package var forwardsAuditTrail = false
+}
+
+/// A capability that contributes to ``RegionFeatures``.
+package protocol ReadinessSource {
+    func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws
+}
+
+/// What one region tells the other of a standby rule about itself. Stored and sent as JSON. Since
+/// ``FeatureLevel/v0_10``.
+struct RegionFacts: Codable, Equatable, Sendable {
+    /// The secrets and parameters that neither a rule nor a requested replica brings to the other region.
+    struct Uncovered: Codable, Equatable, Sendable {
+        struct Group: Codable, Equatable, Sendable {
+            var account: String
+            /// The name up to and including its first inner slash, or the whole name.
+            var prefix: String
+            var count: Int
+        }
+
+        var count = 0
+        /// The largest groups.
+        var groups: [Group] = []
+    }
+
+    /// The facts that only a region with outgoing rules has.
+    struct Primary: Codable, Equatable, Sendable {
+        /// Identifies the rules to which the other members refer.
+        var rulesDigest: String
+        var isBackfilling: Bool
+        var pendingChanges: Int
+        var lagSeconds: Int
+        var uncovered: Uncovered
+        /// The accounts under a rule that have rotations.
+        var rotatingAccounts: [String]
+    }
+
+    static let byteCountMax = 128 << 10
+    static let rotatingAccountsMax = 2_000
+    static let listedMax = 20
+
+    var features = RegionFeatures()
+    var sharesAccounts = false
+    var primary: Primary?
+    /// Those of the other region's ``Primary/rotatingAccounts`` that have a runner here.
+    var accountsWithRunner: [String] = []
+    /// The most severe of this region's findings that concern the other region.
+    var findings: [StandbyReport.Item] = []
+    var omittedFindingCount: UInt32 = 0
+
+    /// Omits findings until the JSON fits into ``byteCountMax``. The other members always fit.
+    func encode() -> [UInt8] {
+        var facts = self
+        while true {
+            let json = JSONText.bytes(facts)
+            guard json.count > Self.byteCountMax, facts.findings.popLast() != nil else { return json }
+            facts.omittedFindingCount += 1
+        }
+    }
+}
+
+extension RegionFacts {
+    /// Returns nil for JSON that this release does not understand, which a report treats as missing facts.
+    init?(json: [UInt8]) {
+        guard let facts = try? JSONText.value(Self.self, from: json.withUnsafeBytes { SecretBytes(copying: $0) })
+        else { return nil }
+        self = facts
+    }
+}

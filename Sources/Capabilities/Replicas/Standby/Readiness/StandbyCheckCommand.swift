@@ -1,0 +1,56 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Encodings
+internal import Operator
+
+/// `conclave region standby check`: prints the ``StandbyReport``s.
+struct StandbyCheckCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "check", abstract: "Show what a takeover by the standby would lose now, and how to fix it.",
+        discussion: """
+            Run it in either region. Exit status 0: the standby is ready. 1: it is not. 3: no node answers, or it refuses you.
+
+            Example:
+              conclave region standby check --data-dir /var/lib/conclave
+            """)
+
+    @Argument(help: "The other region. (default: all that have a rule)")
+    var region: String?
+
+    @OptionGroup var options: AdminQueryOptions
+
+    func run() async throws {
+        let answer = try await fetchAnswer()
+        if options.format == .json {
+            FileHandles.print(JSONText.line(answer))
+        } else if answer.reports.isEmpty {
+            FileHandles.print(
+                "No region is paired with this one. 'conclave region token create --help' says how to begin.\n")
+        } else {
+            for (index, report) in answer.reports.enumerated() {
+                FileHandles.print(coloured: "\(index == 0 ? "" : "\n")\(report.text)")
+            }
+        }
+        guard !answer.reports.isEmpty, answer.reports.allSatisfy(\.isReady) else { throw ExitCode(1) }
+    }
+
+    /// Fails with other exit statuses than 1, which means that the standby is not ready.
+    private func fetchAnswer() async throws -> CheckStandby.Answer {
+        let transport: QueryTransport
+        do { transport = try options.connect() } catch let usageError as CommandFailure {
+            throw ValidationError(usageError.description)
+        }
+        do {
+            var answer = try await transport.send(CheckStandby(region: region?.trimmed, refresh: true))
+            let directory: String? = if case .adminSocket(let node) = transport { node.directory.path } else { nil }
+            let endpoint = transport.endpoint()
+            for index in answer.reports.indices {
+                answer.reports[index].fillIn(dataDirectory: directory, endpoint: endpoint)
+            }
+            return answer
+        } catch {
+            FileHandles.printToStandardError("Error: \(error)")
+            throw ExitCode(3)
+        }
+    }
+}

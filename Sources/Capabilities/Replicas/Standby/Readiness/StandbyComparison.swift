@@ -1,0 +1,219 @@
+internal import CommandLine
+internal import Crypto
+internal import Encodings
+internal import Operator
+internal import State
+
+/// The codes of the findings that come from comparing two regions.
+enum StandbyGap: String {
+    case noRule = "standby-no-rule"
+    case unknown = "standby-unknown"
+    case backfillRunning = "standby-backfill-running"
+    case uncovered = "standby-uncovered"
+    case accountsNotShared = "standby-accounts-not-shared"
+    case noRunner = "standby-no-runner"
+    case noSignIn = "standby-no-sign-in"
+    case noProviders = "standby-no-providers"
+    case noBackups = "standby-no-backups"
+    case noAuditArchive = "standby-no-audit-archive"
+}
+
+/// Compares the facts of a primary and its standby. It is the only source of ``StandbyReport``s.
+struct StandbyComparison {
+    /// One region's facts.
+    struct Side {
+        let region: String
+        var facts: RegionFacts?
+        /// When the facts were stored; nil if they have just been collected.
+        var storedAt: Timestamp?
+        var isStale = false
+    }
+
+    let primary: Side
+    let standby: Side
+    let rules: [StandbyRule]
+    let localRegion: String
+
+    var report: StandbyReport {
+        let sides = [primary, standby]
+        let remote = primary.region == localRegion ? standby : primary
+        let items = (gaps + sides.flatMap { $0.facts?.findings ?? [] }).sorted { $0.severity < $1.severity }
+        let omittedCount = sides.map { Int($0.facts?.omittedFindingCount ?? 0) }.reduce(0, +)
+        return StandbyReport(
+            primary: primary.region, standby: standby.region,
+            isReady: omittedCount == 0 && items.allSatisfy { $0.severity == .advice },
+            remoteRegion: remote.region,
+            asOf: remote.storedAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text },
+            pendingChanges: primary.facts?.primary?.pendingChanges, lagSeconds: primary.facts?.primary?.lagSeconds,
+            items: items.map { $0.seen(from: localRegion) }, omittedCount: omittedCount)
+    }
+
+    /// The items that neither region reports by itself, for `conclave status`.
+    var findings: [Finding] {
+        gaps.map { $0.seen(from: localRegion) }.map {
+            Finding(
+                $0.code, $0.severity, subject: $0.subject, text: $0.text, advice: $0.advice, gracePeriod: .seconds(15))
+        }
+    }
+
+    private var gaps: [StandbyReport.Item] {
+        guard !rules.isEmpty else {
+            return [
+                item(
+                    .noRule, fixIn: primary,
+                    "No rule covers anything, so \(standby.region) gets only requested replicas.",
+                    "conclave region standby add \(standby.region) --data-dir DIRECTORY")
+            ]
+        }
+        return unknownItems + accountItems + coverageItems + featureItems
+    }
+
+    private var unknownItems: [StandbyReport.Item] {
+        let describesRules = primary.facts?.primary?.rulesDigest == KeyReport.digest(of: rules).hex
+        return [(primary, describesRules), (standby, standby.facts != nil)].compactMap { side, isCurrent in
+            guard !isCurrent || side.isStale else { return nil }
+            let text =
+                isCurrent
+                ? "Region \(side.region) has stopped reporting its state, so whatever has changed there since is unknown."
+                : "Region \(side.region) has not reported its state for the current rules yet."
+            var item = item(
+                .unknown, about: side, fixIn: side, text,
+                "Wait a few seconds after a new rule. Otherwise see that both regions have a leader and reach each other."
+            )
+            item.region = localRegion
+            return item
+        }
+    }
+
+    private var accountItems: [StandbyReport.Item] {
+        [(primary, "share \(standby.region)"), (standby, "follow \(primary.region)")].compactMap { side, command in
+            guard side.facts?.sharesAccounts == false else { return nil }
+            return item(
+                .accountsNotShared, about: side, fixIn: side,
+                "Region \(side.region) does not share its accounts with the other, so no new replicas are created, "
+                    + "and keys and rights do not follow.",
+                "conclave region accounts \(command) --data-dir DIRECTORY")
+        }
+    }
+
+    private var coverageItems: [StandbyReport.Item] {
+        guard let facts = primary.facts?.primary else { return [] }
+        var items: [StandbyReport.Item] = []
+        if facts.isBackfilling {
+            items.append(
+                item(
+                    .backfillRunning, fixIn: primary,
+                    "A new rule has not reached all existing secrets and parameters yet.",
+                    "Wait. To see the progress: conclave region standby list --data-dir DIRECTORY"))
+        }
+        if let largest = facts.uncovered.groups.first {
+            let groups = facts.uncovered.groups.map { "\($0.prefix) in account \($0.account) (\($0.count))" }
+            items.append(
+                item(
+                    .uncovered, .advice, fixIn: primary,
+                    "Secrets and parameters of \(primary.region) that no rule covers: \(facts.uncovered.count). "
+                        + "By the start of their names: \(groups.joined(separator: ", ")).",
+                    "conclave region standby add \(standby.region) --account \(largest.account.asShellWord) "
+                        + "--prefix=\(largest.prefix.asShellWord) --data-dir DIRECTORY"))
+        }
+        return items
+    }
+
+    private var featureItems: [StandbyReport.Item] {
+        guard let primaryFacts = primary.facts, let standbyFacts = standby.facts else { return [] }
+        let (needed, present) = (primaryFacts.features, standbyFacts.features)
+        let name = standby.region
+        var items: [StandbyReport.Item] = []
+        let accounts = Set(primaryFacts.primary?.rotatingAccounts ?? []).subtracting(standbyFacts.accountsWithRunner)
+        if !accounts.isEmpty {
+            items.append(
+                item(
+                    .noRunner, fixIn: standby,
+                    "Accounts that rotate secrets in \(primary.region), and have no runner in \(name): \(list(accounts)).",
+                    "Start one with a key of each account: "
+                        + "conclave function runner --work-dir ~/conclave-runner"))
+        }
+        if let issuer = needed.signInIssuer, present.signInIssuer == nil {
+            items.append(
+                item(
+                    .noSignIn, fixIn: standby, "People sign in to \(primary.region), but cannot sign in to \(name).",
+                    "conclave sign-in enable --issuer \(issuer.asShellWord) --client-id CLIENT_ID "
+                        + "--client-secret-file FILE --public-url URL --data-dir DIRECTORY"))
+        }
+        let issuers = Set(needed.providerIssuers).subtracting(present.providerIssuers).filter {
+            $0 != needed.signInIssuer
+        }
+        if let first = issuers.min() {
+            items.append(
+                item(
+                    .noProviders, fixIn: standby,
+                    "Identity providers whose keys \(primary.region) fetches, and \(name) may not: \(list(issuers)).",
+                    "conclave operator provider allow \(first.asShellWord) --data-dir DIRECTORY"))
+        }
+        if needed.hasBackupSchedule, !present.hasBackupSchedule {
+            items.append(
+                item(
+                    .noBackups, fixIn: standby,
+                    "Region \(name) has no snapshot schedule, so a takeover ends the backups.",
+                    "Give every node a snapshot-directory or snapshot-url, and run: "
+                        + "conclave operator snapshot schedule --every 6h --data-dir DIRECTORY"))
+        }
+        let archiveAdvice = "Set audit-archive-url on every node, and restart it."
+        if !needed.forwardsAuditTrail {
+            items.append(
+                item(
+                    .noAuditArchive, .advice, about: primary, fixIn: primary,
+                    "Region \(primary.region) neither archives nor forwards its audit trail, which would be lost with it.",
+                    archiveAdvice))
+        } else if !present.forwardsAuditTrail {
+            items.append(
+                item(
+                    .noAuditArchive, fixIn: standby,
+                    "Unlike \(primary.region), region \(name) neither archives nor forwards its audit trail.",
+                    archiveAdvice))
+        }
+        return items
+    }
+
+    /// - Parameter subject: The standby, unless given.
+    private func item(
+        _ gap: StandbyGap, _ severity: Finding.Severity = .warning, about subject: Side? = nil, fixIn side: Side,
+        _ text: String, _ advice: String
+    ) -> StandbyReport.Item {
+        StandbyReport.Item(
+            region: side.region, code: gap.rawValue, severity: severity,
+            subject: "region \((subject ?? standby).region)",
+            text: text, advice: advice)
+    }
+
+    private func list(_ names: Set<String>) -> String {
+        let listed = names.sorted().prefix(RegionFacts.listedMax)
+        return listed.joined(separator: ", ")
+            + (names.count > listed.count ? " and \(names.count - listed.count) more" : "")
+    }
+}
+
+extension StateStore {
+    /// Returns one comparison for each direction in which this region and `region` have rules.
+    ///
+    /// - Parameter localFacts: This region's facts, if they have just been collected; nil for the stored ones.
+    func standbyComparisons(with region: String, localFacts: RegionFacts? = nil, at now: Timestamp) throws
+        -> [StandbyComparison]
+    {
+        func storedSide(_ author: StoredFacts.Author, named name: String) throws -> StandbyComparison.Side {
+            guard let row = try storedFacts(author, of: region) else { return .init(region: name) }
+            return .init(
+                region: name, facts: row.facts, storedAt: row.storedAt,
+                isStale: row.ageSeconds(at: now) > StoredFacts.staleSeconds)
+        }
+        let local =
+            try localFacts.map { .init(region: scope.region, facts: $0) } ?? storedSide(.local, named: scope.region)
+        let remote = try storedSide(.remote, named: region)
+        return try [StandbyRecord.Direction.outgoing, .incoming].compactMap { direction in
+            try standbyRecords(direction).first { $0.region == region }.map {
+                let (primary, standby) = direction == .outgoing ? (local, remote) : (remote, local)
+                return StandbyComparison(primary: primary, standby: standby, rules: $0.rules, localRegion: scope.region)
+            }
+        }
+    }
+}

@@ -1,0 +1,101 @@
+internal import CommandLine
+internal import Operator
+
+/// What a takeover by a standby would lose now. `standby check`, the console and the plan of `promote` show it.
+struct StandbyReport: Codable, Sendable {
+    /// A finding of either region. ``RegionFacts`` stores and sends this form.
+    struct Item: Codable, Equatable, Sendable {
+        /// The region in which to follow the advice.
+        var region: String
+        var code: String
+        var severity: Finding.Severity
+        var subject: String
+        var text: String
+        var advice: String
+        /// The ARN that a caller must be allowed to describe in order to see the item.
+        var resource: String?
+    }
+
+    var primary: String
+    var standby: String
+    /// Whether both regions have reported, and there is nothing but advice.
+    var isReady: Bool
+    /// The one of the two that did not answer this query, and when it last reported; nil if it never has.
+    var remoteRegion: String
+    var asOf: String?
+    /// The changes that the standby has not confirmed, and the age of the oldest. Nil if the primary has not reported.
+    var pendingChanges: Int?
+    var lagSeconds: Int?
+    /// Ordered from most to least severe.
+    var items: [Item]
+    /// The findings that are too many to list, or that the caller may not see.
+    var omittedCount: Int
+    var neverMoves = [
+        "Sessions: people sign in again, and programs assume their roles again.",
+        "Ciphertexts of KMS keys: only the region that encrypted them can decrypt them.",
+        "ARNs: they name their region, so programs should ask for secrets by name.",
+        "The audit trail: each region has its own.",
+        "Versions of a secret that have no label.",
+    ]
+
+    var text: ColouredText {
+        let verdict: ColouredText = isReady ? "\("ready", .good)" : "\("not ready", .warning)"
+        return "Region \(standby) is \(verdict) to take over from \(primary).\n\(details)"
+    }
+
+    var details: ColouredText {
+        var text: ColouredText = ""
+        if let asOf { text += "Region \(remoteRegion) last reported at \(String(asOf.prefix(19)))Z.\n" }
+        if let pendingChanges, let lagSeconds {
+            let time = remoteRegion == primary ? " at that time" : ""
+            let age = pendingChanges == 0 ? "" : ", the oldest for \(lagSeconds) s"
+            text += "Changes waiting for \(standby)\(time): \(pendingChanges)\(age).\n"
+        }
+        for item in items {
+            let colour: ColouredText.Colour? = [.critical: .bad, .warning: .warning][item.severity]
+            text += "\n\(item.severity.rawValue, colour) \(item.code.asOneLine): \(item.subject.asOneLine)\n"
+            text += "    \(item.text.asOneLine)\n    Fix: \(item.advice.asOneLine)\n"
+        }
+        if omittedCount > 0 {
+            text += "\nFindings that are not listed: \(String(omittedCount)). Run 'conclave status' in each region.\n"
+        }
+        text += "\nWhat never moves to another region:\n\(neverMoves.map { "    \($0.asOneLine)\n" }.joined())"
+        return text
+    }
+
+    /// Replaces the placeholders in the advice for this region, so that its commands can be pasted.
+    mutating func fillIn(dataDirectory: String?, endpoint: String?) {
+        for index in items.indices {
+            if let dataDirectory {
+                items[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(dataDirectory.shellQuoted)")
+            }
+            if let endpoint {
+                items[index].advice = AWSCommand.fillingPlaceholder(items[index].advice, endpoint: endpoint)
+            }
+        }
+    }
+}
+
+extension StandbyReport.Item {
+    init(_ finding: Finding, in region: String) {
+        self.init(
+            region: region, code: finding.code, severity: finding.severity, subject: finding.subject,
+            text: finding.text,
+            advice: finding.advice)
+        switch finding.owner {
+        case .secret(_, let arn), .resource(_, let arn): resource = arn
+        case .cluster, .account: break
+        }
+    }
+
+    /// Names the region in advice for another one, and keeps the local directory and endpoint out of its commands.
+    func seen(from localRegion: String) -> Self {
+        guard region != localRegion else { return self }
+        var item = self
+        item.advice =
+            "In \(region): "
+            + AWSCommand.fillingPlaceholder(advice, endpoint: "ITS_ENDPOINT")
+            .replacing("--data-dir DIRECTORY", with: "--data-dir ITS_DIRECTORY")
+        return item
+    }
+}

@@ -1,0 +1,80 @@
+internal import LMDB
+internal import ParameterStore
+internal import Secrets
+internal import State
+
+extension StateStore {
+    private struct NameGroup: Hashable {
+        let account: AccountID
+        let prefix: String
+    }
+
+    /// The rows that one transaction reads, so that a scan does not keep LMDB from reusing pages.
+    private static let scanPageSize = 1_024
+
+    /// Counts this region's secrets and parameters that the record's region does not get. Unless there is no rule, or
+    /// one covers everything, it reads all of them, so call it off the event loop.
+    func uncoveredResources(by record: StandbyRecord) throws -> RegionFacts.Uncovered {
+        guard !record.rules.isEmpty, !record.rules.contains(StandbyRule(account: nil, prefix: "")) else {
+            return RegionFacts.Uncovered()
+        }
+        var counts: [NameGroup: Int] = [:]
+        for kind in [ReplicatedResource.Kind.secret, .parameter] {
+            var cursor: [UInt8]?
+            repeat {
+                cursor = try environment.read { txn in
+                    let page = try namePage(of: kind, after: cursor, in: txn)
+                    for row in page.rows where !record.rules.contains(where: row.isCovered) {
+                        let replication = try replication(of: row.number, in: txn) ?? .primary([], former: nil)
+                        let isReplicated = replication.replicas.contains { $0.region == record.region }
+                        guard replication.primaryRegion == nil, !isReplicated else { continue }
+                        counts[NameGroup(account: row.account, prefix: Self.firstSegment(of: row.name)), default: 0] +=
+                            1
+                    }
+                    return page.next
+                }
+            } while cursor != nil
+        }
+        let groups = counts.map {
+            RegionFacts.Uncovered.Group(account: $0.key.account.description, prefix: $0.key.prefix, count: $0.value)
+        }.sorted { ($1.count, $0.account, $0.prefix) < ($0.count, $1.account, $1.prefix) }
+        return RegionFacts.Uncovered(
+            count: counts.values.reduce(0, +), groups: Array(groups.prefix(RegionFacts.listedMax)))
+    }
+
+    private struct NameRow {
+        let kind: ReplicatedResource.Kind
+        let account: AccountID
+        let name: String
+        let number: UInt64
+
+        func isCovered(by rule: StandbyRule) -> Bool { rule.covers(kind, named: name, in: account) }
+    }
+
+    /// Leaves out secrets that are scheduled for deletion. `next` is nil on the last page.
+    private func namePage(of kind: ReplicatedResource.Kind, after key: [UInt8]?, in txn: borrowing ReadTransaction)
+        throws -> (rows: [NameRow], next: [UInt8]?)
+    {
+        guard kind == .secret else {
+            let page = try parameters(after: key, limit: Self.scanPageSize, in: txn)
+            return (
+                page.map { NameRow(kind: kind, account: $0.id.account, name: $0.id.name.path, number: $0.number) },
+                page.count == Self.scanPageSize ? page.last?.key : nil
+            )
+        }
+        let keys = try secretRowKeys(after: key, limit: Self.scanPageSize, in: txn)
+        var rows: [NameRow] = []
+        for key in keys {
+            guard let secret = try record(row: key, in: txn), secret.deletion == nil else { continue }
+            rows.append(
+                NameRow(kind: kind, account: secret.account, name: secret.key.name.rawValue, number: secret.number))
+        }
+        return (rows, keys.count == Self.scanPageSize ? keys.last : nil)
+    }
+
+    /// The result is a valid prefix for a rule.
+    private static func firstSegment(of name: String) -> String {
+        let start = name.dropFirst().firstIndex(of: "/").map { name[...$0] } ?? name[...]
+        return String(start.prefix(StandbyRule.prefixBytesMax))
+    }
+}

@@ -1,0 +1,33 @@
+internal import Audit
+internal import Backups
+package import Operator
+internal import Providers
+package import Replicas
+internal import SignIn
+internal import State
+
+// Connects the check of a standby region to the capabilities that Replicas does not depend on.
+
+extension AuditCapability: ReadinessSource {
+    package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) {
+        features.forwardsAuditTrail = forwardsTrail
+    }
+}
+
+extension BackupsCapability: ReadinessSource {
+    package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws {
+        features.hasBackupSchedule = try node.store.backups().schedule != nil
+    }
+}
+
+extension ProvidersCapability: ReadinessSource {
+    package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws {
+        features.providerIssuers = try clientIssuers()
+    }
+}
+
+extension SignInCapability: ReadinessSource {
+    package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) throws {
+        features.signInIssuer = try issuer()
+    }
+}

@@ -1,0 +1,79 @@
+import ByteCodec
+import Crypto
+import Operator
+import Testing
+
+@testable import Replicas
+@testable import State
+
+@Suite("The check of a standby region")
+struct StandbyReadinessTests {
+    private static let rules = [StandbyRule(account: nil, prefix: "prod/")]
+
+    private func comparison(
+        changing change: (inout StandbyComparison.Side, inout StandbyComparison.Side) -> Void = { _, _ in }
+    ) -> StandbyComparison {
+        var facts = RegionFacts(features: RegionFeatures(forwardsAuditTrail: true), sharesAccounts: true)
+        var standby = StandbyComparison.Side(region: "b", facts: facts)
+        facts.primary = RegionFacts.Primary(
+            rulesDigest: KeyReport.digest(of: Self.rules).hex, isBackfilling: false, pendingChanges: 0, lagSeconds: 0,
+            uncovered: RegionFacts.Uncovered(), rotatingAccounts: [])
+        var primary = StandbyComparison.Side(region: "a", facts: facts)
+        change(&primary, &standby)
+        return StandbyComparison(primary: primary, standby: standby, rules: Self.rules, localRegion: "b")
+    }
+
+    @Test("missing, stale or outdated facts never mean ready")
+    func unknownFacts() {
+        #expect(comparison().report.isReady)
+        let comparisons = [
+            comparison { primary, _ in primary.facts = nil },
+            comparison { primary, _ in primary.isStale = true },
+            comparison { primary, _ in primary.facts?.primary?.rulesDigest = "other" },
+            comparison { _, standby in standby.facts = RegionFacts(json: Array("{}".utf8)) },
+            comparison { _, standby in standby.isStale = true },
+        ]
+        for report in comparisons.map(\.report) {
+            #expect(!report.isReady)
+            #expect(report.items.map(\.code) == ["standby-unknown"])
+        }
+    }
+
+    @Test("a running backfill or an omitted finding means not ready")
+    func incomplete() {
+        let report = comparison { primary, _ in primary.facts?.primary?.isBackfilling = true }.report
+        #expect(!report.isReady)
+        #expect(report.items.map(\.code) == ["standby-backfill-running"])
+        #expect(!comparison { primary, _ in primary.facts?.omittedFindingCount = 1 }.report.isReady)
+    }
+
+    @Test("facts that are too large lose findings, and count them")
+    func sizeLimit() throws {
+        let text = String(repeating: "x", count: RegionFacts.byteCountMax / 2)
+        let item = StandbyReport.Item(region: "a", code: "c", severity: .warning, subject: "s", text: text, advice: "")
+        let facts = try #require(RegionFacts(json: RegionFacts(findings: [item, item, item]).encode()))
+        #expect(facts.findings == [item])
+        #expect(facts.omittedFindingCount == 2)
+    }
+
+    @Test("the command, the row and the JSON keep their bytes")
+    func formats() throws {
+        let command = ReadinessCommand(region: "r", session: 7, json: [0x7B, 0x7D])
+        var bytes: [UInt8] = []
+        command.write(to: &bytes)
+        #expect(bytes == [41, 1, 0x72, 1, 0, 0, 0, 0, 0, 0, 0, 7, 2, 0x7B, 0x7D])
+        let decoded = try ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
+            try ReadinessCommand(tag: Int(try reader.number(UInt8.self)), from: &reader)
+        }
+        #expect(decoded == command)
+
+        var row: [UInt8] = []
+        StoredFacts(storedAt: Timestamp(millisecondsSince1970: 5), json: command.json).encode(to: &row)
+        #expect(row == [1, 0, 0, 0, 0, 0, 0, 0, 5, 2, 0x7B, 0x7D])
+
+        let json =
+            #"{"accounts_with_runner":[],"features":{"forwards_audit_trail":false,"has_backup_schedule":false,"#
+            + #""provider_issuers":[]},"findings":[],"omitted_finding_count":0,"shares_accounts":false}"#
+        #expect(RegionFacts().encode() == Array(json.utf8))
+    }
+}
