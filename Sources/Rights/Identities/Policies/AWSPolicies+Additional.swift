@@ -11,7 +11,7 @@ extension AWSPolicies {
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["cloudtrail:LookupEvents","conclave:DescribeCluster",
         "conclave:ExplainAccess","conclave:GetAuditCost","conclave:GetClusterStatus","conclave:GetSecretUsage","conclave:GetStatus",
         "conclave:ListRegions","conclave:ListSecretAccess","conclave:ListSnapshots","conclave:SearchAuditRecords","conclave:VerifyAuditTrail",
-        "conclave:DescribeBackups","conclave:ListSeals","conclave:DescribeSignIn","conclave:ListSignInSessions",
+        "conclave:CheckStandby","conclave:DescribeBackups","conclave:ListSeals","conclave:DescribeSignIn","conclave:ListSignInSessions",
         "secretsmanager:DescribeSecret","secretsmanager:GetResourcePolicy","secretsmanager:ListSecrets","secretsmanager:ListSecretVersionIds",
         "ssm:DescribeParameters","ssm:ListTagsForResource"],"Resource":"*"}]}
         """#)
