@@ -86,20 +86,17 @@ def test_leader_saves_snapshots_and_any_node_can_verify_them(tmp_path: Path) -> 
         assert done.returncode == 0, done.stderr
 
         # Corrupt all of them: a snapshot that was in progress when the schedule changed may now be the newest.
-        for file in own():
-            content = bytearray(file.read_bytes())
-            content[-100] ^= 1
-            file.write_bytes(content)
+        originals = {file: file.read_bytes() for file in own()}
+        for file, content in originals.items():
+            file.write_bytes(content[:-100] + bytes([content[-100] ^ 1]) + content[-99:])
         assert "altered" in refusal(drill(others[0]))
         finding = wait_for_finding(others[0], "backup-unproved")
         assert "altered" in finding["text"]
-        for file in own():
-            content = bytearray(file.read_bytes())
-            content[-100] ^= 1
-            file.write_bytes(content)
+        # The failed drill makes the leader save a new snapshot.
+        wait_for(lambda: drill(others[0]).returncode == 0, 60, "a drill of a new snapshot")
         run_advice(finding)
         wait_for_no_finding(others[0], "backup-unproved")
-        assert {path.name for path in shared.iterdir()} == foreign | {path.name for path in own()}, (
+        assert {path.name for path in shared.iterdir()} == foreign | {"changes"} | {path.name for path in own()}, (
             "a file went or was left that should not"
         )
     finally:
@@ -178,7 +175,7 @@ def test_full_directory_keeps_the_last_complete_snapshot(make_node: Callable[...
         for number in range(20):
             node.client().create_secret(Name=f"large/{number}", SecretBinary=bytes(65_000))
         assert "No space left" in wait_for_save_failure(node)
-        (last,) = disk.iterdir()
+        (last,) = set(disk.iterdir()) - {disk / "changes"}
         done = conclave("operator", "snapshot", "inspect", last, "--seal-key-file", node.data / "seal.key")
         assert done.returncode == 0, done.stderr
         node.stop()

@@ -34,7 +34,8 @@ def write_and_ship(backup: Backup, name: str) -> Path:
     before = set(backup.files("log"))
     backup.original.client().create_secret(Name=name, SecretString=name)
     wait_until_shipped(backup.original)
-    return min(set(backup.files("log")) - before)
+    # A snapshot may have made the lag zero.
+    return min(wait_for(lambda: set(backup.files("log")) - before, 30, "a segment"))
 
 
 def snapshot_names(backup: Backup) -> list[str]:

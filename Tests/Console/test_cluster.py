@@ -10,8 +10,9 @@ from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value
 from support.operator import conclave
-from support.regions import AWAY, Regions
+from support.regions import AWAY, HOME, Regions
 from support.snapshots import schedule
+from support.standby import share_accounts
 
 MARKUP = "<img src=x onerror=alert(1)>"
 
@@ -102,7 +103,6 @@ def test_backup_lag_and_restorable_ranges(window, tmp_path, request):
 
     # The first snapshot makes the page list the store again.
     schedule(node, "--every", "6h")
-    # The page's own calls move the audit trail's anchor, which is a change too.
     small_lag = re.compile(r"Lag(None: every change is saved|\d s behind)Last snapshot")
     console.assert_text("Saved and tested", small_lag, "Restorable from")
     (listed,) = json.loads(conclave("operator", "snapshot", "list", store, "--format", "json").stdout)["ranges"]
@@ -118,6 +118,24 @@ def test_backup_lag_and_restorable_ranges(window, tmp_path, request):
 
     schedule(node, "--no-continuous")
     console.assert_text("Only snapshots are saved")
+
+
+def test_standby_card_shows_what_a_takeover_would_lose(window, tmp_path, request):
+    regions = Regions(tmp_path)
+    request.addfinalizer(regions.end)
+    share_accounts(regions)
+    regions.home.client().create_secret(Name="forgotten/db", SecretString=new_value())
+    assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", regions.home.data).returncode == 0
+    console = window(regions.home).load("cluster").sign_in()
+    console.assert_text(f"{AWAY} as the standby of {HOME}", "No rule", "Ciphertexts of KMS keys")
+
+    regions.region_command(regions.home, "standby", "add", AWAY, "--prefix", "prod/")
+    expect(console.page.get_by_text("Ready", exact=True)).to_be_visible(timeout=30_000)
+    console.assert_text(f"Last report of {AWAY}", f"forgotten/ in account {ACCOUNT} (1)")
+    check_accessibility(console, "cluster-standby")
+
+    regions.away.kill()
+    expect(console.page.get_by_text("Not ready", exact=True)).to_be_visible(timeout=40_000)
 
 
 @LONG

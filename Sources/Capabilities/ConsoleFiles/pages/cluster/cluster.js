@@ -11,6 +11,7 @@ import { findingList } from "./findings.js";
 import { answers, nodeLink, nodeRole, regionState } from "./links.js";
 import { describeCluster } from "./outage.js";
 import { backupsCard, sealsCard } from "./safety.js";
+import { standbyCard } from "./standby.js";
 import { isComplete, isFault, loadStatus, look, toneOf, total } from "./status.js";
 
 /** `conclave cluster status` reports a cluster as degraded if a certificate has fewer days left than this. */
@@ -27,6 +28,7 @@ const TRAILS = { on: ["On"], off: ["Off", "warn"], failing: ["Cannot be written"
 export async function clusterPage() {
   const follows = checkbox({ checked: true });
   const [backups, seals, dial] = ["DescribeBackups", "ListSeals", "ListRegions"].map((action) => seldom(action));
+  const checkStandby = seldom("CheckStandby");
   const listSnapshots = seldom("ListSnapshots", RANGES_INTERVAL);
 
   async function load() {
@@ -34,7 +36,8 @@ export async function clusterPage() {
     const dialled = described.then(({ regions }) => (regions.length ? dial() : {}));
     const schedule = backups();
     const listing = schedule.then(({ unknown, saved_at }) => (unknown ? {} : listSnapshots(saved_at)));
-    return Promise.all([described, loadStatus(), dialled, schedule, listing, seals()]);
+    const standby = described.then(({ regions }) => (regions.length ? checkStandby() : {}));
+    return Promise.all([described, loadStatus(), dialled, standby, schedule, listing, seals()]);
   }
 
   const actions = checkField("Keep up to date", follows);
@@ -60,7 +63,7 @@ function seldom(action, interval = SELDOM) {
   };
 }
 
-function draw([{ cluster, regions: paired }, status, dialled, backups, listing, seals]) {
+function draw([{ cluster, regions: paired }, status, dialled, standby, backups, listing, seals]) {
   const regions = paired.map((row) => ({ ...row, state: regionState(row, status, dialled) }));
   const advice = status.findings.filter((finding) => !finding.account && !isFault(finding));
   return [
@@ -68,6 +71,7 @@ function draw([{ cluster, regions: paired }, status, dialled, backups, listing, 
     findingsCard(status),
     nodesCard(cluster),
     regionsCard(regions, dialled),
+    standbyCard(standby),
     backupsCard(backups, listing, status),
     sealsCard(seals, cluster, status),
     advice.length > 0 && card("Advice", [], findingList(advice)),
