@@ -186,7 +186,8 @@ def test_mismatched_snapshot_directory_is_detected(make_node: Callable[..., Node
     for name in ("one", "another"):
         (tmp_path / name).mkdir()
     node = start_with_directory(make_node(), tmp_path / "one")
-    schedule(node, "--every", "6h")
+    # With shipping, the leader would at once save a snapshot in the other directory.
+    schedule(node, "--every", "6h", "--no-continuous")
     wait_for(lambda: "saved_at" in schedule(node), 30, "a snapshot")
     assert "node_problem" not in schedule(node)
     node.stop()

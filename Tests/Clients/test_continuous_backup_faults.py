@@ -191,3 +191,22 @@ def test_a_schedule_of_the_last_release_ships_changes_after_the_upgrade(tmp_path
         assert backup.restored_contents("latest") == {"before": "before", "after": "after"}
     finally:
         backup.end()
+
+
+def test_the_backup_heals_when_a_mount_hides_the_directory_and_returns(tmp_path: Path) -> None:
+    backup = start_shipping(tmp_path)
+    try:
+        node, place = backup.original, Path(backup.place)
+        mounted = place.rename(tmp_path / "mounted")
+        place.mkdir()
+        node.client().create_secret(Name="a", SecretString="a")
+        wait_for(lambda: backup.listing()["ranges"], 60, "a backup in the empty directory")
+        wait_until_shipped(node)
+        place.rename(tmp_path / "hidden")
+        mounted.rename(place)
+        node.client().create_secret(Name="b", SecretString="b")
+        wait_for(lambda: len(backup.listing()["snapshots"]) > 1, 60, "a snapshot in the first directory")
+        wait_until_shipped(node)
+        assert backup.restored_contents("latest") == {"a": "a", "b": "b"}
+    finally:
+        backup.end()

@@ -62,8 +62,8 @@ struct LogShipper: LeaderTask {
                 continue
             }
             do {
-                if cursor?.schedule != schedule {
-                    status.update(schedule) { $0.chain = nil }
+                if cursor?.schedule != schedule || status.current.isStoreChanged {
+                    status.update(schedule) { ($0.chain, $0.newestBase, $0.isStoreChanged) = (nil, nil, false) }
                     cursor = try await openTimeline(schedule, startingAt: startIndex, with: state)
                 }
                 if let current = cursor { cursor = try await ship(from: current, with: state) }

@@ -20,6 +20,8 @@ final class ShippingStatus: Sendable {
         /// The base of a saved snapshot, with its content, until the store has accepted it.
         var pendingBase: (name: BaseName, content: [UInt8])?
         var failure: String?
+        /// Set when the store lacks the newest snapshot, so that the shipper lists it again.
+        var isStoreChanged = false
 
         mutating func recordBase(_ base: BaseName) {
             if newestBase.map({ ($0.index, $0.time) < (base.index, base.time) }) ?? true { newestBase = base }
@@ -41,6 +43,8 @@ final class ShippingStatus: Sendable {
         }
     }
 
+    func storeDidChange() { state.withLock { $0.isStoreChanged = $0.schedule != nil } }
+
     func reset() { state.withLock { $0 = State() } }
 
     /// Whether a snapshot is due ahead of the schedule.
@@ -48,6 +52,7 @@ final class ShippingStatus: Sendable {
         let state = current
         guard let chain = state.chain, state.pendingBase == nil, state.failure == nil else { return false }
         guard let base = state.newestBase, base.index >= chain.lowerBound else { return true }
+        guard base.savedAt >= backups.saveProgress.lastSuccessAt ?? base.savedAt else { return true }
         // A key rotation counts when it ends, so that the snapshot has none of the old keys.
         return base.keys.terms.lowerBound != keys.terms.lowerBound || base.keys.seals != keys.seals
             || backups.drillProgress.failure.map { $0.at > base.time } == true

@@ -78,6 +78,11 @@ struct RestoreSource {
     ) async throws {
         let (catalog, name, timeline) = try await arguments.source.findSnapshot(
             for: point, into: Self.downloadDirectory(beside: target))
+        if timeline.segments.isEmpty, timeline.bases.isEmpty {
+            FileHandles.printToStandardError(
+                "Warning: '\(catalog.reader.address)' has no shipped changes, so only its newest snapshot is restored. "
+                    + "A copy of a backup needs the folder 'changes' too.")
+        }
         var sealedKeyrings: [SealedKeyring] = []
         var givenKey: SealKey?
         let replay: BackupReplay

@@ -84,9 +84,12 @@ extension SnapshotCommands {
             let node = try firstNode.parse()
             // Never overwrite existing files: they may be more valuable than the snapshot.
             if let existingEntry = directory.entryNames(excluding: sealPath).min() {
+                let isLeftover = !directory.hasNode && directory.entryNames.isSuperset(of: ["lock", "state"])
                 throw CommandFailure(
                     description:
-                        "'\(directory.path)' is not empty (it has '\(existingEntry)'); restore into a new directory")
+                        "'\(directory.path)' is not empty (it has '\(existingEntry)'); restore into a new directory"
+                        + (isLeftover
+                            ? ", or, if an interrupted restore left this one, delete all but its seal key" : ""))
             }
             let source =
                 if let point {

@@ -122,7 +122,7 @@ extension SecretBytes {
 extension BackupStatus {
     private var changesText: String {
         guard continuous != false else { return "not shipped; to ship them, give --continuous" }
-        guard let lag else { return "not shipped yet; that needs a leader, and release 0.10.0 on all nodes" }
+        guard let lag else { return "not known yet; they are shipped once a node leads, and any upgrade is finished" }
         return (lag.seconds == 0 ? "all shipped" : "those of the last \(lag.seconds) s are not shipped")
             + (lag.failure.map { "\n    The last upload failed: \($0)" } ?? "")
     }

@@ -56,7 +56,10 @@ final class SharedSnapshots: Sendable {
     ///
     /// - Throws: ``CommandFailure`` with the reason.
     func check(_ backups: BackupRecord) async throws {
-        if let missing = try await probeNewest(backups) { throw missing }
+        guard let missing = try await probeNewest(backups) else { return }
+        // After a mount, for example, the changes that were shipped may be gone too.
+        shippingStatus.storeDidChange()
+        throw missing
     }
 
     /// - Returns: An error to report if the store answers but lacks the newest snapshot; otherwise nil.
