@@ -30,7 +30,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("backups")
 
 READ = document("secretsmanager:GetSecretValue", Resource="*")
-LISTS = ("revived_access_keys", "lost_access_keys", "rights", "kms", "rotations")
+LISTS = ("reactivated_access_keys", "lost_access_keys", "rights", "kms", "rotations")
 
 
 def shipped_moment(node: Node) -> str:
@@ -159,7 +159,7 @@ def test_each_kind_of_later_change_is_listed(backup: Backup) -> None:
     wait_until_shipped(node)
 
     undone = backup.undone(moment)
-    assert changes(undone, "revived_access_keys") == {
+    assert changes(undone, "reactivated_access_keys") == {
         (deleted, "deleted"),
         (deactivated, "deactivated"),
         (root_key, "deactivated"),
@@ -344,7 +344,7 @@ def test_rotated_password_and_deleted_key_survive_the_loss_of_all_nodes(tmp_path
         newest.stop()
 
         earlier, result = restore(moment)
-        assert changes(result["undone"], "revived_access_keys") == {(key["AccessKeyId"], "deleted")}
+        assert changes(result["undone"], "reactivated_access_keys") == {(key["AccessKeyId"], "deleted")}
         assert changes(result["undone"], "rotations") == {(arn, "rotated")}
         assert is_accepted(earlier, key) and not database.accepts(login(earlier))
         assert login_problems(earlier) == {arn: "refused"}

@@ -352,3 +352,16 @@ def test_unreadable_objects_and_wrong_arguments_are_reported(archive: Archive, p
     proxy.responder = lambda _: error(403, "AccessDenied")
     done = archive.run("verify")
     assert done.returncode == 2 and "NOT CHECKED" in refusal(done)
+
+
+@LONG
+def test_verify_limits_the_nodes_that_it_reads_at_once_and_their_trails(archive: Archive) -> None:
+    for node in range(2, 36):
+        archive.add(make_events([1], node=node))
+    # Gaps and falling times make each record a trail of its own.
+    for number in range(1, 220, 2):
+        archive.add(make_events([number], start=START + DAY // 2 - number * 2000))
+    nodes = archive.verify(1)["nodes"]
+    assert [node["state"] for node in nodes] == ["damaged"] + ["consistent"] * 34
+    assert len(nodes[0]["trails"]) == 100 and "more than 100 trails" in nodes[0]["findings"][-1]["problem"]
+    assert "read 32 at a time" in archive.run("export").stderr

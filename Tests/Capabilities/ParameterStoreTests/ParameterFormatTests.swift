@@ -95,14 +95,14 @@ struct ParameterFormatTests {
     @Test func outcomes() throws {
         let answers: [ParameterAnswer] = [
             .version(3), .deleted([nil, .stringList]), .labelled(version: 1, .string, from: [2, nil]),
-            .unlabelled([true]),
+            .unlabelled([true]), .restored(version: 3, lostCount: 1),
         ]
         let failures: [ParameterFailure] = [
             .notFound, .alreadyExists, .outdated, .tierIsFull(.standard), .tierIsFull(.advanced), .versionNotFound(2),
             .oldestVersionHasLabel(2),
             .tooManyLabels, .tooManyTags,
         ]
-        #expect(answers.map { bytes($0)[1] } == [1, 2, 3, 4] && failures.map { bytes($0)[1] } == Array(1...9))
+        #expect(answers.map { bytes($0)[1] } == [1, 2, 3, 4, 5] && failures.map { bytes($0)[1] } == Array(1...9))
         for outcome in answers.map(Outcome.answered) + failures.map(Outcome.refused) {
             let encoded = outcome.encode()
             #expect(try Outcome(decoding: encoded.span.bytes, schema: .tested) == outcome)

@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import AuditTrail
+internal import CommandLine
 internal import HTTPClient
 
 /// Reads one node's objects of one day in the order of their numbers, and drops duplicate records. A record's time
@@ -37,6 +38,7 @@ struct ArchiveNodeReader {
 
     private mutating func readNextObject() async throws {
         for index in nextIndex + downloads.count..<min(nextIndex + AuditArchive.prefetchCount, objects.count) {
+            guard index == nextIndex || objects[index].byteCount <= AuditArchive.prefetchedObjectBytesMax else { break }
             downloads.append(
                 Task { [archive, object = objects[index]] in try await archive.download(object, slot: index) })
         }
@@ -85,10 +87,27 @@ extension AuditArchive {
     func scan(
         day: Int64, updating coverage: inout [ArchiveNode: ArchiveCoverage], _ visit: (ArchivedRecord) -> Void
     ) async throws -> [String] {
-        let (objects, foreignNames) = try await list(day: day)
-        var readers = Dictionary(grouping: objects, by: \.node).sorted { $0.key < $1.key }.map {
-            ArchiveNodeReader($0.key, objects: $0.value, in: self)
+        let (objects, unrecognizedNames) = try await list(day: day)
+        let objectsByNode = Dictionary(grouping: objects, by: \.node).sorted { $0.key < $1.key }
+        if objectsByNode.count > Self.mergedNodesMax {
+            FileHandles.printToStandardError(
+                "Warning: \(objectsByNode.count) nodes have records of one day. They are read \(Self.mergedNodesMax) at a "
+                    + "time, so an export is sorted by time only within each group.")
         }
+        for start in stride(from: 0, to: objectsByNode.count, by: Self.mergedNodesMax) {
+            let readers = objectsByNode[start...].prefix(Self.mergedNodesMax).map {
+                ArchiveNodeReader($0.key, objects: $0.value, in: self)
+            }
+            try await merge(readers, updating: &coverage, visit)
+        }
+        return unrecognizedNames
+    }
+
+    private func merge(
+        _ newReaders: [ArchiveNodeReader], updating coverage: inout [ArchiveNode: ArchiveCoverage],
+        _ visit: (ArchivedRecord) -> Void
+    ) async throws {
+        var readers = newReaders
         var heads = [ArchivedRecord?]()
         for index in readers.indices { heads.append(try await readers[index].next()) }
         while let (_, index) = heads.indices.compactMap({ index in heads[index].map { ($0.time, index) } }).min(by: <),
@@ -98,6 +117,5 @@ extension AuditArchive {
             heads[index] = try await readers[index].next()
         }
         for reader in readers { coverage[reader.node, default: ArchiveCoverage()].add(reader.coverage) }
-        return foreignNames
     }
 }

@@ -10,7 +10,7 @@ struct ArchiveSearch {
     private let days: [Int64]
     private var scannedDays = Set<Int64>()
     private var coverage: [ArchiveNode: ArchiveCoverage] = [:]
-    private var foreignNames: [String] = []
+    private var unrecognizedNames: [String] = []
 
     init(_ archive: AuditArchive, _ query: AuditQuery) {
         self.archive = archive
@@ -54,7 +54,7 @@ struct ArchiveSearch {
 
     private mutating func scan(_ day: Int64, _ visit: (ArchivedRecord) -> Void) async throws {
         scannedDays.insert(day)
-        foreignNames += try await archive.scan(day: day, updating: &coverage) { [query] in
+        unrecognizedNames += try await archive.scan(day: day, updating: &coverage) { [query] in
             if $0.matches(query) { visit($0) }
         }
     }
@@ -66,10 +66,12 @@ struct ArchiveSearch {
         if coverage.values.contains(where: { $0.assemble().findings.contains { $0.kind == .missing } }) {
             // A record has the time at which its call began, so around midnight the numbers alternate between days.
             for day in Set(scannedDays.flatMap { [$0 - 1, $0 + 1] }).subtracting(scannedDays) {
-                for object in try await archive.list(day: day).objects { coverage[object.node]?.excuse(object) }
+                for object in try await archive.list(day: day).objects {
+                    coverage[object.node]?.excludeFromGaps(object)
+                }
             }
         }
-        var sentences = foreignNames.map { "Skipped \($0): no node writes such a name." }
+        var sentences = unrecognizedNames.map { "Skipped \($0): no node writes such a name." }
         for (node, nodeCoverage) in coverage.sorted(by: { $0.key < $1.key }) {
             // A period may begin in the middle of any trail, so only `verify` can tell that trails conflict.
             sentences += nodeCoverage.assemble().findings.filter { $0.kind != .conflicting }.map {

@@ -7,12 +7,16 @@ internal import S3
 struct AuditArchive: Sendable {
     /// How many objects of a node are downloaded ahead of the reader.
     static let prefetchCount = 8
+    /// Larger objects are downloaded only when the reader reaches them.
+    static let prefetchedObjectBytesMax = 2 << 20
+    /// Limits the nodes that are read at once, since object names can claim any number of nodes.
+    static let mergedNodesMax = 32
 
     /// The day folders of all regions, by days since 1970.
     private(set) var foldersByDay: [Int64: [ArchiveFolder]] = [:]
     /// The folders above the day folders.
     private var parentPaths = [""]
-    private var foreignFolderPaths: [String] = []
+    private var unrecognizedFolderPaths: [String] = []
     /// One client for each concurrent download, so that each keeps its connection.
     private let clients: [S3Folder]
 
@@ -29,7 +33,7 @@ struct AuditArchive: Sendable {
                 parentPaths.append(path)
                 try await findDays(among: children)
             } else {
-                foreignFolderPaths.append(path)
+                unrecognizedFolderPaths.append(path)
             }
         }
         guard !foldersByDay.isEmpty else {
@@ -43,7 +47,7 @@ struct AuditArchive: Sendable {
         for path in paths {
             let parts = path.split(separator: "/")
             guard let day = Self.firstDay(of: path) else {
-                foreignFolderPaths.append(path)
+                unrecognizedFolderPaths.append(path)
                 continue
             }
             if parts.count == 4 {
@@ -65,24 +69,24 @@ struct AuditArchive: Sendable {
     }
 
     /// Lists the objects of one day in all regions, and the names there that no node would write.
-    func list(day: Int64) async throws -> (objects: [ArchiveObject], foreignNames: [String]) {
+    func list(day: Int64) async throws -> (objects: [ArchiveObject], unrecognizedNames: [String]) {
         var objects = [ArchiveObject]()
-        var foreignNames = [String]()
+        var unrecognizedNames = [String]()
         for folder in foldersByDay[day] ?? [] {
             for (name, byteCount) in try await listObjects(in: folder.path) {
                 if let object = ArchiveObject(name: name, byteCount: byteCount, in: folder) {
                     objects.append(object)
                 } else {
-                    foreignNames.append(name)
+                    unrecognizedNames.append(name)
                 }
             }
         }
-        return (objects, foreignNames)
+        return (objects, unrecognizedNames)
     }
 
     /// Lists the objects and folders that no node would write, apart from those that ``list(day:)`` returns.
-    func listOtherForeignNames() async throws -> [String] {
-        var names = foreignFolderPaths
+    func listOtherUnrecognizedNames() async throws -> [String] {
+        var names = unrecognizedFolderPaths
         for path in parentPaths { names += try await listObjects(in: path).map(\.name) }
         for folder in foldersByDay.values.joined() { names += try await clients[0].listFolders(in: folder.path) }
         return names

@@ -36,10 +36,10 @@ extension AuditCommands {
         }
 
         /// Returns nil if the command has no address. A failing store exits with status 2, since 1 means damage.
-        private func verifyArchive() async throws -> ArchiveVerdict? {
+        private func verifyArchive() async throws -> ArchiveVerificationReport? {
             do {
                 guard let archive = try await archiveOptions.open(options) else { return nil }
-                return try await ArchiveVerdict(archive)
+                return try await ArchiveVerificationReport(archive)
             } catch let failure as ClientFailure {
                 FileHandles.printToStandardError("The archive is NOT CHECKED: \(failure).")
                 throw AuditClient.incompleteExitCode

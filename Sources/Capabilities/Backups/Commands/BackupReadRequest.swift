@@ -37,7 +37,7 @@ enum BackupReadRequest: AdminRequest {
     /// The node downloads a snapshot from S3 completely before it sends the first byte.
     var timeoutSeconds: Int { if case .readSnapshot = self { 7_200 } else { 300 } }
 
-    /// Changes are useless without their snapshot, so only that is recorded.
+    /// Audits only the reads of snapshots, since change files cannot be restored without one.
     var auditFields: AuditFields? {
         guard case .readSnapshot(let name) = self else { return nil }
         return AuditFields(.read, BackupsAuditAction.readBackup, ["snapshot": name])
@@ -46,7 +46,7 @@ enum BackupReadRequest: AdminRequest {
     func answer(with handler: BackupHandler) async throws -> AdminHandler.Response {
         let store = try handler.snapshots.requireSnapshotStore()
         let state = handler.snapshots.store
-        func checked(_ name: String) throws(CommandFailure) -> String {
+        func validatedFileName(_ name: String) throws(CommandFailure) -> String {
             guard name.hasPrefix(SnapshotName.commonPrefix(cluster: state.keyring.clusterID)),
                 !name.utf8.contains(UInt8(ascii: "/"))
             else { throw CommandFailure(description: "'\(name)' is not a file of this cluster's backup") }
@@ -64,9 +64,11 @@ enum BackupReadRequest: AdminRequest {
                     address: store.address, timeline: schedule.prefix, committedIndex: try state.committedIndex()))
         case .listSnapshots(let prefix):
             return .init(
-                json: try await store.list(try checked(prefix)).map { File(name: $0.name, bytes: $0.byteCount) })
+                json: try await store.list(try validatedFileName(prefix)).map {
+                    File(name: $0.name, bytes: $0.byteCount)
+                })
         case .readSnapshot(let name):
-            let snapshot = try await store.fetch(try checked(name))
+            let snapshot = try await store.fetch(try validatedFileName(name))
             _ = try await SharedDirectory.runWithTimeout { try Backup.keyrings(path: snapshot.path) }
             return .init(stream: { stream in
                 defer { withExtendedLifetime(snapshot) {} }
@@ -74,9 +76,9 @@ enum BackupReadRequest: AdminRequest {
                 while !stream.isEnded, case let chunk = try input.read(256 << 10), !chunk.isEmpty { stream.send(chunk) }
             })
         case .listChangeFiles(let prefix, let start):
-            return .init(json: try await store.listChangeFiles(try checked(prefix), after: start))
+            return .init(json: try await store.listChangeFiles(try validatedFileName(prefix), after: start))
         case .readChangeFile(let name):
-            let content = try await store.readChangeFile(try checked(name))
+            let content = try await store.readChangeFile(try validatedFileName(name))
             return .init(body: SecretBytes(copying: content.span.bytes))
         }
     }

@@ -103,12 +103,16 @@ extension SnapshotCommands {
             do {
                 let (arn, count) = try SecretRestoration(saved, name: target, from: store.keyring, to: writer).run()
                 let lostCount = saved.secret.record.versions.count - count
+                var notes = lostCount == 0 ? [] : ["left out \(lostCount) more, whose KMS key is deleted"]
+                let freeCount = StateLimits.versionsPerSecretMax - count
+                if freeCount < 10 {
+                    notes.append("it has room for \(freeCount) more versions until the restored ones are a day old")
+                }
                 return RestoreResult(
                     name: target.rawValue, arn: arn.description, versions: count, lost: lostCount,
-                    notes: (lostCount == 0 ? [] : ["left out \(lostCount) more, whose KMS key is deleted"])
-                        + saved.restoreNotes)
+                    notes: notes + saved.restoreNotes)
             } catch let failure as StoreFailure {
-                let alternative = "to have the snapshot's beside it, give that another name with --as"
+                let alternative = "use --as to restore it under another name"
                 let reason =
                     switch failure {
                     case .refusal(SecretFailure.secretAlreadyExists):
@@ -131,12 +135,14 @@ extension SnapshotCommands {
             do {
                 let plan = try ParameterRestoration(saved, keysIn: store, at: WallClock.now).planCreation(as: id)
                 // Under another name it is a new parameter, which an undo must not take for a deleted one.
-                try writer.submit(plan, in: id.account, permit: id == saved.id ? .restoration : nil)
-                let count = writer.level >= .v0_10 ? plan.versionCount : 1
+                let droppedCount = try writer.submit(plan, in: id.account, permit: id == saved.id ? .restoration : nil)
+                let count = writer.level >= .v0_10 ? plan.versionCount - droppedCount : 1
                 let lostCount = plan.versionCount + plan.lostVersionCount - count
                 let notes =
-                    count < plan.versionCount
-                    ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
+                    droppedCount > 0
+                    ? ["left out \(droppedCount) more, whose KMS key is deleted"]
+                    : count < plan.versionCount
+                        ? ["old versions are left out until the upgrade to 0.10.0 is finished"] : []
                 return RestoreResult(
                     name: id.name.displayName, arn: id.arn(in: store.scope), versions: count, lost: lostCount,
                     notes: notes + plan.notes)
@@ -147,7 +153,7 @@ extension SnapshotCommands {
             } catch let failure as StoreFailure {
                 reason =
                     (failure.parameterRefusalText ?? "\(failure)")
-                    + (failure.isParameterNameTaken ? "; to have both, give another name with --as" : "")
+                    + (failure.isParameterNameTaken ? "; use --as to restore it under another name" : "")
             }
             throw CommandFailure(description: "'\(id.name.displayName)' cannot be restored: \(reason)")
         }

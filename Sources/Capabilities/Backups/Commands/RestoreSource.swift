@@ -24,7 +24,7 @@ struct RestoreSource {
     /// The result of verifying the snapshot; nil for a salvage.
     let report: SnapshotReport?
     /// What follows the restored time; nil unless a time was given.
-    private(set) var laterHistory: LaterHistory?
+    private(set) var laterChanges: ChangesAfterRestorePoint?
     private let sourceData: SourceData
 
     /// - Parameter target: The new data directory.
@@ -103,7 +103,7 @@ struct RestoreSource {
         self.report = report
         sourceData = .replay(replay, point)
         if case .time(let time) = point {
-            laterHistory = LaterHistory(
+            laterChanges = ChangesAfterRestorePoint(
                 catalog: catalog, timeline: timeline, restoredSnapshot: name, restoredTime: time, sealKey: givenKey)
         }
     }

@@ -21,7 +21,10 @@ struct RestoreWriter: Sendable {
 
     /// - Parameter permit: Omitted for a cluster below ``FeatureLevel/v0_10``, whose writes are thus unconditional.
     /// - Throws: `StoreFailure` if the cluster refuses the command.
-    func submit(_ command: Command, in account: AccountID, at time: Timestamp = WallClock.now, permit: Permit?) throws {
+    @discardableResult
+    func submit(_ command: Command, in account: AccountID, at time: Timestamp = WallClock.now, permit: Permit?) throws
+        -> Outcome
+    {
         // The node replaces the level with the real one. It may run the previous release, which cannot decode a level
         // newer than its own.
         let mutation = Mutation(
@@ -29,19 +32,24 @@ struct RestoreWriter: Sendable {
             permit: level >= .v0_10 ? permit : nil, command: command)
         let answer = try client.sendRequest(
             RestoreRequest.propose(mutation: Data(mutation.encode()), undoSince: undoSince?.rfc3339))
-        if case .failed(let failure) = try Outcome(decoding: answer.bytes, schema: schema) { throw failure }
+        let outcome = try Outcome(decoding: answer.bytes, schema: schema)
+        if case .failed(let failure) = outcome { throw failure }
+        return outcome
     }
 
-    func submit(_ plan: ParameterRestoration.Plan, in account: AccountID, permit: Permit? = .restoration) throws {
+    /// - Returns: The number of versions that the cluster left out, because their KMS key is deleted.
+    @discardableResult
+    func submit(_ plan: ParameterRestoration.Plan, in account: AccountID, permit: Permit? = .restoration) throws -> Int
+    {
         let now = WallClock.now
-        for command in try plan.commands(keyring, level, now) {
-            try submit(command, in: account, at: now, permit: permit)
+        return try plan.commands(keyring, level, now).reduce(0) { count, command in
+            try count + submit(command, in: account, at: now, permit: permit).lostParameterVersionCount
         }
     }
 }
 
 /// A sequence of writes to one secret. Each is refused with `accessChanged` if anyone else has changed the secret.
-final class SecretWrites {
+final class ConditionalSecretWriter {
     let secret: SecretReference
     let writer: RestoreWriter
     /// The time of the secret's last change; nil until it is created.
@@ -57,8 +65,20 @@ final class SecretWrites {
 
     /// - Parameter command: Must change the secret, since the next condition is computed as `SecretRecord.touch` does.
     func submit(_ command: Command, at time: Timestamp = WallClock.now) throws {
-        let permit = changedAt.map { Permit.restoration(of: secret, changedAt: $0) } ?? .restoration
         try writer.submit(command, in: account, at: time, permit: permit)
         changedAt = max(time, changedAt?.adding(milliseconds: 1) ?? time)
     }
+
+    /// Submits an empty update, which only tests the condition.
+    ///
+    /// - Throws: `accessChanged` if anyone else has changed the secret.
+    func requireUnchanged() throws {
+        try writer.submit(.updateSecret(UpdateSecret(secret: secret)), in: account, permit: permit)
+    }
+
+    func submitUnconditionally(_ command: Command) throws {
+        try writer.submit(command, in: account, permit: .restoration)
+    }
+
+    private var permit: Permit { changedAt.map { .restoration(of: secret, changedAt: $0) } ?? .restoration }
 }

@@ -12,19 +12,22 @@ internal import Telemetry
 /// Creates a saved secret in the running cluster, using the same commands as the API's writes.
 ///
 /// The values are re-encrypted here for their destination. They do not fit into one log entry, so the secret gets its
-/// tags and policy before its first value, and a restore that fails midway is rolled back.
-struct SecretRestoration {
+/// tags, KMS key and policy before its first value, and a restore that fails midway is rolled back.
+final class SecretRestoration {
     let secret: WholeSecret
     /// Restored as disabled.
     let rotation: RotationSettings?
     /// The keys of the saved values. The cluster may have rotated its keys since.
     let snapshotKeyring: Keyring
     /// Re-encrypts the labelled versions, if the secret got another key after they were saved.
-    var laterKey: LaterKey?
-    private let writes: SecretWrites
+    var replacementKey: ReplacementKey?
+    var omittedVersions: Set<VersionID> = []
+    /// Whether the secret currently names the key of an old version instead of its own.
+    private var hasTemporaryKey = false
+    private let writes: ConditionalSecretWriter
     private var secretReference: SecretReference { writes.secret }
 
-    struct LaterKey {
+    struct ReplacementKey {
         /// Nil for the default key.
         let material: KeyMaterial?
     }
@@ -36,7 +39,8 @@ struct SecretRestoration {
         // Keeps the old ARN suffix if the name is unchanged, because policies and configurations may refer to the
         // secret by ARN.
         let suffix = name == secret.record.name ? secret.record.suffix : .random()
-        writes = SecretWrites(to: SecretReference(name: name, suffix: suffix), in: secret.record.account, writer)
+        writes = ConditionalSecretWriter(
+            to: SecretReference(name: name, suffix: suffix), in: secret.record.account, writer)
     }
 
     /// - Throws: `StoreFailure` if the cluster refuses a write.
@@ -45,9 +49,11 @@ struct SecretRestoration {
         try writes.submit(
             .createSecret(
                 CreateSecret(
-                    secret: secretReference, description: record.description, tags: record.tags ?? [], type: record.type
+                    secret: secretReference, description: record.description,
+                    kmsKeyID: record.hasOwnKey ? record.kmsKeyID : nil, tags: record.tags ?? [], type: record.type
                 )))
         do {
+            if let policy = secret.policy { try putInitialPolicy(policy) }
             return (arn, try complete(nil))
         } catch {
             do { try writes.submit(.deleteSecret(secretReference, .immediately)) } catch let rollbackError {
@@ -58,9 +64,12 @@ struct SecretRestoration {
     }
 
     /// Finishes a restore that was interrupted.
-    func resume(_ partial: SecretRecord) throws {
-        writes.changedAt = partial.changedAt
-        _ = try complete(partial)
+    func resume(_ partial: WholeSecret) throws {
+        writes.changedAt = partial.record.changedAt
+        if partial.record.versions.isEmpty, partial.policy == nil, let policy = secret.policy {
+            try writes.submit(.putResourcePolicy(secretReference, policy: policy))
+        }
+        _ = try complete(partial.record)
     }
 
     struct PartialRestore: Error, CustomStringConvertible {
@@ -75,25 +84,29 @@ struct SecretRestoration {
 
     /// - Returns: The number of versions.
     private func complete(_ partial: SecretRecord?) throws -> Int {
-        if partial?.versions.isEmpty != false {
-            if let policy = secret.policy { try putPolicy(policy) }
-            if let rotation {
-                // Without a copy of a value, no test starts, and the first window is still ahead.
-                try writes.submit(
-                    .rotation(secretReference, .rotate(function: rotation.function, rotation.rules, .later(copy: nil))))
-                try writes.submit(.rotation(secretReference, .cancel))
-            }
+        if partial?.versions.isEmpty != false, let rotation {
+            // Stores the rotation's settings without starting a rotation or its test, then disables it.
+            try writes.submit(
+                .rotation(secretReference, .rotate(function: rotation.function, rotation.rules, .later(copy: nil))))
+            try writes.submit(.rotation(secretReference, .cancel))
         }
-        let versions = try usableVersions()
-        try write(versions, after: partial)
-        return versions.count
+        do {
+            let versions = try usableVersions()
+            try write(versions, after: partial)
+            return versions.count
+        } catch StoreFailure.accessChanged where hasTemporaryKey {
+            // A client has changed the secret, so no rollback is possible. Later values must use the secret's own key.
+            try writes.submitUnconditionally(keyChange(to: secret.record.kmsKeyID ?? ""))
+            throw StoreFailure.accessChanged
+        }
     }
 
-    /// Sets the policy even if a client has changed the new secret, and only then reports that conflict.
-    private func putPolicy(_ policy: String) throws {
+    /// Sets the policy even if a client has written to the secret since its creation a moment ago, and only then
+    /// reports that conflict.
+    private func putInitialPolicy(_ policy: String) throws {
         let command = Command.putResourcePolicy(secretReference, policy: policy)
         do { try writes.submit(command) } catch StoreFailure.accessChanged {
-            try writes.writer.submit(command, in: arn.account, permit: .restoration)
+            try writes.submitUnconditionally(command)
             throw StoreFailure.accessChanged
         }
     }
@@ -120,8 +133,11 @@ struct SecretRestoration {
         let scope = ARNScope(partition: arn.partition, region: arn.region)
         var versions: [Version] = []
         try secret.forEachPlaintext(with: snapshotKeyring) { version, bytes in
+            guard !omittedVersions.contains(version.id) else { return }
             let material =
-                if let laterKey, version.isLabelled { laterKey.material } else { secret.material(of: version.id) }
+                if let replacementKey, version.isLabelled { replacementKey.material } else {
+                    secret.material(of: version.id)
+                }
             let key = material.flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(in: scope)
             versions.append(
                 Version(
@@ -130,10 +146,10 @@ struct SecretRestoration {
                     author: version.author))
         }
         for key in Set(versions.map(\.kmsKeyARN)) where !key.isEmpty {
-            do { try setKMSKey(key: key) } catch is MissingKey { versions.removeAll { $0.kmsKeyARN == key } }
+            do { try setTemporaryKey(key) } catch is MissingKey { versions.removeAll { $0.kmsKeyARN == key } }
         }
         if let current = secret.record.version(labelled: .current), !versions.contains(where: { $0.id == current.id }) {
-            throw CommandFailure(
+            throw MissingKey(
                 description: "'\(arn.name.rawValue)' cannot be restored: the KMS key of its current version is deleted")
         }
         return versions
@@ -150,7 +166,7 @@ struct SecretRestoration {
         for write in remainingWrites {
             let savedVersion = versions[write.index]
             let now = WallClock.now
-            if needsKeys { try setKMSKey(key: savedVersion.kmsKeyARN) }
+            if needsKeys { try setTemporaryKey(savedVersion.kmsKeyARN) }
             let version = writes.writer.cipher.newVersion(
                 savedVersion.id, savedVersion.value, of: arn, at: now, under: savedVersion.material,
                 by: savedVersion.author)
@@ -160,7 +176,8 @@ struct SecretRestoration {
                         secret: secretReference, version: version, stages: write.labels.map { StagingLabel($0) })),
                 at: now)
         }
-        if needsKeys { try setKMSKey(key: secret.record.kmsKeyID ?? "") }
+        if needsKeys { try setKMSKey(secret.record.kmsKeyID ?? "") }
+        hasTemporaryKey = false
         if let removeFromIndex = plan.removePreviousFrom {
             let label = StagingLabel(VersionPlan.previousLabel)
             let id = versions[removeFromIndex].id
@@ -173,18 +190,26 @@ struct SecretRestoration {
     }
 
     struct MissingKey: Error, CustomStringConvertible {
-        let name: String
+        let description: String
+    }
 
-        var description: String {
-            "the secret names the KMS key \(name), which the cluster does not have any more; if it is an alias, make it again"
+    private func setTemporaryKey(_ key: String) throws {
+        try setKMSKey(key)
+        hasTemporaryKey = key != secret.record.kmsKeyID ?? ""
+    }
+
+    private func setKMSKey(_ key: String) throws {
+        do { try writes.submit(keyChange(to: key)) } catch StoreFailure.accessChanged where !key.isEmpty {
+            // The cluster gives the same refusal for a missing key and for a conflict.
+            try writes.requireUnchanged()
+            throw MissingKey(
+                description:
+                    "the secret names the KMS key \(key), which the cluster does not have any more; if it is an alias, make it again"
+            )
         }
     }
 
-    private func setKMSKey(key: String) throws {
-        do {
-            try writes.submit(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: secretReference, kmsKeyID: key))))
-        } catch StoreFailure.accessChanged where !key.isEmpty {
-            throw MissingKey(name: key)
-        }
+    private func keyChange(to key: String) -> Command {
+        .changeSecretKey(ChangeSecretKey(UpdateSecret(secret: secretReference, kmsKeyID: key)))
     }
 }

@@ -120,7 +120,7 @@ extension SnapshotCommands {
             let isText = arguments.format == .text
             if isText { FileHandles.print(source.report.map { restored.text(from: $0) } ?? restored.salvageText) }
             // The node's directory is complete by now, so nothing that happens here can lose the restore.
-            restored.undone = await source.laterHistory?.undoneChanges(
+            restored.undone = await source.laterChanges?.undoneChanges(
                 of: store, at: restored.index, scratchDirectory: directory.path,
                 itemsMax: isText ? UndoneChanges.textItemsMax : .max)
             if let warning = restored.undone?.warning { FileHandles.printToStandardError(warning) }

@@ -80,7 +80,17 @@ struct DirectoryStore: SnapshotStore {
 
     func readChangeFile(_ name: String) async throws -> [UInt8] {
         try await SharedDirectory.runForChanges {
-            let input = try SnapshotInput(path: address(ofChangeFile: name))
+            // Refuses symbolic links, with which anyone who can write the directory could expose other files of the node.
+            let path = address(ofChangeFile: name)
+            let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW)
+            guard descriptor >= 0 else {
+                guard errno == ELOOP else {
+                    throw SnapshotError.file(FileFailure(operation: .open, path: path, errno: errno))
+                }
+                throw CommandFailure(description: "'\(path)' is a symbolic link; replace it with the file itself")
+            }
+            defer { close(descriptor) }
+            let input = try SnapshotInput(path: "/proc/self/fd/\(descriptor)")
             var content: [UInt8] = []
             while case let chunk = try input.read(256 << 10), !chunk.isEmpty {
                 content += chunk

@@ -25,7 +25,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     private struct Entry {
         var target = Target.undetermined
         var beforeDeletion: Range<Int>?
-        var facts = ChangeFacts()
+        var summary = ChangeSummary()
 
         var hasTarget: Bool { if case .undetermined = target { false } else { true } }
     }
@@ -44,7 +44,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         let author: Author
         /// Nil if the item does not exist.
         let revision: Revision?
-        /// Present if it may be needed.
+        /// The item's state, if the mutation may be its first selected change or its deletion.
         var encodedState: [UInt8]?
     }
 
@@ -62,17 +62,24 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         /// A retried transaction repeats the mutations up to this index.
         var lastIndex: UInt64 = 0
         var fileByteCount = 0
+        var authors: Set<String> = []
     }
 
-    let present: StateStore
+    /// The free disk space is checked each time the file has grown by this much.
+    private static let spaceCheckByteCount = 4 << 20
+
+    let currentState: StateStore
     private let selection: UndoSelection
     private let file: UnlinkedFile
+    private let reserve: (directory: String, byteCount: Int)
     private let progress = Mutex(Progress())
 
-    private init(_ selection: UndoSelection, in store: StateStore, directory: String) throws {
+    private init(_ selection: UndoSelection, in store: StateStore, reserve: (directory: String, byteCount: Int)) throws
+    {
+        self.reserve = reserve
         self.selection = selection
-        present = store
-        file = try UnlinkedFile(in: directory)
+        currentState = store
+        file = try UnlinkedFile(in: reserve.directory)
     }
 
     /// Replays the backup up to the present.
@@ -81,7 +88,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     {
         let start = try await reader.findSnapshot(for: .time(selection.since), mustReachPresent: true)
         let (replay, store) = try await cluster.replay(start, to: .time(selection.since))
-        let history = try BackupHistory(selection, in: store, directory: cluster.reserve.directory)
+        let history = try BackupHistory(selection, in: store, reserve: cluster.reserve)
         let progress = ProgressLine("Reading the changes")
         defer { progress.end() }
         let end = try await replay.advance(store, to: .latest, observer: history, keepingFree: cluster.reserve) {
@@ -97,8 +104,10 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
 
     var items: [ItemID] { progress.withLock { Array($0.entries.keys) } }
 
+    func authors() -> Set<String> { progress.withLock { $0.authors } }
+
     func history(of key: SecretKey) throws -> ItemHistory<SavedSecret> {
-        try history(of: .secret(key)) { try SavedSecret(from: &$0, keysIn: present) }
+        try history(of: .secret(key)) { try SavedSecret(from: &$0, keysIn: currentState) }
     }
 
     func history(of id: ParameterID) throws -> ItemHistory<WholeParameter> {
@@ -111,17 +120,17 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         func load(_ range: Range<Int>) throws -> Saved {
             let sealed = try file.read(range)
             var bytes: [UInt8] = []
-            _ = try present.keyring.openLogEntry(sealed.span.bytes, into: &bytes)
+            _ = try currentState.keyring.openLogEntry(sealed.span.bytes, into: &bytes)
             return try ByteReader.decode(bytes.span.bytes) { reader -> Result<Saved, any Error> in
                 defer { reader.skipRest() }
                 do { return .success(try decode(&reader)) } catch { return .failure(error) }
             }.get()
         }
         let entry = progress.withLock { $0.entries[item] } ?? Entry()
-        var history = ItemHistory(beforeDeletion: try entry.beforeDeletion.map(load), facts: entry.facts)
+        var history = ItemHistory(beforeDeletion: try entry.beforeDeletion.map(load), summary: entry.summary)
         switch entry.target {
         case .undetermined: break
-        case .absent: history.facts.reason = "it was created since"
+        case .absent: history.summary.reason = .created
         case .saved(let range): history.target = try load(range)
         }
         return history
@@ -133,7 +142,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         throws
     {
         guard progress.withLock({ index > $0.lastIndex }) else { return }
-        let (items, author, mayDelete) = describe(mutation)
+        let (items, author, mayDelete) = affectedItems(of: mutation)
         var observations: [Observation] = []
         for item in items where selection.includes(item) && !observations.contains(where: { $0.item == item }) {
             var observation = Observation(item: item, author: author, revision: try revision(of: item, in: txn))
@@ -161,14 +170,17 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
             guard revision != observation.revision else { continue }
             let entry = try record(
                 observation, leadingTo: revision, in: progress.withLock { $0.entries[observation.item] })
-            progress.withLock { $0.entries[observation.item] = entry }
+            progress.withLock {
+                $0.entries[observation.item] = entry
+                if case .caller(let author?) = observation.author { $0.authors.insert(author) }
+            }
         }
         progress.withLock { $0.lastIndex = index }
     }
 
     /// Adds one change to an item's entry.
     ///
-    /// - Returns: Nil while the item is of no interest.
+    /// - Returns: The updated entry; nil if the item has no selected change and nothing to report.
     private func record(_ change: Observation, leadingTo revision: Revision?, in oldEntry: Entry?) throws -> Entry? {
         var entry = oldEntry ?? Entry()
         if case .absent = entry.target { return entry }
@@ -177,28 +189,30 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         {
             // Earlier values no longer log in, so later damage is undone only as far as this one.
             guard selection.principal == nil || oldEntry != nil else { return nil }
-            return Entry(facts: ChangeFacts(reason: ChangeFacts.rotationReason))
+            return Entry(summary: ChangeSummary(reason: .rotated))
         }
         let savedState = try change.encodedState.map(save)
         if !entry.hasTarget, isSelected(change.author) {
             entry.target = savedState.map(Target.saved) ?? .absent
-            if entry.facts.reason == ChangeFacts.unknownAuthorReason { entry.facts.reason = nil }
+            if entry.summary.reason == .unknownAuthor { entry.summary.reason = nil }
         } else if case .caller(let author) = change.author, !isSelected(change.author) {
             if entry.hasTarget {
-                entry.facts.recordLaterChange(by: author)
+                entry.summary.recordLaterChange(by: author)
             } else if author == nil {
-                entry.facts.reason = ChangeFacts.unknownAuthorReason
+                entry.summary.reason = .unknownAuthor
             }
         }
-        guard entry.hasTarget else { return entry.facts.reason == nil ? nil : entry }
+        guard entry.hasTarget else { return entry.summary.reason == nil ? nil : entry }
 
         let isRestoration = if case .restoration = change.author { true } else { false }
         // A partly restored secret may lack its policy, so its deletion does not replace the original's.
-        let isPartial = entry.beforeDeletion != nil && (entry.facts.isRestored || isEmptySecret(change))
-        if revision == nil, !entry.facts.isNameReused, !isPartial { entry.beforeDeletion = savedState }
-        if change.revision == nil { entry.facts.isNameReused = !isRestoration }
-        entry.facts.isRestored = isRestoration && (change.revision == nil || entry.facts.isRestored)
-        entry.facts.endsWithRestore = isRestoration
+        let isPartialRestore =
+            entry.beforeDeletion != nil && (entry.summary.isUnchangedSinceRecreation || isEmptySecret(change))
+        if revision == nil, !entry.summary.isNameReused, !isPartialRestore { entry.beforeDeletion = savedState }
+        if change.revision == nil { entry.summary.isNameReused = !isRestoration }
+        entry.summary.isUnchangedSinceRecreation =
+            isRestoration && (change.revision == nil || entry.summary.isUnchangedSinceRecreation)
+        entry.summary.lastChangeWasRestore = isRestoration
         return entry
     }
 
@@ -211,7 +225,12 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     }
 
     private func save(_ state: [UInt8]) throws -> Range<Int> {
-        let sealed = present.keyring.sealLogEntry(state.span.bytes)
+        let sealed = currentState.keyring.sealLogEntry(state.span.bytes)
+        let step = Self.spaceCheckByteCount
+        if progress.withLock({ $0.fileByteCount % step }) + sealed.count >= step {
+            try InsufficientScratchSpace.check(
+                reserve.directory, for: sealed.count + step, keepingFree: reserve.byteCount)
+        }
         try file.append(SecretBytes(copying: sealed.span.bytes))
         return progress.withLock {
             $0.fileByteCount += sealed.count
@@ -221,10 +240,10 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
 
     private func revision(of item: ItemID, in txn: borrowing WriteTransaction) throws -> Revision? {
         switch item {
-        case .parameter(let id): return try present.changeIndex(of: id, in: txn).map { Revision(changeIndex: $0) }
+        case .parameter(let id): return try currentState.changeIndex(of: id, in: txn).map { Revision(changeIndex: $0) }
         case .secret(let key):
-            guard let record = try present.record(key, in: txn) else { return nil }
-            let run = try present.rotation(of: record.number, in: txn)?.run
+            guard let record = try currentState.record(key, in: txn) else { return nil }
+            let run = try currentState.rotation(of: record.number, in: txn)?.run
             return Revision(
                 changeIndex: record.changeIndex, changedAt: record.changedAt,
                 currentVersion: record.version(labelled: .current)?.id,
@@ -233,7 +252,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     }
 
     /// Returns the items that a mutation may change, and its author.
-    private func describe(_ mutation: Mutation) -> (items: [ItemID], author: Author, mayDelete: Bool) {
+    private func affectedItems(of mutation: Mutation) -> (items: [ItemID], author: Author, mayDelete: Bool) {
         let caller = mutation.origin?.callRecord?.fields[.caller]
         var author = Author.caller(caller)
         var mayDelete = false

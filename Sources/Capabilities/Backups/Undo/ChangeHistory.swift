@@ -60,23 +60,35 @@ struct ItemHistory<Saved> {
     var target: Saved?
     /// The state just before the item was deleted.
     var beforeDeletion: Saved?
-    var facts = ChangeFacts()
+    var summary = ChangeSummary()
 }
 
-struct ChangeFacts: Sendable {
-    static let unknownAuthorReason = "the author of its change is unknown"
-    static let rotationReason = "a rotation changed it"
+struct ChangeSummary: Sendable {
+    enum Reason: String {
+        case unknownAuthor = "the author of its change is unknown"
+        case rotated = "a rotation changed it"
+        case created = "it was created since"
+        case createdAndDeleted = "it was created and deleted since; 'snapshot restore-secret --at' restores it"
+        case deleted = "it was deleted; restoring it needs a backup"
+        case evicted = "its version of that time is evicted; restoring it needs a backup"
+        case ambiguousVersion =
+            "its versions were written together, as by a restore, so the value of that time is unknown; restoring it needs a backup"
+        case noNewVersion = "it has changed, but has no new version; restoring it needs a backup"
+        case noValue = "it had no value then"
+    }
 
     /// Why the item is listed and left alone if there is no target, or if it equals its target.
-    var reason: String?
+    var reason: Reason?
+    /// What the plan says about the value if the item is written.
+    var valueNote: String?
     /// Who changed the item after the selected principal did.
     var laterAuthor: String?
     /// Whether a client created another item under the name.
     var isNameReused = false
     /// Whether a restore created the item again, and nothing else has changed it since.
-    var isRestored = false
+    var isUnchangedSinceRecreation = false
     /// Whether the last change was a restore or an undo.
-    var endsWithRestore = false
+    var lastChangeWasRestore = false
 
     mutating func recordLaterChange(by author: String?) { laterAuthor = author ?? "an unknown author" }
 }
@@ -84,10 +96,12 @@ struct ChangeFacts: Sendable {
 /// The changes since a time, according to the backup or to the version history. Thread-safe.
 protocol ChangeHistory: Sendable {
     /// A copy of the cluster's current state. Its keyring also opens the earlier values.
-    var present: StateStore { get }
+    var currentState: StateStore { get }
     /// The items that have changed, in any order.
     var items: [ItemID] { get }
 
+    /// The known authors of the changes to the selected names, whether or not they match the principal.
+    func authors() throws -> Set<String>
     func history(of key: SecretKey) throws -> ItemHistory<SavedSecret>
     func history(of id: ParameterID) throws -> ItemHistory<WholeParameter>
 }

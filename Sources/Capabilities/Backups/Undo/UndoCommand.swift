@@ -48,6 +48,9 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         guard principal?.hasPrefix("arn:") != false else {
             throw ValidationError("--principal takes an ARN, as 'conclave audit search --format json' shows it")
         }
+        guard principal?.contains("*") != true else {
+            throw ValidationError("--principal takes no pattern; give one ARN, or a role's ARN for all its sessions")
+        }
     }
 
     func run() async throws {
@@ -68,6 +71,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
                 try UndoCheckpoint.remove(in: directory)
             }
             if node.format == .json { FileHandles.print(JSONText.line(report)) }
+            if report.writeCount == 0 { try requireMatchingAuthor(planner) }
             return
         }
         if try cluster.writer().level < .v0_10 {
@@ -143,6 +147,18 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         return report
     }
 
+    /// Fails if there are changes, but none by the principal, which is then probably mistyped.
+    private func requireMatchingAuthor(_ planner: UndoPlanner) throws {
+        guard let principal else { return }
+        let authors = try planner.history.authors().sorted()
+        guard !authors.isEmpty, !authors.contains(where: planner.selection.includes(author:)) else { return }
+        let listed = authors.prefix(10)
+        throw CommandFailure(
+            description: "no change is known to be by \(principal); check --principal. The known authors are "
+                + listed.joined(separator: ", ")
+                + (authors.count > listed.count ? " and \(authors.count - listed.count) more" : ""))
+    }
+
     private func confirm() throws(CommandFailure) {
         guard node.format == .text, isatty(STDIN_FILENO) == 1 else {
             throw CommandFailure(
@@ -210,7 +226,9 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
             (.conflict, "its name was used again after the plan")
         case let failure as StoreFailure: (.failed, failure.parameterRefusalText ?? "\(failure)")
         case let partial as SecretRestoration.PartialRestore:
-            classify(partial.cause).map { _ in (.failed, "it changed while it was restored, and may lack versions") }
+            classify(partial.cause).map { _ in
+                (.failed, "it changed while it was restored; check its versions, policy and KMS key")
+            }
         case is SecretRestoration.MissingKey, is ParameterRestoration.Refusal: (.failed, "\(error)")
         default: nil
         }

@@ -2,6 +2,7 @@ internal import Crypto
 internal import KMS
 internal import Keyring
 internal import Node
+internal import ParameterStore
 internal import Replicas
 internal import Rotation
 internal import Secrets
@@ -9,87 +10,126 @@ internal import State
 internal import Telemetry
 
 extension UndoPlanner {
+    /// Limits the versions of a recreated secret. They all get new dates, so none can be evicted for a day, and a full
+    /// secret would refuse every write.
+    private static let unlabelledVersionsMax = 50
+    private static let defaultKeyNote = "its earlier value moves from a KMS key to the default key"
+
     func planSecret(_ target: SavedSecret, _ history: ItemHistory<SavedSecret>) throws -> ItemPlan {
         let record = target.secret.record
-        let present = try store.savedSecret(record.key)
-        let last = history.beforeDeletion ?? target
-        guard (present ?? last).replicaRole != .replica else {
+        let current = try store.savedSecret(record.key)
+        var beforeDeletion = history.beforeDeletion ?? target
+        guard (current ?? beforeDeletion).replicaRole != .replica else {
             return .leave("it is a replica, which follows its primary")
         }
         guard record.deletion == nil else { return .leave("it was already scheduled for deletion") }
-        guard let present else { return try planCreation(of: target, last: last, resuming: nil) }
-        let presentRecord = present.secret.record
-        guard presentRecord.suffix == record.suffix else { return .leave(Self.reusedNameReason) }
-        if presentRecord.number != record.number {
-            let hasTargetValue = presentRecord.version(labelled: .current)?.id == record.version(labelled: .current)?.id
-            if history.facts.isRestored && hasTargetValue
-                || presentRecord.versions.isEmpty && presentRecord.deletion == nil
-            {
-                return try planCreation(of: target, last: last, resuming: present)
+        guard let current else { return try planCreation(of: target, beforeDeletion: beforeDeletion, resuming: nil) }
+        let currentRecord = current.secret.record
+        guard currentRecord.suffix == record.suffix else { return .leave(Self.reusedNameReason) }
+        if currentRecord.number != record.number {
+            let hasTargetValue = currentRecord.version(labelled: .current)?.id == record.version(labelled: .current)?.id
+            let isEmpty = currentRecord.versions.isEmpty && currentRecord.deletion == nil
+            if history.summary.isUnchangedSinceRecreation, hasTargetValue || isEmpty {
+                return try planCreation(of: target, beforeDeletion: beforeDeletion, resuming: current)
             }
-            guard present.secret.policy != nil || last.secret.policy == nil else {
+            if currentRecord.kmsKeyID != beforeDeletion.secret.record.kmsKeyID,
+                beforeDeletion.secret.record.hasOwnKey || isEmpty
+            {
+                return .leave(
+                    "it was recreated, and uses \(keyName(of: current)) instead of \(keyName(of: beforeDeletion)); "
+                        + "to restore its value, change the key back")
+            }
+            if isEmpty {
+                // Keeps the rotation settings that a client has given the recreated secret.
+                if current.rotation != nil { beforeDeletion.rotation = nil }
+                return try planCreation(of: target, beforeDeletion: beforeDeletion, resuming: current)
+            }
+            guard current.secret.policy != nil || beforeDeletion.secret.policy == nil else {
                 return .leave("it was restored, and has lost its policy")
             }
         }
-        return try planRevert(of: present, to: target)
+        return try planRevert(of: current, to: target)
     }
 
     // MARK: A deleted secret
 
-    /// - Parameter last: The secret just before its deletion, whose policy, tags, key and rotation are used.
+    /// - Parameter beforeDeletion: The secret just before its deletion, whose policy, tags, key and rotation are used.
     /// - Parameter partial: What an earlier run has created.
-    private func planCreation(of target: SavedSecret, last: SavedSecret, resuming partial: SavedSecret?) throws
+    private func planCreation(of target: SavedSecret, beforeDeletion: SavedSecret, resuming partial: SavedSecret?)
+        throws
         -> ItemPlan
     {
-        var saved = last
+        var saved = beforeDeletion
         saved.secret = target.secret
-        saved.secret.policy = last.secret.policy
-        saved.secret.record.tags = last.secret.record.tags
-        saved.secret.record.kmsKeyID = last.secret.record.kmsKeyID
-        saved.secret.record.hasOwnKey = last.secret.record.hasOwnKey
-        if let partial, isComplete(partial, restoring: saved) { return ItemPlan(action: .leave) }
-
+        saved.secret.policy = beforeDeletion.secret.policy
+        saved.secret.record.tags = beforeDeletion.secret.record.tags
+        saved.secret.record.kmsKeyID = beforeDeletion.secret.record.kmsKeyID
+        saved.secret.record.hasOwnKey = beforeDeletion.secret.record.hasOwnKey
+        if let policy = partial?.secret.policy { saved.secret.policy = policy }
         let record = saved.secret.record
-        if let current = record.version(labelled: .current) { _ = try value(of: current, in: saved.secret) }
+        let omittedVersions = Set(
+            record.versions.filter { !$0.isLabelled }.dropLast(Self.unlabelledVersionsMax).map(\.id))
+        if let partial, try isComplete(partial, restoring: saved, omitting: omittedVersions) {
+            return ItemPlan(action: .leave)
+        }
+
+        if let version = record.version(labelled: .current) { _ = try value(of: version, in: saved.secret) }
         let material = try keyMaterial(of: record)
         let hasNewKey = record.kmsKeyID != target.secret.record.kmsKeyID
         // A scheduled deletion disables the rotation, and replicas must be removed before any deletion.
-        var notes = target.restoreNotes + last.restoreNotes.filter { !target.restoreNotes.contains($0) }
+        var notes = target.restoreNotes + beforeDeletion.restoreNotes.filter { !target.restoreNotes.contains($0) }
+        notes += accessDifferences(of: saved, from: target)
+        if hasNewKey, material == nil,
+            record.versions.contains(where: { $0.isLabelled && saved.secret.material(of: $0.id) != nil })
+        {
+            notes.append(Self.defaultKeyNote)
+        }
         if saved.secret.undecryptableCount > 0 {
             notes.append(
                 "\(saved.secret.undecryptableCount) of its old versions are left out: their KMS key is deleted")
         }
-        if let pending = last.secret.record.version(labelled: .pending), record.version(pending.id) == nil {
+        if !omittedVersions.isEmpty {
+            notes.append("its \(omittedVersions.count) oldest versions are left out, to leave room for new ones")
+        }
+        let laterVersions = beforeDeletion.secret.record.versions.filter { record.version($0.id) == nil }
+        if !laterVersions.isEmpty { notes.append(ParameterRestoration.laterVersionsNote(count: laterVersions.count)) }
+        if laterVersions.contains(where: { $0.labels.contains(.pending) }) {
             notes.append("its later AWSPENDING version is left out")
         }
         return ItemPlan(action: .recreate, restored: record.versions.isEmpty ? [] : ["value"], notes: notes) {
             [saved] writer in
-            var restoration = SecretRestoration(saved, name: record.name, from: store.keyring, to: writer)
-            if hasNewKey { restoration.laterKey = SecretRestoration.LaterKey(material: material) }
-            if let partial { try restoration.resume(partial.secret.record) } else { _ = try restoration.run() }
+            let restoration = SecretRestoration(saved, name: record.name, from: store.keyring, to: writer)
+            restoration.omittedVersions = omittedVersions
+            if hasNewKey { restoration.replacementKey = SecretRestoration.ReplacementKey(material: material) }
+            if let partial { try restoration.resume(partial.secret) } else { _ = try restoration.run() }
         }
     }
 
-    private func isComplete(_ present: SavedSecret, restoring saved: SavedSecret) -> Bool {
-        let record = present.secret.record
+    private func isComplete(
+        _ current: SavedSecret, restoring saved: SavedSecret, omitting omittedVersions: Set<VersionID>
+    ) throws -> Bool {
+        let record = current.secret.record
         let savedRecord = saved.secret.record
         let previous = record.version(labelled: .previous)
-        guard record.versions.count >= savedRecord.versions.count - saved.secret.undecryptableCount,
-            previous == nil || previous?.id == savedRecord.version(labelled: .previous)?.id,
+        let lacksVersion = try savedRecord.versions.contains {
+            try record.version($0.id) == nil && !omittedVersions.contains($0.id)
+                && saved.secret.plaintext(of: $0.id, with: store.keyring) != nil
+        }
+        guard !lacksVersion, previous == nil || previous?.id == savedRecord.version(labelled: .previous)?.id,
             record.kmsKeyID == savedRecord.kmsKeyID
         else { return false }
         // The policy and the rotation are written before the first version.
         return !record.versions.isEmpty
-            || present.secret.policy == saved.secret.policy
-                && present.rotation?.settings.isEnabled == saved.rotation.map { _ in false }
+            || current.secret.policy == saved.secret.policy
+                && (saved.rotation == nil || current.rotation?.settings.isEnabled == false)
     }
 
     // MARK: An existing secret
 
-    private func planRevert(of present: SavedSecret, to target: SavedSecret) throws -> ItemPlan {
-        let record = present.secret.record
+    private func planRevert(of current: SavedSecret, to target: SavedSecret) throws -> ItemPlan {
+        let record = current.secret.record
         let targetRecord = target.secret.record
-        var plan = ItemPlan(action: .revert, notes: remainingDifferences(of: present, from: target))
+        var plan = ItemPlan(action: .revert, notes: remainingDifferences(of: current, from: target))
         var commands: [Command] = []
         if record.deletion != nil {
             plan.restored.append("scheduled deletion")
@@ -115,35 +155,46 @@ extension UndoPlanner {
         }
         var newValue: (kind: ValueKind, bytes: SecretBytes)?
         var material: KeyMaterial?
-        if let version = targetRecord.version(labelled: .current), try !hasValue(of: version, in: target, present) {
-            guard !present.isRotating else { return .leave("a rotation is under way") }
-            plan.restored.insert("value", at: 0)
-            newValue = (version.kind, try value(of: version, in: target.secret))
-            material = try keyMaterial(of: record)
-            if record.versions.count >= StateLimits.versionsPerSecretMax {
-                plan.evictedVersion =
-                    record.versions.first {
-                        !$0.isLabelled && !labelledVersions.contains($0.id) && $0.createdAt.isOldEnoughToEvict(at: now)
-                    }?.id.rawValue
-                if plan.evictedVersion == nil {
-                    guard record.version(version.id) != nil else {
-                        return .leave("it has 100 versions, and none may be evicted before it is a day old")
+        if let version = targetRecord.version(labelled: .current), try !hasValue(of: version, in: target, current) {
+            guard !current.isRotating else { return .leave("a rotation is under way") }
+            let isFull = record.versions.count >= StateLimits.versionsPerSecretMax
+            let evictable = record.versions.first {
+                !$0.isLabelled && !labelledVersions.contains($0.id) && $0.createdAt.isOldEnoughToEvict(at: now)
+            }
+            // If the value cannot be restored, the rest still is, above all the cancellation of a deletion.
+            do {
+                let bytes = try value(of: version, in: target.secret)
+                material = try keyMaterial(of: record)
+                if !isFull || evictable != nil {
+                    plan.restored.insert("value", at: 0)
+                    newValue = (version.kind, bytes)
+                    if isFull { plan.evictedVersion = evictable?.id.rawValue }
+                    if material == nil, target.secret.material(of: version.id) != nil {
+                        plan.notes.append(Self.defaultKeyNote)
                     }
+                } else if record.version(version.id) != nil {
+                    plan.restored.insert("value", at: 0)
                     plan.notes.append("it has no room for a version, so AWSCURRENT moves back")
                     commands.append(move(.current, to: version.id, of: record))
-                    newValue = nil
+                } else {
+                    plan.notes.insert(
+                        "its value is not restored: it has 100 versions, and none may be evicted before it is a day old",
+                        at: 0)
                 }
+            } catch let failure as KeyFailure {
+                plan.notes.insert("its value is not restored: its KMS key cannot be used: \(failure)", at: 0)
             }
         }
         guard !plan.restored.isEmpty else { return ItemPlan(action: .leave, notes: plan.notes) }
         plan.write = { [commands, update, newValue, material] writer in
-            let writes = SecretWrites(to: record.reference, in: record.account, changedAt: record.changedAt, writer)
+            let writes = ConditionalSecretWriter(
+                to: record.reference, in: record.account, changedAt: record.changedAt, writer)
             for command in commands { try writes.submit(command) }
             let time = WallClock.now
             var update = update
             update.version = newValue.map {
                 writer.cipher.newVersion(
-                    selection.newVersionID(), $0, of: present.secret.arn, at: time, under: material,
+                    selection.newVersionID(), $0, of: current.secret.arn, at: time, under: material,
                     by: UndoSelection.author)
             }
             if update.version != nil || update.description != nil { try writes.submit(.updateSecret(update), at: time) }
@@ -151,19 +202,49 @@ extension UndoPlanner {
         return plan
     }
 
-    private func remainingDifferences(of present: SavedSecret, from target: SavedSecret) -> [String] {
-        let record = present.secret.record
+    private func accessDifferences(of current: SavedSecret, from target: SavedSecret) -> [String] {
+        let record = current.secret.record
         let targetRecord = target.secret.record
         var notes: [String] = []
-        if present.secret.policy != target.secret.policy { notes.append("its changed policy stays") }
-        if record.tags ?? [] != targetRecord.tags ?? [] { notes.append("its changed tags stay") }
-        if record.kmsKeyID != targetRecord.kmsKeyID { notes.append("its changed KMS key stays") }
-        if target.rotation?.settings.isEnabled == true, present.rotation?.settings.isEnabled == false {
-            notes.append(SavedSecret.pausedRotationNote)
-        } else if present.rotation?.settings != target.rotation?.settings {
-            notes.append("its changed rotation settings stay")
+        if current.secret.policy != target.secret.policy {
+            notes.append("its policy \(current.secret.policy == nil ? "was deleted" : "changed"), and is not restored")
         }
-        if target.replicaRole == .primary, present.replicaRole != .primary {
+        if record.tags ?? [] != targetRecord.tags ?? [] { notes.append("its tags changed, and are not restored") }
+        if record.kmsKeyID != targetRecord.kmsKeyID {
+            notes.append(
+                "its KMS key changed from \(keyName(of: target)) to \(keyName(of: current)), and is not restored")
+        }
+        return notes
+    }
+
+    private func keyName(of saved: SavedSecret) -> String { saved.secret.record.kmsKeyID ?? "the default key" }
+
+    /// Returns the labels that were added or moved, and that a revert does not move back.
+    private func remainingLabels(of record: SecretRecord, from target: SecretRecord) -> [StagingLabel] {
+        // AWSPREVIOUS follows every new value, including that of an undo.
+        let hasNewValue = record.version(labelled: .current)?.id != target.version(labelled: .current)?.id
+        return record.versions.flatMap { version in
+            version.labels.filter { label in
+                let targetID = target.version(labelled: label)?.id
+                guard targetID != version.id, label != .current else { return false }
+                return label == .previous ? !hasNewValue : label == .pending || targetID == nil
+            }
+        }
+    }
+
+    private func remainingDifferences(of current: SavedSecret, from target: SavedSecret) -> [String] {
+        let record = current.secret.record
+        let targetRecord = target.secret.record
+        var notes = accessDifferences(of: current, from: target)
+        notes += remainingLabels(of: record, from: targetRecord).map {
+            "its label '\($0.rawValue)' was added or moved, and is not restored"
+        }
+        if target.rotation?.settings.isEnabled == true, current.rotation?.settings.isEnabled == false {
+            notes.append(SavedSecret.pausedRotationNote)
+        } else if current.rotation?.settings != target.rotation?.settings {
+            notes.append("its rotation settings changed, and are not restored")
+        }
+        if target.replicaRole == .primary, current.replicaRole != .primary {
             notes.append("its replicas are not restored")
         }
         if targetRecord.versions.isEmpty, !record.versions.isEmpty { notes.append("it had no value then") }
@@ -179,15 +260,17 @@ extension UndoPlanner {
 
     // MARK: Values
 
-    private func hasValue(of version: SecretVersion, in target: SavedSecret, _ present: SavedSecret) throws -> Bool {
-        guard let current = present.secret.record.version(labelled: .current), current.kind == version.kind else {
+    private func hasValue(of version: SecretVersion, in target: SavedSecret, _ current: SavedSecret) throws -> Bool {
+        guard let currentVersion = current.secret.record.version(labelled: .current),
+            currentVersion.kind == version.kind
+        else {
             return false
         }
-        if current.id == version.id, current.createdAt == version.createdAt { return true }
+        if currentVersion.id == version.id, currentVersion.createdAt == version.createdAt { return true }
         guard let targetValue = try target.secret.plaintext(of: version.id, with: store.keyring),
-            let presentValue = try present.secret.plaintext(of: current.id, with: store.keyring)
+            let currentValue = try current.secret.plaintext(of: currentVersion.id, with: store.keyring)
         else { return false }
-        return targetValue.withUnsafeBytes { bytes in presentValue.withUnsafeBytes { $0.elementsEqual(bytes) } }
+        return targetValue.withUnsafeBytes { bytes in currentValue.withUnsafeBytes { $0.elementsEqual(bytes) } }
     }
 
     /// - Throws: `KeyFailure` unless the version's key is enabled, since a copy under another key would bypass that.

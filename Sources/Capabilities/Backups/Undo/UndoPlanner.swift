@@ -1,5 +1,7 @@
 internal import KMS
+internal import LMDB
 internal import ParameterStore
+internal import Secrets
 internal import State
 
 /// What an undo does with one item.
@@ -36,30 +38,41 @@ struct UndoPlanner: Sendable {
     let now: Timestamp
     private let accounts: Set<AccountID>
 
-    var store: StateStore { history.present }
+    var store: StateStore { history.currentState }
 
     init(_ history: any ChangeHistory, _ selection: UndoSelection, at now: Timestamp) throws {
         self.history = history
         self.selection = selection
         self.now = now
-        accounts = Set(try history.present.accounts())
+        accounts = Set(try history.currentState.accounts())
     }
 
     /// - Returns: Nil if the item equals its earlier state, and needs no mention.
     func plan(for item: ItemID) throws -> ItemPlan? {
         guard accounts.contains(item.account) else { return .leave("its account is deleted") }
         switch item {
-        case .secret(let key): return try plan(try history.history(of: key), using: planSecret)
-        case .parameter(let id): return try plan(try history.history(of: id), using: planParameter)
+        case .secret(let key):
+            let record = try store.environment.read { try store.record(key, in: $0) }
+            var plan = try plan(try history.history(of: key), exists: record != nil, using: planSecret)
+            if plan?.action == .leave, let date = record?.deletion?.date {
+                plan?.notes.append("it is still scheduled for deletion on \(date.rfc3339)")
+            }
+            return plan
+        case .parameter(let id):
+            let exists = try store.environment.read { try store.changeIndex(of: id, in: $0) } != nil
+            return try plan(try history.history(of: id), exists: exists, using: planParameter)
         }
     }
 
     private func plan<Saved>(
-        _ history: ItemHistory<Saved>, using compare: (Saved, ItemHistory<Saved>) throws -> ItemPlan
+        _ history: ItemHistory<Saved>, exists: Bool, using compare: (Saved, ItemHistory<Saved>) throws -> ItemPlan
     )
         throws -> ItemPlan?
     {
-        guard let target = history.target else { return history.facts.reason.map(ItemPlan.leave) }
+        if history.summary.reason == .created, !exists {
+            return .leave(ChangeSummary.Reason.createdAndDeleted.rawValue)
+        }
+        guard let target = history.target else { return history.summary.reason.map { .leave($0.rawValue) } }
         var plan: ItemPlan
         do { plan = try compare(target, history) } catch let refusal as ParameterRestoration.Refusal {
             return .leave(refusal.description)
@@ -67,14 +80,15 @@ struct UndoPlanner: Sendable {
             return .leave("its KMS key cannot be used: \(failure)")
         }
         guard plan.action != .leave else {
-            plan.notes = [history.facts.reason].compactMap { $0 } + plan.notes
+            plan.notes = [history.summary.reason?.rawValue].compactMap { $0 } + plan.notes
             return plan.notes.isEmpty ? nil : plan
         }
-        if let author = history.facts.laterAuthor { return .leave("\(author) changed it later") }
-        if history.facts.reason == ChangeFacts.rotationReason {
+        if let author = history.summary.laterAuthor { return .leave("\(author) changed it later") }
+        if let note = history.summary.valueNote { plan.notes.append(note) }
+        if history.summary.reason == .rotated {
             plan.notes.append("it returns to its last rotated value")
         }
-        if history.facts.endsWithRestore, plan.action == .revert {
+        if history.summary.lastChangeWasRestore, plan.action == .revert {
             plan.notes.append("its last change was an undo or a restore")
         }
         return plan
@@ -82,15 +96,19 @@ struct UndoPlanner: Sendable {
 
     private func planParameter(_ target: WholeParameter, _ history: ItemHistory<WholeParameter>) throws -> ItemPlan {
         let restoration = ParameterRestoration(target, keysIn: store, at: now)
-        let present = try store.wholeParameter(target.id)
-        guard present == nil || !history.facts.isNameReused else { return .leave(Self.reusedNameReason) }
+        let current = try store.wholeParameter(target.id)
+        guard current == nil || !history.summary.isNameReused else { return .leave(Self.reusedNameReason) }
         let plan =
-            try present.map { try restoration.planRevert(of: $0, author: UndoSelection.author) }
-            ?? restoration.planCreation(as: target.id, last: history.beforeDeletion ?? target)
+            try current.map {
+                try restoration.planRevert(
+                    of: $0, author: UndoSelection.author, keepsKey: history.summary.isUnchangedSinceRecreation)
+            }
+            ?? restoration.planCreation(as: target.id, beforeDeletion: history.beforeDeletion ?? target)
         return ItemPlan(
-            action: plan.restored.isEmpty ? .leave : present == nil ? .recreate : .revert, restored: plan.restored,
+            action: plan.restored.isEmpty ? .leave : current == nil ? .recreate : .revert, restored: plan.restored,
             // After a restore, the differences are the tags and policies that it took from the time of the deletion.
-            notes: history.facts.isRestored && present != nil && plan.restored.isEmpty ? [] : plan.notes,
+            notes: history.summary.isUnchangedSinceRecreation && current != nil && plan.restored.isEmpty
+                ? [] : plan.notes,
             evictedVersion: plan.evictedVersion.map { "\($0)" }
         ) { try $0.submit(plan, in: target.id.account) }
     }

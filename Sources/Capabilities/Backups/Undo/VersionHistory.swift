@@ -10,18 +10,17 @@ struct VersionHistory: ChangeHistory {
     static let limits =
         "only the version history is used, so deleted items, moved labels and secrets' descriptions cannot be restored, "
         + "and deletions are listed only for two days. A secret returns to the newest version that it had then"
-    private static let deletedReason = "it was deleted, and only a backup has what it held"
-    private static let evictedReason = "its version of that time is evicted, and only a backup has it"
-    private static let createdReason = "it was created since"
+    /// The longest pause that is expected between two writes of a restore.
+    private static let restoreGapMillisecondsMax: Int64 = 10_000
 
-    let present: StateStore
+    let currentState: StateStore
     let items: [ItemID]
     private let selection: UndoSelection
     private let deletedItems: Set<ItemID>
 
     init(_ selection: UndoSelection, in store: StateStore) throws {
         self.selection = selection
-        present = store
+        currentState = store
         var changedItems = try store.parameterIDs(changedAfter: selection.since).map(ItemID.parameter)
         try store.forEachSecret { if $0.changedAt > selection.since { changedItems.append(.secret($0.key)) } }
         var deletedItems: Set<ItemID> = []
@@ -42,76 +41,129 @@ struct VersionHistory: ChangeHistory {
         items = deletedItems.union(changedItems).filter(selection.includes)
     }
 
+    func authors() throws -> Set<String> {
+        var authors: Set<String> = []
+        for item in items {
+            switch item {
+            case .secret(let key):
+                let versions = try currentState.wholeSecret(key)?.record.versions ?? []
+                authors.formUnion(versions.filter { $0.createdAt > selection.since }.compactMap(\.author))
+            case .parameter(let id):
+                authors.formUnion(try currentState.wholeParameter(id)?.authors(after: selection.since) ?? [])
+            }
+        }
+        return authors.subtracting([UndoSelection.author])
+    }
+
     func history(of key: SecretKey) throws -> ItemHistory<SavedSecret> {
-        guard !deletedItems.contains(.secret(key)), var saved = try present.savedSecret(key) else {
-            return ItemHistory(facts: ChangeFacts(reason: Self.deletedReason))
+        guard !deletedItems.contains(.secret(key)), var saved = try currentState.savedSecret(key) else {
+            return ItemHistory(summary: ChangeSummary(reason: .deleted))
         }
         var record = saved.secret.record
         let laterVersions = record.versions.drop { $0.createdAt <= selection.since }
-        var (undoneCount, facts) = select(authors: laterVersions.map(\.author))
+        var (undoneCount, summary) = countVersionsToUndo(authors: laterVersions.map(\.author))
         let isNewlyScheduled = record.deletion.map { $0.requestedAt > selection.since } ?? false
-        if isNewlyScheduled, selection.principal != nil { facts.recordLaterChange(by: nil) }
         if selection.principal != nil, undoneCount == 0 {
-            return ItemHistory(facts: isNewlyScheduled ? ChangeFacts(reason: ChangeFacts.unknownAuthorReason) : facts)
+            return ItemHistory(summary: isNewlyScheduled ? ChangeSummary(reason: .unknownAuthor) : summary)
+        }
+        if undoneCount == record.versions.count, record.createdAt > selection.since {
+            return ItemHistory(summary: ChangeSummary(reason: .created))
         }
         let cutoff = selection.principal == nil ? selection.since : laterVersions.suffix(undoneCount).first?.createdAt
-        let rotation = try present.environment.read { [number = record.number] in
-            try present.rotation(of: number, in: $0)
+        let lastRotatedAt = try currentState.environment.read { [number = record.number] in
+            try currentState.rotation(of: number, in: $0)
+        }?.lastRotatedAt
+        if let cutoff, let lastRotatedAt, lastRotatedAt > cutoff {
+            // Values from before the rotation no longer log in, so only later changes are undone.
+            (undoneCount, summary) = countVersionsToUndo(
+                authors: laterVersions.drop { $0.createdAt <= lastRotatedAt }.map(\.author))
+            summary.reason = .rotated
         }
-        if let cutoff, let lastRotatedAt = rotation?.lastRotatedAt, lastRotatedAt > cutoff {
-            return ItemHistory(facts: ChangeFacts(reason: ChangeFacts.rotationReason))
+        if isNewlyScheduled {
+            record.deletion = nil
+            if selection.principal != nil { summary.recordLaterChange(by: nil) }
         }
         let earlierVersions = record.versions.dropLast(undoneCount)
-        if earlierVersions.isEmpty, record.createdAt > selection.since {
-            return ItemHistory(facts: ChangeFacts(reason: Self.createdReason))
+        let laterCurrent = record.versions.suffix(undoneCount).first { $0.labels.contains(.current) }
+        // Removes the labels that the undone versions have taken, so that the plan lists them.
+        for index in record.versions.indices.suffix(undoneCount) {
+            record.versions[index].labels.removeAll { $0 != .current && ($0 != .previous || laterCurrent == nil) }
         }
-        if isNewlyScheduled { record.deletion = nil }
-        if let current = record.version(labelled: .current), !earlierVersions.contains(current),
-            !selection.hasWritten(current.id)
-        {
-            guard
-                let earlier = earlierVersions.first(where: { $0.labels.contains(.previous) })
-                    ?? earlierVersions.last(where: { !$0.labels.contains(.pending) }),
-                let index = record.index(of: earlier.id)
-            else {
-                let isFull = record.versions.count >= StateLimits.versionsPerSecretMax
-                return ItemHistory(facts: ChangeFacts(reason: isFull ? Self.evictedReason : "it had no value then"))
-            }
-            record.detach(.current)
-            record.versions[index].labels.append(.current)
-        } else if laterVersions.isEmpty {
-            facts.reason = "it has no new version, and only a backup tells what has changed"
+        if let laterCurrent, !selection.hasWritten(laterCurrent.id) {
+            restoreCurrentLabel(in: &record, among: earlierVersions, lastRotatedAt: lastRotatedAt, &summary)
+        } else if laterVersions.isEmpty, summary.reason == nil {
+            summary.reason = .noNewVersion
         }
         saved.secret.record = record
-        return ItemHistory(target: saved, facts: facts)
+        return ItemHistory(target: saved, summary: summary)
+    }
+
+    /// Moves AWSCURRENT to the version that most likely had it, or records why that is unknown.
+    private func restoreCurrentLabel(
+        in record: inout SecretRecord, among earlierVersions: ArraySlice<SecretVersion>, lastRotatedAt: Timestamp?,
+        _ summary: inout ChangeSummary
+    ) {
+        let previousIndex = earlierVersions.firstIndex { $0.labels.contains(.previous) }
+        // A finished rotation may leave AWSPENDING on its version.
+        let newestIndex = earlierVersions.lastIndex { version in
+            !version.labels.contains(.pending) || lastRotatedAt.map { version.createdAt <= $0 } == true
+        }
+        var obstacle: ChangeSummary.Reason?
+        if previousIndex == nil {
+            // Eviction skips labelled versions, so newer ones may be gone if only those are left.
+            if record.versions.count >= StateLimits.versionsPerSecretMax, earlierVersions.allSatisfy(\.isLabelled) {
+                obstacle = .evicted
+            } else if let newestIndex, mayBeFromRestore(earlierVersions[...newestIndex], createdAt: record.createdAt) {
+                obstacle = .ambiguousVersion
+            }
+        }
+        guard obstacle == nil, let index = previousIndex ?? newestIndex else {
+            summary.reason = obstacle ?? .noValue
+            summary.valueNote = summary.reason?.rawValue
+            return
+        }
+        let version = record.versions[index]
+        summary.valueNote =
+            "from version \(version.id.rawValue) of \(version.createdAt.rfc3339)"
+            + (previousIndex == nil ? ", inferred as the newest of that time" : "")
+        record.detach(.current)
+        record.versions[index].labels.append(.current)
+    }
+
+    /// Whether the secret was created empty, and the versions followed in quick succession. A restore or an import
+    /// does that, and writes the current version first.
+    private func mayBeFromRestore(_ versions: ArraySlice<SecretVersion>, createdAt: Timestamp) -> Bool {
+        let times = ([createdAt] + versions.map(\.createdAt)).map(\.millisecondsSince1970)
+        return versions.count > 1 && times[0] != times[1]
+            && zip(times, times.dropFirst()).allSatisfy { $1 - $0 <= Self.restoreGapMillisecondsMax }
     }
 
     func history(of id: ParameterID) throws -> ItemHistory<WholeParameter> {
-        guard !deletedItems.contains(.parameter(id)), let parameter = try present.wholeParameter(id) else {
-            return ItemHistory(facts: ChangeFacts(reason: Self.deletedReason))
+        guard !deletedItems.contains(.parameter(id)), let parameter = try currentState.wholeParameter(id) else {
+            return ItemHistory(summary: ChangeSummary(reason: .deleted))
         }
         let authors = parameter.authors(after: selection.since)
-        var (undoneCount, facts) = select(authors: authors)
+        var (undoneCount, summary) = countVersionsToUndo(authors: authors)
         let target = parameter.droppingNewestVersions(undoneCount)
         if target == nil {
-            facts.reason = parameter.wasCreated(after: selection.since) ? Self.createdReason : Self.evictedReason
+            summary.reason = parameter.wasCreated(after: selection.since) ? .created : .evicted
         } else if authors.isEmpty, selection.principal == nil {
-            facts.reason = "it has no new version, and only a backup tells what has changed"
+            summary.reason = .noNewVersion
         }
-        return ItemHistory(target: target, facts: facts)
+        return ItemHistory(target: target, summary: summary)
     }
 
     /// Returns how many of the newest versions are undone.
     ///
-    /// - Parameter authors: Those of the versions that were written since the time, oldest first.
-    private func select(authors: [String?]) -> (count: Int, facts: ChangeFacts) {
+    /// - Parameter authors: The author of each version that was written since the time, oldest first.
+    private func countVersionsToUndo(authors: [String?]) -> (count: Int, summary: ChangeSummary) {
         let undoneAuthors = authors.drop { !selection.includes(author: $0) }
-        var facts = ChangeFacts(endsWithRestore: authors.last == UndoSelection.author)
-        if undoneAuthors.isEmpty, authors.contains(nil) { facts.reason = ChangeFacts.unknownAuthorReason }
+        var summary = ChangeSummary(lastChangeWasRestore: authors.last == UndoSelection.author)
+        if undoneAuthors.isEmpty, authors.contains(nil) { summary.reason = .unknownAuthor }
         for author in undoneAuthors where author != UndoSelection.author && !selection.includes(author: author) {
-            facts.recordLaterChange(by: author)
+            summary.recordLaterChange(by: author)
         }
-        return (undoneAuthors.count, facts)
+        return (undoneAuthors.count, summary)
     }
 }
 

@@ -7,8 +7,8 @@ internal import Rotation
 internal import Secrets
 internal import State
 
-/// Sorts the rows that differ between two states into the lists. Reads and key rotations also rewrite rows, so each
-/// kind is compared by what it means.
+/// Sorts the rows that differ between two states into the lists. Reads and key rotations also rewrite rows, so rows
+/// are decoded, and only the fields that users can change are compared.
 extension UndoneChanges {
     private struct AccessKey {
         let owner: String
@@ -86,8 +86,8 @@ extension UndoneChanges {
                 Item(type: "access-key", name: id, owner: key.owner, change: change)
             }
             switch (restored[id]?.isActive, later[id]?.isActive) {
-            case (true?, nil): revivedAccessKeys.append(item(.deleted))
-            case (true?, false?): revivedAccessKeys.append(item(.deactivated))
+            case (true?, nil): reactivatedAccessKeys.append(item(.deleted))
+            case (true?, false?): reactivatedAccessKeys.append(item(.deactivated))
             case (nil, _): lostAccessKeys.append(item(.created))
             case (false?, true?): lostAccessKeys.append(item(.activated))
             // The key does not work, but could be activated.

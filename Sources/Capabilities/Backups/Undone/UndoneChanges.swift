@@ -2,7 +2,7 @@ internal import CommandLine
 
 /// What a restore to a time has undone: the differences between the restored state and the backup's newest one.
 struct UndoneChanges: Encodable {
-    /// One thing that was different later. It never holds a value or a policy's text.
+    /// An identity, key or secret that differs in the later state. It never holds a value or a policy's text.
     struct Item: Encodable {
         /// What happened after the restored time.
         enum Change: String, Encodable {
@@ -60,7 +60,7 @@ struct UndoneChanges: Encodable {
     var listedUntil: String
     /// Why the backup's changes after ``listedUntil`` are not listed; nil if it has none.
     var incompleteReason: String?
-    var revivedAccessKeys: List
+    var reactivatedAccessKeys: List
     var lostAccessKeys: List
     var rights: List
     var kms: List
@@ -72,20 +72,20 @@ struct UndoneChanges: Encodable {
     init(listedUntil: String, itemsMax: Int) {
         self.listedUntil = listedUntil
         let empty = List(limit: itemsMax)
-        (revivedAccessKeys, lostAccessKeys, rights, kms, rotations) = (empty, empty, empty, empty, empty)
+        (reactivatedAccessKeys, lostAccessKeys, rights, kms, rotations) = (empty, empty, empty, empty, empty)
     }
 
     var text: String {
         let lists = [
-            revivedAccessKeys.text(
+            reactivatedAccessKeys.text(
                 title: "Access keys that work again",
                 action: "Delete or deactivate them before clients can reach this cluster."),
             lostAccessKeys.text(title: "Access keys that no longer work", action: "Give their users new keys."),
             rights.text(
-                title: "Identities and policies that are set back",
+                title: "Identities and policies that are reverted",
                 action: "Repeat each change that you still want, above all those that took rights away."),
             kms.text(
-                title: "KMS keys, aliases and grants that are set back",
+                title: "KMS keys, aliases and grants that are reverted",
                 action: "Repeat each change that you still want. What a later key or key material encrypted cannot be "
                     + "decrypted here."),
             rotations.text(
@@ -93,7 +93,7 @@ struct UndoneChanges: Encodable {
                 action: "Expect the restored passwords to be refused; 'conclave rotation resume' checks the logins. "
                     + "Set them in the databases again, or take the newer ones from the backup."),
             otherSecrets + parameters == 0
-                ? "" : "\nOther secrets that are set back: \(otherSecrets). Parameters: \(parameters).\n",
+                ? "" : "\nOther secrets that are reverted: \(otherSecrets). Parameters: \(parameters).\n",
         ].joined()
         guard lists.isEmpty else { return "This undoes what happened later, up to \(listedUntil):\n\(lists)\n" }
         return incompleteReason == nil

@@ -42,31 +42,42 @@ package struct ParameterRestoration: Sendable {
 
     /// Plans to create the parameter with its versions, their numbers and their labels.
     ///
-    /// - Parameter last: The parameter just before its deletion, whose tags, policies and key are used.
-    package func planCreation(as id: ParameterID, last: WholeParameter? = nil) throws -> Plan {
+    /// - Parameter beforeDeletion: The parameter just before its deletion, whose tags, policies and key are used.
+    package func planCreation(as id: ParameterID, beforeDeletion: WholeParameter? = nil) throws -> Plan {
         var newest = saved.record.currentVersion
         var newestMaterial = try material(of: newest)
-        if let lastVersion = last?.record.currentVersion {
+        var notes: [String] = []
+        if let beforeDeletion {
+            let deletedVersion = beforeDeletion.record.currentVersion
             try requireUsableKey(of: newest)
-            if lastVersion.expiration ?? now >= now { newest.policies = lastVersion.policies }
-            if !newest.policies.isEmpty { newest.settings.tier = .advanced }
-            if newest.settings.type == .secureString, lastVersion.settings.type == .secureString {
-                try requireUsableKey(of: lastVersion)
-                newest.settings.keyID = lastVersion.settings.keyID
-                newestMaterial = try material(of: lastVersion)
+            if deletedVersion.expiration ?? now >= now {
+                newest.policies = deletedVersion.policies
+            } else {
+                notes.append("its last Expiration policy has passed, and is left out")
             }
+            if !newest.policies.isEmpty { newest.settings.tier = .advanced }
+            if deletedVersion.settings.type == .secureString {
+                try requireUsableKey(of: deletedVersion)
+                newest.settings.useEncryption(of: deletedVersion.settings)
+                newestMaterial = try material(of: deletedVersion)
+                notes += encryptionChange(from: saved.record.currentVersion, to: deletedVersion)
+            }
+            notes += remainingDifferences(tags: beforeDeletion.record.tags, policiesOf: newest)
+            let laterCount = deletedVersion.number - newest.number
+            if laterCount > 0 { notes.append(Self.laterVersionsNote(count: Int(laterCount))) }
         }
         if let expiration = newest.expiration, expiration <= now {
-            guard last == nil else { throw Refusal(description: "its Expiration policy has deleted it") }
+            guard beforeDeletion == nil else { throw Refusal(description: "its Expiration policy has deleted it") }
             newest.policies = []
         }
-        let tags = (last ?? saved).record.tags
+        let tags = (beforeDeletion ?? saved).record.tags
         let olderVersions = try olderVersionsThatFit(beside: newest, tags)
         let numbers = Set(olderVersions.map(\.number) + [newest.number])
         let labels = saved.record.labels.filter { numbers.contains($0.version) }
         var plan = Plan(
-            restored: ["value"], versionCount: numbers.count, lostVersionCount: saved.versions.count - numbers.count)
-        if newest.policies.isEmpty, last == nil, !saved.record.currentVersion.policies.isEmpty {
+            restored: ["value"], notes: notes, versionCount: numbers.count,
+            lostVersionCount: saved.versions.count - numbers.count)
+        if newest.policies.isEmpty, beforeDeletion == nil, !saved.record.currentVersion.policies.isEmpty {
             plan.notes.append("its policies are removed, since it has expired")
         }
         if plan.lostVersionCount > 0 {
@@ -119,33 +130,40 @@ package struct ParameterRestoration: Sendable {
     // MARK: An existing parameter
 
     /// Plans a new version with the saved value and settings, and moves the saved labels back.
-    package func planRevert(of present: WholeParameter, author: String) throws -> Plan {
+    ///
+    /// - Parameter keepsKey: Whether a SecureString keeps its type and key, as after it was recreated with its last key.
+    package func planRevert(of existing: WholeParameter, author: String, keepsKey: Bool) throws -> Plan {
         let savedVersion = saved.record.currentVersion
-        let presentVersion = present.record.currentVersion
+        let latestVersion = existing.record.currentVersion
+        let keySource = keepsKey && latestVersion.settings.type == .secureString ? latestVersion : savedVersion
         var version = savedVersion
+        version.settings.useEncryption(of: keySource.settings)
         // An advanced parameter cannot return to the standard tier.
-        if presentVersion.settings.tier == .advanced { version.settings.tier = .advanced }
+        if latestVersion.settings.tier == .advanced { version.settings.tier = .advanced }
         var plan = Plan()
-        if try !hasSameValue(as: presentVersion) { plan.restored.append("value") }
-        if version.settings != presentVersion.settings { plan.restored.append("settings") }
-        if version.description ?? "" != presentVersion.description ?? "" { plan.restored.append("description") }
+        if try !hasSameValue(as: latestVersion) { plan.restored.append("value") }
+        if version.settings != latestVersion.settings { plan.restored.append("settings") }
+        if version.description ?? "" != latestVersion.description ?? "" { plan.restored.append("description") }
         let writesVersion = !plan.restored.isEmpty
-        var record = present.record
+        var record = existing.record
         if writesVersion {
             try requireUsableKey(of: savedVersion)
-            version.number = presentVersion.number + 1
+            try requireUsableKey(of: keySource)
+            plan.notes += encryptionChange(from: latestVersion, to: keySource)
+            if keepsKey { plan.notes += encryptionChange(from: savedVersion, to: keySource) }
+            version.number = latestVersion.number + 1
             version.author = author
-            version.policies = presentVersion.policies.map(\.forNextVersion)
+            version.policies = latestVersion.policies.map(\.forNextVersion)
             record.currentVersion = version
             if record.retainedVersions.lowerBound > 1 { plan.evictedVersion = record.retainedVersions.lowerBound - 1 }
         }
-        let movedLabels = restoreLabels(in: &record, of: present, &plan)
+        let movedLabels = restoreLabels(in: &record, of: existing, &plan)
         if let label = record.labels.first(where: { $0.version == plan.evictedVersion }) {
             throw Refusal(description: "it has 100 versions, and the oldest has the label '\(label.name)'")
         }
-        if present.record.tags != saved.record.tags { plan.notes.append("its changed tags stay") }
-        if presentVersion.policies.map(\.rule) != savedVersion.policies.map(\.rule) {
-            plan.notes.append("its changed policies stay")
+        plan.notes += remainingDifferences(tags: existing.record.tags, policiesOf: latestVersion)
+        for label in existing.record.labels where saved.record.version(labelled: label.name) == nil {
+            plan.notes.append("its label '\(label.name)' was added or moved, and is not restored")
         }
         guard !plan.restored.isEmpty else { return plan }
         plan.commands = { [version, labels = record.labels] keyring, level, time in
@@ -153,14 +171,15 @@ package struct ParameterRestoration: Sendable {
             if writesVersion {
                 versions = [version]
                 versions[0].createdAt = time
-                versions[0].value = try encrypt(savedVersion, present.id, time, try material(of: savedVersion), keyring)
+                versions[0].value = try encrypt(savedVersion, existing.id, time, try material(of: keySource), keyring)
             }
             guard level >= .v0_10 else {
-                return versions.map { putCommand($0, of: present.id, replacing: presentVersion.settings, tags: []) }
-                    + labelCommands(movedLabels, of: present.id)
+                return versions.map { putCommand($0, of: existing.id, replacing: latestVersion.settings, tags: []) }
+                    + labelCommands(movedLabels, of: existing.id)
             }
             let restore = ParameterRestore(
-                id: present.id, expectedChangeIndex: present.changeIndex, versions: versions, labels: labels, tags: [])
+                id: existing.id, expectedChangeIndex: existing.changeIndex, versions: versions, labels: labels, tags: []
+            )
             return [.parameters(.restore(restore))]
         }
         return plan
@@ -169,12 +188,12 @@ package struct ParameterRestoration: Sendable {
     /// Labels that were added later stay. A label of the saved value follows that value if its version is evicted.
     ///
     /// - Returns: The labels that move.
-    private func restoreLabels(in record: inout ParameterRecord, of present: WholeParameter, _ plan: inout Plan)
+    private func restoreLabels(in record: inout ParameterRecord, of existing: WholeParameter, _ plan: inout Plan)
         -> [ParameterLabel]
     {
         var movedLabels: [ParameterLabel] = []
         let savedTimes = Dictionary(saved.versions.map { ($0.number, $0.createdAt) }) { first, _ in first }
-        let keptNumbers = Set(present.versions.filter { savedTimes[$0.number] == $0.createdAt }.map(\.number))
+        let keptNumbers = Set(existing.versions.filter { savedTimes[$0.number] == $0.createdAt }.map(\.number))
         for var label in saved.record.labels {
             if !keptNumbers.contains(label.version) || label.version == plan.evictedVersion {
                 guard label.version == saved.record.currentVersion.number else {
@@ -195,6 +214,34 @@ package struct ParameterRestoration: Sendable {
             plan.restored.append("label \(label.name)")
         }
         return movedLabels
+    }
+
+    // MARK: Notes
+
+    /// The note for versions that were written between the restored time and a deletion.
+    package static func laterVersionsNote(count: Int) -> String {
+        "\(count) later version\(count == 1 ? " is" : "s are") left out; 'snapshot restore-secret --at' restores them"
+    }
+
+    private func remainingDifferences(tags: [Tag], policiesOf version: ParameterVersion) -> [String] {
+        var notes: [String] = []
+        if tags != saved.record.tags { notes.append("its tags changed, and are not restored") }
+        if version.policies.map(\.rule) != saved.record.currentVersion.policies.map(\.rule) {
+            notes.append("its policies changed, and are not restored")
+        }
+        return notes
+    }
+
+    /// Returns a note if the versions differ in type or KMS key.
+    private func encryptionChange(from old: ParameterVersion, to new: ParameterVersion) -> [String] {
+        guard old.settings.type != new.settings.type || old.value.generation?.key != new.value.generation?.key else {
+            return []
+        }
+        func describe(_ version: ParameterVersion) -> String {
+            guard version.settings.type == .secureString else { return version.settings.type.name }
+            return "SecureString under " + (version.value.generation?.key.arn(in: store.scope) ?? "the default key")
+        }
+        return ["it becomes a \(describe(new)) instead of a \(describe(old))"]
     }
 
     // MARK: Values
@@ -250,6 +297,25 @@ package struct ParameterRestoration: Sendable {
 
     private func labelCommands(_ labels: [ParameterLabel], of id: ParameterID) -> [Command] {
         labels.map { .parameters(.label(id, version: $0.version, [$0.name])) }
+    }
+}
+
+extension ParameterSettings {
+    fileprivate mutating func useEncryption(of other: ParameterSettings) {
+        // The valid data types depend on the type.
+        if type != other.type { dataType = other.dataType }
+        type = other.type
+        keyID = other.keyID
+    }
+}
+
+extension Outcome {
+    /// The number of versions that the cluster left out of a restored parameter, because their KMS key is deleted.
+    package var lostParameterVersionCount: Int {
+        guard case .answer(let answer as ParameterAnswer) = self, case .restored(_, let count) = answer else {
+            return 0
+        }
+        return Int(clamping: count)
     }
 }
 

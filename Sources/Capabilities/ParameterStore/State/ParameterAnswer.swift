@@ -11,6 +11,8 @@ enum ParameterAnswer: StateAnswer {
     case labelled(version: Int64, ParameterType, from: [Int64?])
     /// For each label, whether the version had it.
     case unlabelled([Bool])
+    /// - Parameter lostCount: The number of old versions that were left out, because their KMS key is deleted.
+    case restored(version: Int64, lostCount: Int64)
 
     static let tags = [40]
 
@@ -31,6 +33,10 @@ enum ParameterAnswer: StateAnswer {
         case .unlabelled(let flags):
             bytes.write(UInt8(4))
             bytes.write(list: flags) { $0.write($1) }
+        case .restored(let version, let lostCount):
+            bytes.write(UInt8(5))
+            bytes.write(version)
+            bytes.write(lostCount)
         }
     }
 
@@ -55,6 +61,7 @@ enum ParameterAnswer: StateAnswer {
         case 4:
             self = .unlabelled(
                 try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.flag() })
+        case 5: self = .restored(version: try reader.number(), lostCount: try reader.number())
         default: throw .unknownValue
         }
     }

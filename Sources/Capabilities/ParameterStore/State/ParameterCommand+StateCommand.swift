@@ -33,7 +33,7 @@ extension ParameterCommand: StateCommand {
             case .restore(let restore): restore.versions.map(\.value)
             case .delete, .label, .unlabel, .tag, .untag, .enforcePolicies, .pruneTombstones: []
             }
-        // A sweep that returns to the parameter's row also passes its older versions again.
+        // Reports all keys at the parameter's row, since a key rotation that rescans that row also rescans its versions.
         return values.compactMap {
             guard case .underDefaultKey(let value) = $0 else { return nil }
             return WrappedKey(value.wrappedDataKey.span.bytes, in: .parameters, key: parameterIDs[0].key.array)
@@ -75,7 +75,7 @@ extension ParameterCommand: StateCommand {
             fields.add(.key, put.value.keyReference)
             fields.add(.detail, put.previousSettings == nil ? "operation=Create" : "operation=Update")
             fields.add(.detail, "type=" + put.settings.type.name)
-        case (.restore(let restore), .version(let version)):
+        case (.restore(let restore), .restored(let version, _)):
             fields.add(.versionWritten, String(version))
             fields.add(.key, restore.versions.last?.value.keyReference)
         case (.delete(let ids), .deleted(let types)):

@@ -62,9 +62,11 @@ extension Transition {
         guard let newest = versions.last ?? existingRecord?.currentVersion else {
             throw StoreFailure.parameter(.notFound)
         }
+        let lostNumbers = Set(restore.versions.map(\.number)).subtracting(versions.map(\.number))
         let record = ParameterRecord(
             id: restore.id, parameterNumber: existingRecord?.parameterNumber ?? position.nextResourceNumber,
-            changeIndex: index, changedAt: mutation.at, currentVersion: newest, labels: restore.labels,
+            changeIndex: index, changedAt: mutation.at, currentVersion: newest,
+            labels: restore.labels.filter { !lostNumbers.contains($0.version) },
             tags: existingRecord?.tags ?? restore.tags)
         if let label = record.labels.first(where: { !record.retainedVersions.contains($0.version) }) {
             throw StoreFailure.parameter(.versionNotFound(label.version))
@@ -92,7 +94,7 @@ extension Transition {
             )
         }
         try saveAndNotify(record, hadPolicies: previous?.policies.isEmpty == false, in: &txn)
-        return .version(newest.number)
+        return .restored(version: newest.number, lostCount: Int64(lostNumbers.count))
     }
 
     mutating func deleteParameters(_ ids: [ParameterID], in txn: inout WriteTransaction) throws -> ParameterAnswer {

@@ -4,7 +4,7 @@ internal import Operator
 
 /// The result of checking an archive without its cluster. The keyed hashes cannot be checked: that needs the cluster's
 /// key and the stored form of each record, and the archive has neither.
-struct ArchiveVerdict: Encodable {
+struct ArchiveVerificationReport: Encodable {
     private struct Trail: Encodable {
         let firstRecord: UInt64
         let lastRecord: UInt64
@@ -67,17 +67,17 @@ struct ArchiveVerdict: Encodable {
         let progress = ProgressLine("Verifying the archive")
         defer { progress.end() }
         var coverage = [ArchiveNode: ArchiveCoverage]()
-        var foreignNames = try await archive.listOtherForeignNames()
+        var unrecognizedNames = try await archive.listOtherUnrecognizedNames()
         for (index, day) in archive.foldersByDay.keys.sorted().enumerated() {
             progress.update("Verifying the archive, day", done: index + 1, of: archive.foldersByDay.count)
-            foreignNames += try await archive.scan(day: day, updating: &coverage) { _ in }
+            unrecognizedNames += try await archive.scan(day: day, updating: &coverage) { _ in }
         }
         // Some stores keep listing a folder after its last object has expired.
-        guard !coverage.isEmpty || !foreignNames.isEmpty else {
+        guard !coverage.isEmpty || !unrecognizedNames.isEmpty else {
             throw CommandFailure(description: "the archive's folders are empty; check the bucket's lifecycle rules")
         }
         nodes = coverage.sorted { $0.key < $1.key }.map(NodeReport.init)
-        foreignObjects = foreignNames.sorted()
+        foreignObjects = unrecognizedNames.sorted()
     }
 
     /// - Throws: An `ExitCode` if anything is damaged or could not be checked.

@@ -1,9 +1,10 @@
 internal import CommandLine
 internal import Keyring
+internal import Operator
 internal import State
 
 /// The part of a backup that follows a restored time.
-struct LaterHistory {
+struct ChangesAfterRestorePoint {
     /// The newest state that could be loaded.
     private struct LoadedState {
         let store: StateStore
@@ -67,10 +68,11 @@ struct LaterHistory {
     {
         // The restore's own replay cannot be reused, since it has dropped the later keys.
         let replay = try await BackupReplay(snapshot: snapshot, of: timeline, in: catalog.reader) { _ in sealKey }
-        let store = try StateStore.scratch(replay.backup, in: directory, keepingFree: 0, schema: schema).store
+        let reserve = NodeData.reserveFreeByteCountDefault
+        let store = try StateStore.scratch(replay.backup, in: directory, keepingFree: reserve, schema: schema).store
         var failure: (any Error)?
         do {
-            try await replay.advance(store, to: .latest, keepingFree: (directory, 0)) {
+            try await replay.advance(store, to: .latest, keepingFree: (directory, reserve)) {
                 progress.update("Reading the later changes", done: $0, of: $1)
             }
         } catch {
