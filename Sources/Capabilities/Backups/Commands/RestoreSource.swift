@@ -24,7 +24,7 @@ struct RestoreSource {
     /// The result of verifying the snapshot; nil for a salvage.
     let report: SnapshotReport?
     /// What follows the restored time; nil unless a time was given.
-    private(set) var laterHistory: LaterHistory?
+    private(set) var laterChanges: ChangesAfterRestorePoint?
     private let sourceData: SourceData
 
     /// - Parameter target: The new data directory.
@@ -108,7 +108,7 @@ struct RestoreSource {
         self.report = report
         sourceData = .replay(replay, point)
         if case .time(let time) = point {
-            laterHistory = LaterHistory(
+            laterChanges = ChangesAfterRestorePoint(
                 catalog: catalog, timeline: timeline, restoredSnapshot: name, restoredTime: time, sealKey: givenKey)
         }
     }
@@ -177,23 +177,8 @@ struct RestoreSource {
         }
     }
 
-    /// Returns the time up to which the store has changes that a restore of the snapshot alone leaves out.
-    func laterChangesEnd(_ arguments: SnapshotArguments, schema: Schema) async throws -> Timestamp? {
-        guard case .snapshot(_, let snapshot) = sourceData, let report,
-            let name = snapshot.address.split(separator: "/").last.map(String.init),
-            let schedule = SnapshotName(of: name)
-        else { return nil }
-        let store = try arguments.source.locate(scratchDirectory: ".").store
-        let timeline = try await Timeline(schedule, in: store) { _ in report.index + 1 }
-        for segment in timeline.segments {
-            let fileName = segment.text(in: schedule)
-            let content = try? LogSegment(
-                opening: try await store.readChangeFile(fileName), named: fileName, with: keyring)
-            let isBookkeeping = content?.entries.allSatisfy {
-                $0.index <= report.index || $0.isBookkeeping(with: keyring, schema: schema)
-            }
-            if isBookkeeping != true { return timeline.segments.last?.time }
-        }
-        return nil
+    func warnOfLaterChanges(in source: SnapshotSource, schema: Schema) async {
+        guard report != nil, case .snapshot(let backup, let snapshot) = sourceData else { return }
+        await source.warnOfChanges(after: snapshot, backup, schema: schema)
     }
 }

@@ -100,7 +100,7 @@ extension SnapshotCommands {
                         arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path,
                         Main.schema)
                 }
-            await warnOfLaterChanges(source)
+            await source.warnOfLaterChanges(in: arguments.source, schema: Main.schema)
             let directorySetup = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
             var restored: RestoreResult
             let store: StateStore
@@ -123,7 +123,7 @@ extension SnapshotCommands {
             let isText = arguments.format == .text
             if isText { FileHandles.print(source.report.map { restored.text(from: $0) } ?? restored.salvageText) }
             // The node's directory is complete by now, so nothing that happens here can lose the restore.
-            restored.undone = await source.laterHistory?.undoneChanges(
+            restored.undone = await source.laterChanges?.undoneChanges(
                 of: store, at: restored.index, scratchDirectory: directory.path,
                 itemsMax: isText ? UndoneChanges.textItemsMax : .max)
             if let warning = restored.undone?.warning { FileHandles.printToStandardError(warning) }
@@ -142,18 +142,6 @@ extension SnapshotCommands {
             FileHandles.print(
                 (restored.undone?.text ?? "")
                     + "This is node \(restored.node), and the only one. Start it with: \(startCommand)\n" + notices)
-        }
-
-        private func warnOfLaterChanges(_ source: RestoreSource) async {
-            do {
-                guard let end = try await source.laterChangesEnd(arguments, schema: Main.schema) else { return }
-                FileHandles.printToStandardError(
-                    "Warning: the backup has later changes, up to \(end.rfc3339), which this restore leaves out. "
-                        + "To have them, restore with --at latest.")
-            } catch {
-                FileHandles.printToStandardError(
-                    "Warning: it is not known whether the backup has later changes: \(error)")
-            }
         }
 
         /// Explains that replication is paused: the original cluster may still be running and replicating to the other

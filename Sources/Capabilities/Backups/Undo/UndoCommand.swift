@@ -45,8 +45,14 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         guard prefix != "" else {
             throw ValidationError("--prefix is empty; leave it out to undo the changes of all names")
         }
+        guard prefix?.contains("*") != true else {
+            throw ValidationError("--prefix takes no pattern; give only the beginning of the names, such as prod/")
+        }
         guard principal?.hasPrefix("arn:") != false else {
             throw ValidationError("--principal takes an ARN, as 'conclave audit search --format json' shows it")
+        }
+        guard principal?.contains("*") != true else {
+            throw ValidationError("--principal takes no pattern; give one ARN, or a role's ARN for all its sessions")
         }
     }
 
@@ -68,6 +74,7 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
                 try UndoCheckpoint.remove(in: directory)
             }
             if node.format == .json { FileHandles.print(JSONText.line(report)) }
+            if report.writeCount == 0 { try requireMatchingAuthor(planner) }
             return
         }
         if try cluster.writer().level < .v0_10 {
@@ -82,13 +89,14 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
             startedAtMilliseconds: WallClock.now.millisecondsSince1970
         ).write(in: directory)
         let interruption = await write(&report, planner, with: writer)
+        // Before printing, which may fail.
+        if interruption == nil { try UndoCheckpoint.remove(in: directory) }
         FileHandles.print(node.format == .json ? JSONText.line(report) : report.resultText)
         if let interruption {
             throw CommandFailure(
                 description:
                     "the undo stopped: \(interruption); to finish it, run it again with --since \(report.since)")
         }
-        try UndoCheckpoint.remove(in: directory)
         let failureCount = report.count(of: .failed)
         guard failureCount == 0 else {
             throw CommandFailure(
@@ -141,6 +149,18 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
                 ))
         }
         return report
+    }
+
+    /// Fails if there are changes, but none by the principal, which is then probably mistyped.
+    private func requireMatchingAuthor(_ planner: UndoPlanner) throws {
+        guard let principal else { return }
+        let authors = try planner.history.authors().sorted()
+        guard !authors.isEmpty, !authors.contains(where: planner.selection.includes(author:)) else { return }
+        let listed = authors.prefix(10)
+        throw CommandFailure(
+            description: "no change is known to be by \(principal); check --principal. The known authors are "
+                + listed.joined(separator: ", ")
+                + (authors.count > listed.count ? " and \(authors.count - listed.count) more" : ""))
     }
 
     private func confirm() throws(CommandFailure) {
@@ -210,7 +230,9 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
             (.conflict, "its name was used again after the plan")
         case let failure as StoreFailure: (.failed, failure.parameterRefusalText ?? "\(failure)")
         case let partial as SecretRestoration.PartialRestore:
-            classify(partial.cause).map { _ in (.failed, "it changed while it was restored, and may lack versions") }
+            classify(partial.cause).map { _ in
+                (.failed, "it changed while it was restored; check its versions, policy and KMS key")
+            }
         case is SecretRestoration.MissingKey, is ParameterRestoration.Refusal: (.failed, "\(error)")
         default: nil
         }

@@ -150,6 +150,8 @@ extension ByteWriter {
         }
     }
 
+    mutating func write(_ version: ParameterVersion) { write(version) { $0.write($1) } }
+
     mutating func write<Value>(_ version: GenericParameterVersion<Value>, value writeValue: (inout Self, Value) -> Void)
     {
         write(version.number)

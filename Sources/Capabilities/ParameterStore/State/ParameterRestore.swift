@@ -17,7 +17,7 @@ struct ParameterRestore: Equatable, Sendable {
     func write(to bytes: inout [UInt8]) {
         bytes.write(id)
         bytes.write(optional: expectedChangeIndex) { $0.write($1) }
-        bytes.write(list: versions) { bytes, version in bytes.write(version) { $0.write($1) } }
+        bytes.write(list: versions) { $0.write($1) }
         bytes.write(labels: labels)
         bytes.write(list: tags) { $0.write($1) }
     }

@@ -15,6 +15,7 @@ extension StateStore {
         let link = try accountLink(of: record, in: txn)
         if case .replica? = link { return .replica }
         if replication?.primaryRegion != nil { return .replica }
-        return link != nil || replication?.replicas.isEmpty == false ? .primary : .unreplicated
+        // A standby rule replicates a restored secret again by itself.
+        return link != nil || replication?.replicas.contains { !$0.isByRule } == true ? .primary : .unreplicated
     }
 }

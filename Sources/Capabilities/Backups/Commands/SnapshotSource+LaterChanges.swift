@@ -1,0 +1,38 @@
+internal import CommandLine
+internal import Keyring
+internal import State
+
+
+extension SnapshotSource {
+    /// Warns if the store has changes that a restore of the snapshot alone leaves out.
+    func warnOfChanges(after snapshot: LocalSnapshot, _ backup: Backup, schema: Schema) async {
+        do {
+            guard let end = try await endOfChanges(after: snapshot, backup, schema: schema) else { return }
+            FileHandles.printToStandardError(
+                "Warning: the backup has later changes, up to \(end.rfc3339), which this restore leaves out. "
+                    + "To have them, restore with --at latest.")
+        } catch {
+            FileHandles.printToStandardError("Warning: it is not known whether the backup has later changes: \(error)")
+        }
+    }
+
+    private func endOfChanges(after snapshot: LocalSnapshot, _ backup: Backup, schema: Schema) async throws
+        -> Timestamp?
+    {
+        guard let name = snapshot.address.split(separator: "/").last, let schedule = SnapshotName(of: String(name))
+        else { return nil }
+        let snapshotIndex = try backup.header().position.appliedIndex
+        let store = try locate(scratchDirectory: ".").store
+        let timeline = try await Timeline(schedule, in: store) { _ in snapshotIndex + 1 }
+        for segment in timeline.segments {
+            let fileName = segment.text(in: schedule)
+            let content = try? LogSegment(
+                opening: try await store.readChangeFile(fileName), named: fileName, with: backup.keyring)
+            let isBookkeeping = content?.entries.allSatisfy {
+                $0.index <= snapshotIndex || $0.isBookkeeping(with: backup.keyring, schema: schema)
+            }
+            if isBookkeeping != true { return timeline.segments.last?.time }
+        }
+        return nil
+    }
+}
