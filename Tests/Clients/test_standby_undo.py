@@ -1,0 +1,49 @@
+"""`conclave operator undo` under a standby rule."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from support.continuous import now
+from support.marks import LONG
+from support.operator import conclave
+from support.regions import ARRIVES_SECONDS, AWAY, Regions
+from support.snapshots import schedule, wait_until_shipped
+from support.standby import share_accounts, wait_for_value
+from support.waiting import wait_for
+
+pytestmark = [pytest.mark.about("regions"), LONG]
+
+
+def test_what_an_undo_recreates_reaches_the_standby(tmp_path: Path, request: pytest.FixtureRequest) -> None:
+    (tmp_path / "backups").mkdir()
+    regions = Regions(tmp_path, options=("--snapshot-directory", str(tmp_path / "backups")))
+    request.addfinalizer(regions.end)
+    share_accounts(regions)
+    home, away = regions.home, regions.away
+    regions.region_command(home, "standby", "add", AWAY)
+    schedule(home, "--every", "1d")
+    wait_until_shipped(home)
+
+    def wait_for_parameters(values: list[str]) -> None:
+        def read() -> list[str]:
+            return [found["Value"] for found in away.client(service="ssm").get_parameters(Names=["/p"])["Parameters"]]
+
+        wait_for(lambda: read() == values, ARRIVES_SECONDS, f"the standby's parameter to be {values}")
+
+    home.client().create_secret(Name="s", SecretString="good")
+    home.client(service="ssm").put_parameter(Name="/p", Value="good", Type="String")
+    wait_for_value(away, "s", "good")
+    wait_for_parameters(["good"])
+    since = now()
+    home.client().delete_secret(SecretId="s", ForceDeleteWithoutRecovery=True)
+    home.client(service="ssm").delete_parameter(Name="/p")
+    wait_for_value(away, "s", None)
+    wait_for_parameters([])
+
+    done = conclave("operator", "undo", "--since", since, "--yes", "--data-dir", home.data)
+    assert done.returncode == 0 and "replicas" not in done.stdout, done.stdout + done.stderr
+    wait_for_value(away, "s", "good")
+    wait_for_parameters(["good"])
