@@ -71,7 +71,10 @@ def undo_at_prompt(node: Node, since: str) -> Iterator[tuple[subprocess.Popen, C
     pipes: dict = {"stdin": stdin, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
     with subprocess.Popen([executable(), *undo_arguments(node, since)], env=plain_environment(), **pipes) as process:
         try:
-            assert any("type 'undo'" in line for line in process.stderr)
+            lines = [""]
+            while "type 'undo'" not in lines[-1]:
+                lines.append(process.stderr.readline())
+                assert lines[-1], lines
             yield process, lambda: os.write(terminal, b"undo\n")
         finally:
             process.kill()
@@ -356,15 +359,15 @@ def test_the_plan_names_weaker_protection_and_what_is_left_out(backed_up: Node) 
     for name in ("weakened", "rekeyed", "pending", "previous"):
         sm.create_secret(Name=name, SecretString="good", KmsKeyId=key)
     sm.put_resource_policy(SecretId="weakened", ResourcePolicy=POLICY)
-    put(ssm, "/weakened", "good", KeyId=key)
-    for name in ("/hardened", "/reverted", "/labelled"):
+    put(ssm, "/p/weakened", "good", KeyId=key)
+    for name in ("/p/hardened", "/p/reverted", "/p/labelled"):
         ssm.put_parameter(Name=name, Value="good", Type="String")
-    put(ssm, "/expired", "good")
+    put(ssm, "/p/expired", "good")
     since = moment()
 
     expiry = (datetime.now(timezone.utc) + timedelta(seconds=3)).isoformat(timespec="milliseconds")
     expiration = {"Type": "Expiration", "Version": "1.0", "Attributes": {"Timestamp": expiry.replace("+00:00", "Z")}}
-    put(ssm, "/expired", "good", Tier="Advanced", Policies=json.dumps([expiration]))
+    put(ssm, "/p/expired", "good", Tier="Advanced", Policies=json.dumps([expiration]))
     sm.delete_resource_policy(SecretId="weakened")
     for name in ("weakened", "rekeyed"):
         sm.update_secret(SecretId=name, KmsKeyId="alias/aws/secretsmanager", SecretString="later")
@@ -372,12 +375,12 @@ def test_the_plan_names_weaker_protection_and_what_is_left_out(backed_up: Node) 
     sm.put_secret_value(SecretId="previous", SecretString="bad", VersionStages=["AWSPREVIOUS"])
     sm.create_secret(Name="brief", SecretString="new")
     destroy(sm, "weakened", "brief")
-    put(ssm, "/weakened", "later", KeyId="alias/aws/ssm")
-    for name in ("/hardened", "/reverted"):
+    put(ssm, "/p/weakened", "later", KeyId="alias/aws/ssm")
+    for name in ("/p/hardened", "/p/reverted"):
         put(ssm, name, "later", KeyId=key)
-    ssm.label_parameter_version(Name="/labelled", Labels=["new"])
-    ssm.delete_parameters(Names=["/weakened", "/hardened"])
-    wait_for(lambda: outcome(ssm.get_parameter, Name="/expired") == "ParameterNotFound", 60, "the expiration")
+    ssm.label_parameter_version(Name="/p/labelled", Labels=["new"])
+    ssm.delete_parameters(Names=["/p/weakened", "/p/hardened"])
+    wait_for(lambda: outcome(ssm.get_parameter, Name="/p/expired") == "ParameterNotFound", 60, "the expiration")
 
     items = undo(backed_up, since)
     expected = {
@@ -386,16 +389,16 @@ def test_the_plan_names_weaker_protection_and_what_is_left_out(backed_up: Node) 
         "pending": ["label 'AWSPENDING'", "label 'NEW'"],
         "previous": ["label 'AWSPREVIOUS'"],
         "brief": ["created and deleted since"],
-        "/weakened": [f"the default key instead of a SecureString under {key}", "1 later version is left"],
-        "/hardened": [f"SecureString under {key} instead of a String"],
-        "/reverted": ["becomes a String instead of a SecureString"],
-        "/labelled": ["label 'new'"],
-        "/expired": ["Expiration policy has passed"],
+        "/p/weakened": [f"the default key instead of a SecureString under {key}", "1 later version is left"],
+        "/p/hardened": [f"SecureString under {key} instead of a String"],
+        "/p/reverted": ["becomes a String instead of a SecureString"],
+        "/p/labelled": ["label 'new'"],
+        "/p/expired": ["Expiration policy has passed"],
     }
     for name, phrases in expected.items():
         assert all(phrase in notes(items[name]) for phrase in phrases), items[name]
     assert {item["action"] for item in undo(backed_up, since).values()} == {"leave"}
-    hardened = ssm.get_parameter_history(Name="/hardened", WithDecryption=True)["Parameters"][-1]
+    hardened = ssm.get_parameter_history(Name="/p/hardened", WithDecryption=True)["Parameters"][-1]
     assert (hardened["Type"], hardened["KeyId"], hardened["Value"]) == ("SecureString", key, "good")
 
     mistyped = conclave(*undo_arguments(backed_up, since, "--principal", "arn:aws:iam::111122223333:user/typo"))
@@ -477,15 +480,15 @@ def test_undo_and_restore_with_a_deleted_kms_key(backed_up: Node) -> None:
         sm.put_secret_value(SecretId="mixed", SecretString=value)
     sm.update_secret(SecretId="mixed", KmsKeyId="alias/aws/secretsmanager", SecretString="good")
     sm.create_secret(Name="late", SecretString="good", KmsKeyId=late_key)
-    for name in ("/lost", "/mixed"):
+    for name in ("/p/lost", "/p/mixed"):
         put(ssm, name, "old", KeyId=key)
-    ssm.label_parameter_version(Name="/mixed", Labels=["old"])
-    put(ssm, "/mixed", "good", KeyId="alias/aws/ssm")
+    ssm.label_parameter_version(Name="/p/mixed", Labels=["old"])
+    put(ssm, "/p/mixed", "good", KeyId="alias/aws/ssm")
     since = moment()
     sm.put_secret_value(SecretId="scheduled", SecretString="bad")
     sm.delete_secret(SecretId="scheduled")
     destroy(sm, "lost", "mixed", "late")
-    ssm.delete_parameters(Names=["/lost", "/mixed"])
+    ssm.delete_parameters(Names=["/p/lost", "/p/mixed"])
     delete_now(backed_up, key)
 
     with undo_at_prompt(backed_up, since) as (process, confirm):
@@ -494,19 +497,30 @@ def test_undo_and_restore_with_a_deleted_kms_key(backed_up: Node) -> None:
         output = process.stdout.read()
         assert "the cluster refused 1 of the items" in process.stderr.read(), output
     rows = {(line.split()[0], line.split()[2]): line for line in output.splitlines() if len(line.split()) > 2}
-    assert "KMS key" in rows["leave", "lost"] and "KMS key" in rows["leave", "/lost"]
+    assert "KMS key" in rows["leave", "lost"] and "KMS key" in rows["leave", "/p/lost"]
     assert "current version is deleted" in rows["failed", "late"]
     assert outcome(sm.describe_secret, SecretId="late") == "ResourceNotFoundException"
     assert "its value is not restored" in rows["revert", "scheduled"]
     assert "DeletedDate" not in sm.describe_secret(SecretId="scheduled")
-    assert all("old versions are left out" in rows["recreate", name] for name in ("mixed", "/mixed"))
-    assert secret_value(backed_up, "mixed") == "good" == parameter_value(backed_up, "/mixed")
+    assert all("old versions are left out" in rows["recreate", name] for name in ("mixed", "/p/mixed"))
+    assert secret_value(backed_up, "mixed") == "good" == parameter_value(backed_up, "/p/mixed")
     assert {item["action"] for item in undo(backed_up, since).values()} == {"leave"}
 
-    restore = ("operator", "snapshot", "restore-secret", "/mixed", "--at", since, "--as", "/copy", "--format", "json")
+    restore = (
+        "operator",
+        "snapshot",
+        "restore-secret",
+        "/p/mixed",
+        "--at",
+        since,
+        "--as",
+        "/p/copy",
+        "--format",
+        "json",
+    )
     [result] = admin_json(backed_up, *restore)
     assert (result["versions"], result["lost"]) == (1, 1)
-    assert ssm.label_parameter_version(Name="/copy", Labels=["old"])["ParameterVersion"] == 2
+    assert ssm.label_parameter_version(Name="/p/copy", Labels=["old"])["ParameterVersion"] == 2
 
 
 @LONG
@@ -591,6 +605,6 @@ def test_undo_and_restore_work_against_the_previous_release(make_node: Callable[
     put(ssm, "/app/url", "bad")
     undo(node, since)
     admin_output(
-        node, "operator", "snapshot", "restore-secret", "/app/url", "--from", tmp_path / "snapshot", "--as", "/copy"
+        node, "operator", "snapshot", "restore-secret", "/app/url", "--from", tmp_path / "snapshot", "--as", "/p/copy"
     )
-    assert secret_value(node, "db") == parameter_value(node, "/app/url") == parameter_value(node, "/copy") == "good"
+    assert secret_value(node, "db") == parameter_value(node, "/app/url") == parameter_value(node, "/p/copy") == "good"

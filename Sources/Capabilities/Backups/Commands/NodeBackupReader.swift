@@ -52,7 +52,7 @@ struct NodeBackupReader: BackupReader {
                 return (catalog, name, catalog.timeline(of: SnapshotName(of: name) ?? schedule))
             }
         }
-        try await waitUntilShipped()
+        try await waitUntilShipped(needsEveryChange: mustReachPresent)
         let catalog = BackupCatalog(
             self,
             snapshots: try await list(schedule.prefix).map(\.name).filter { SnapshotName.time(in: $0) != nil }.sorted(
@@ -65,14 +65,17 @@ struct NodeBackupReader: BackupReader {
         return (catalog, try catalog.snapshot(for: reachablePoint), catalog.timeline(of: schedule))
     }
 
-    private func waitUntilShipped() async throws {
+    /// - Parameter needsEveryChange: Whether to wait for changes that a newer snapshot has overtaken.
+    private func waitUntilShipped(needsEveryChange: Bool) async throws {
         let deadline = ContinuousClock.now + Self.shippingTimeout
         var hasAnnounced = false
         while true {
             let timeline = try await Timeline(schedule, in: self) { _ in committedIndex }
-            if let base = timeline.bases.last, max(base.index, timeline.segments.last?.lastIndex ?? 0) >= committedIndex
-            {
-                return
+            if let base = timeline.bases.last {
+                if timeline.segments.last?.lastIndex ?? 0 >= committedIndex { return }
+                // After the deadline, the missing changes are a gap, which the replay reports.
+                let isSnapshotEnough = !needsEveryChange || timeline.bases.count == 1 || .now >= deadline
+                if base.index >= committedIndex, isSnapshotEnough { return }
             }
             guard .now < deadline else { break }
             if !hasAnnounced { FileHandles.printToStandardError("Waiting for the backup to get the latest changes.") }
