@@ -9,11 +9,13 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
+from support.account_replicas import OTHER, Pair
 from support.functions import STEPS, Invocation, register
 from support.marks import LONG
 from support.node import Node
@@ -49,6 +51,31 @@ def write_error(node: Node, name: str, value: str) -> str | None:
     except ClientError as error:
         return str(error.response["Error"]["Code"])
     return None
+
+
+def start_switch_over(source: Node, target: Node) -> subprocess.Popen[str]:
+    command = [source.binary, "region", "switch-over", "--to", target.region, "--data-dir", str(source.data)]
+    return subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+
+
+def interrupt_switch_over(regions: Regions, progress_line: str, *, cuts_link: bool = False) -> None:
+    """Starts a switch-over from the first region, and kills the command when it prints the line."""
+    with start_switch_over(regions.home, regions.away) as process:
+        assert process.stdout and any(line.startswith(progress_line) for line in process.stdout)
+        process.kill()
+        if cuts_link:
+            regions.cut()
+
+
+def save_snapshot(node: Node, path: Path) -> Path:
+    done = conclave("operator", "snapshot", "save", path, "--data-dir", node.data)
+    assert done.returncode == 0, done.stderr
+    return path
+
+
+def enable_rotation(node: Node, name: str, function: str) -> None:
+    rules = {"ScheduleExpression": "rate(30 days)"}
+    node.client().rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
 
 
 def test_a_switch_over_moves_the_primaries_and_the_home(standby: Regions) -> None:  # noqa: F811
@@ -183,6 +210,11 @@ def test_a_third_region_follows(tmp_path: Path) -> None:
         replicas = [{"Region": AWAY}, {"Region": THIRD}]
         regions.home.client().create_secret(Name="db", SecretString="0", AddReplicaRegions=replicas)
         regions.wait_until_delivered(regions.home)
+        regions.region_command(regions.home, "accounts", "share", THIRD)
+        regions.region_command(third, "accounts", "follow", HOME)
+        regions.region_command(regions.home, "standby", "add", THIRD, "--prefix", "prod/")
+        plan = switch_over(regions.home, regions.away, "--dry-run").stdout
+        assert f"Run there: conclave region standby add {THIRD}" in plan
         for source, target in ((regions.home, regions.away), (regions.away, regions.home)):
             done = switch_over(source, target)
             assert f"Region {THIRD} follows it." in done.stdout, done.stderr
@@ -198,6 +230,131 @@ def test_a_third_region_follows(tmp_path: Path) -> None:
         for node in regions.nodes:
             node.kill()
         regions.end()
+
+
+@LONG
+@pytest.mark.parametrize("progress_line", [None, "No new rotation", "Writes are stopped", "Handing over"])
+def test_a_restored_source_is_superseded(standby: Regions, tmp_path: Path, progress_line: str | None) -> None:  # noqa: F811
+    home = standby.home
+    away = standby.away
+    home.client(service="ssm").put_parameter(Name="/prod/flag", Value="0", Type="String")
+    standby.create_replicated("requested", "0")
+    add_rule(standby, "prod/db")
+    if progress_line:
+        interrupt_switch_over(standby, progress_line, cuts_link=True)
+    snapshot = save_snapshot(home, tmp_path / "snapshot")
+    state = switch_over_state(home, away)
+    standby.heal()
+    assert switch_over(home, away).returncode == 0
+    for name in ("requested", "prod/db"):
+        assert write_error(away, name, "1") is None
+    away.client(service="ssm").put_parameter(Name="/prod/flag", Value="1", Overwrite=True)
+    standby.wait_until_delivered(away)
+
+    standby.restore(home, snapshot)
+    if state in ("quiescing", "fenced"):
+        assert "It is not aborted" in switch_over(home, away).stderr
+        assert switch_over_state(home, away) == state
+    standby.region_command(home, "resume", AWAY)
+
+    def follows() -> bool:
+        conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", home.data)
+        flag = home.client(service="ssm").get_parameter(Name="/prod/flag")["Parameter"]["Value"]
+        return {flag, secret_value(home, "requested"), secret_value(home, "prod/db")} == {"1"}
+
+    wait_for(follows, 2 * ARRIVES_SECONDS, "the restored region to follow")
+    for name in ("requested", "prod/db"):
+        assert write_error(home, name, "refused") == "InvalidParameterException"
+        assert write_error(away, name, "2") is None
+
+
+@LONG
+def test_a_restored_target_is_told_that_there_is_no_primary(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+    add_rule(standby, "prod/db")
+    snapshot = save_snapshot(standby.away, tmp_path / "snapshot")
+    assert switch_over(standby.home, standby.away).returncode == 0
+    standby.wait_until_delivered(standby.away)
+    standby.restore(standby.away, snapshot)
+    standby.region_command(standby.away, "resume", HOME)
+    wait_for(lambda: "have no primary" in standby.away.log_tail(), ARRIVES_SECONDS, "the warning")
+    standby.region_command(standby.home, "promote", "--from", AWAY, "--accept-data-loss")
+    assert write_error(standby.home, "prod/db", "1") is None
+    wait_for_value(standby.away, "prod/db", "1")
+
+
+@LONG
+def test_taking_a_switch_over_back_keeps_the_rotation(standby: Regions) -> None:  # noqa: F811
+    home = standby.home
+    kms = home.client(service="kms")
+    key = kms.create_key()["KeyMetadata"]["Arn"]
+    home.client().create_secret(Name="db", KmsKeyId=key, AddReplicaRegions=[{"Region": AWAY}])
+    enable_rotation(home, "db", register(home, FunctionName="f"))
+    home.client().put_secret_value(SecretId="db", SecretString="0")
+    standby.wait_until_delivered(home)
+    # The disabled key keeps the target's first delivery from bringing the rotation settings back.
+    kms.disable_key(KeyId=key)
+    done = switch_over(home, standby.away)
+    assert done.returncode == 0, done.stderr
+    standby.away.kill()
+    kms.enable_key(KeyId=key)
+    standby.region_command(home, "promote", "--from", AWAY, "--accept-data-loss")
+    assert conclave("rotation", "resume", "--no-wait", "--data-dir", home.data).returncode == 0
+    assert home.client().describe_secret(SecretId="db")["RotationEnabled"]
+
+
+@LONG
+def test_a_held_rotation_does_not_move(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+    home = standby.home
+    add_rule(standby, "prod/other")
+    home.client().create_secret(Name="prod/db")
+    enable_rotation(home, "prod/db", register(home, "conclave.postgresql-single-user", FunctionName="f"))
+    home.client().put_secret_value(SecretId="prod/db", SecretString="0")
+    standby.wait_until_delivered(home)
+    standby.restore(home, save_snapshot(home, tmp_path / "snapshot"))
+    standby.region_command(home, "resume", AWAY)
+    standby.wait_until_delivered(home)
+    assert "is held until its login is verified" in switch_over(home, standby.away).stderr
+    # No runner checks the login, so the rotation stays held.
+    assert conclave("rotation", "resume", "--no-wait", "--data-dir", home.data).returncode == 0
+    assert "is held until its login is verified" in switch_over(home, standby.away).stderr
+    home.client().cancel_rotate_secret(SecretId="prod/db")
+    done = switch_over(home, standby.away)
+    assert done.returncode == 0, done.stderr
+
+
+@LONG
+def test_fenced_parameters_do_not_keep_others_from_expiring(standby: Regions) -> None:  # noqa: F811
+    ssm = standby.home.client(service="ssm")
+    add_rule(standby, "prod/db")
+
+    def put_expiring(name: str, expiry: datetime) -> None:
+        attributes = {"Timestamp": expiry.strftime("%Y-%m-%dT%H:%M:%SZ")}
+        policies = json.dumps([{"Type": "Expiration", "Version": "1.0", "Attributes": attributes}])
+        ssm.put_parameter(Name=name, Value="0", Type="String", Tier="Advanced", Policies=policies)
+
+    expiry = datetime.now(timezone.utc) + timedelta(seconds=25)
+    # As many as one round of the enforcer takes.
+    for number in range(200):
+        put_expiring(f"/prod/{number}", expiry)
+    put_expiring("/local", expiry + timedelta(seconds=1))
+    standby.wait_until_delivered(standby.home)
+    interrupt_switch_over(standby, "Writes are stopped", cuts_link=True)
+    wait_for(lambda: ssm.get_parameters(Names=["/local"])["InvalidParameters"], 2 * ARRIVES_SECONDS, "the expiration")
+    assert ssm.get_parameters(Names=["/prod/0"])["Parameters"]
+
+
+@LONG
+def test_the_primary_of_a_cross_account_pair_stays(standby: Regions) -> None:  # noqa: F811
+    home = standby.home
+    key = json.loads(conclave("account", "create", OTHER, "--data-dir", home.data, "--format", "json").stdout)
+    pair = Pair(home, {"AccessKeyId": key["access_key_id"], "SecretAccessKey": key["secret_access_key"]})
+    pair.associate()
+    pair.wait_for_status("InSync")
+    home.client().replicate_secret_to_regions(SecretId=pair.primary, AddReplicaRegions=[{"Region": AWAY}])
+    add_rule(standby, "prod/db")
+    done = switch_over(home, standby.away)
+    assert "is now the primary of 1 secret and" in done.stdout, done.stderr
+    assert write_error(home, pair.primary, "1") is None
 
 
 class Writer:

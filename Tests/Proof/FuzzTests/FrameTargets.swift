@@ -104,7 +104,7 @@ extension FuzzTarget {
         else { preconditionFailure("these are well-formed") }
         let resource = ReplicatedResource.secret(SecretKey(account: account, name: name), suffix)
         let handover = Handover(epoch: 1, historyID: 2, movesHome: true, resources: [resource])
-        let report = SwitchOver.TargetReport(historyID: 2, highestEpoch: 1, objection: .contestedAccount(account))
+        let report = SwitchOver.TargetReport(historyID: 2, highestEpoch: 1, refusalReason: .contestedAccount(account))
         return [
             SwitchOverMessage.handOver(handover).encode(),
             SwitchOverTargetState(report: report, homeRegion: "a", pairedRegions: ["a"], accounts: []).encode(),

@@ -8,6 +8,9 @@ package protocol ParameterObserver: Sendable {
     func primaryRegion(of number: UInt64, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws
         -> String?
 
+    /// Whether a switch-over between regions refuses changes to the parameter for now.
+    func isFenced(_ number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool
+
     /// Throws a `StoreFailure` to refuse a change. `number` is nil for a parameter that is about to be created.
     func checkChange(of id: ParameterID, number: UInt64?, in transition: Transition, _ txn: borrowing WriteTransaction)
         throws

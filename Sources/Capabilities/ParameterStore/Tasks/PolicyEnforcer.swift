@@ -45,9 +45,17 @@ struct PolicyEnforcer: LeaderTask {
                 guard let hold, let expiration = index.time(of: entry.key, in: .expiration) else { return true }
                 return expiration > hold.holdsDeletionsDueBy
             }
-            return try entries.prefix(commandsMax).compactMap {
-                try store.parameter(at: $0.key.span.bytes, in: txn)?.id
+            var ids: [ParameterID] = []
+            for entry in entries where ids.count < commandsMax {
+                guard let record = try store.parameter(at: entry.key.span.bytes, in: txn) else { continue }
+                // Skips fenced parameters, whose commands would be refused in every round and crowd out the others.
+                var isFenced = false
+                for observer in store.parameterObservers where !isFenced {
+                    isFenced = try observer.isFenced(record.parameterNumber, in: store, txn)
+                }
+                if !isFenced { ids.append(record.id) }
             }
+            return ids
         }
         let expiredTombstones =
             prunesTombstones ? try store.expiredTombstones(of: ChangedParameter.self, by: now, limit: commandsMax) : []

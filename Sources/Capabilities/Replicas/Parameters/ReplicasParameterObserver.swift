@@ -16,6 +16,12 @@ package struct ReplicasParameterObserver: ParameterObserver {
         try store.replication(of: number, in: txn)?.primaryRegion
     }
 
+    package func isFenced(_ number: UInt64, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Bool {
+        guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.phase != .quiescing else { return false }
+        let replication = try store.replication(of: number, in: txn)
+        return try store.movingReplica(of: number, replication, to: switchOver.target, in: txn) != nil
+    }
+
     package func checkChange(
         of id: ParameterID, number: UInt64?, in transition: Transition, _ txn: borrowing WriteTransaction
     ) throws {

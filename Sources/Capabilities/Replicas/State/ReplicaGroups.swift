@@ -8,6 +8,8 @@ internal import State
 enum ReplicationGroup: RowGroup {
     /// The region has taken over the secret, and the local secret has not rejoined yet.
     case superseded(by: String)
+    /// A switch-over has demoted the primary, and the region has not delivered it since.
+    case demoted(to: String, epoch: UInt32)
     /// The region had the primary, and has not rejoined this region yet.
     case awaitingRejoin(by: String)
     /// A replica in another region has failed for any other reason.
@@ -25,6 +27,9 @@ enum ReplicationGroup: RowGroup {
         let plaintext = try store.keyring.openRecord(value, table: table.name, key: key.span.bytes)
         let row = try store.decode(store.tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
         var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region)] } ?? []
+        if case .replica(let origin) = row.replication, origin.isDemoted {
+            groups.append(.demoted(to: origin.region, epoch: origin.promotionEpoch))
+        }
         for replica in row.replication.replicas {
             guard case .failed(let result) = replica.status else { continue }
             if result == .superseded {

@@ -24,7 +24,7 @@ import State
 ///     another secret, of this region alone   `nameTaken`        replaced             `nameTaken`
 ///     another secret, with or as a replica   `nameTaken`        `nameTaken`          `nameTaken`
 ///
-/// "The same" means a secret with the same ARN suffix. Once this region has taken over from R, ``PromotionRank``
+/// "The same" means a secret with the same ARN suffix. Once either region has taken over, ``PromotionRank``
 /// decides regardless of R's conflict policy. Every "stored" and "replaced" also requires the account, a usable key and
 /// all values.
 extension Transition {

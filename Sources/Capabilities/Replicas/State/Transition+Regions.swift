@@ -121,6 +121,11 @@ extension Transition {
 
     private mutating func remove(region name: String, in txn: inout WriteTransaction) throws -> Outcome {
         _ = try requireRegion(name, in: txn)
+        // Demoted resources would be left without a primary.
+        if let switchOver = try store.activeSwitchOver(in: txn), switchOver.target == name, switchOver.hasBegunHandover
+        {
+            throw SwitchOverFailure.inProgress(target: name).asFailure
+        }
         for number in try replicatedNumbers(with: name, in: txn) {
             guard var row = try replicationRow(number, in: txn),
                 case .primary(var replicas, let formerPrimary) = row.replication

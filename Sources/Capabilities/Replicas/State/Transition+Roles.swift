@@ -37,6 +37,8 @@ extension Transition {
     mutating func requeueReplica(
         _ resource: LocalResource, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
+        // After a restore, each region can be a replica of the other. The resource then has no primary.
+        if mutation.level >= .v0_10, replication?.isReplica(of: region) == true { return missingReplicaResult }
         guard case .primary(var replicas, let formerPrimary)? = replication else { return .done }
         guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
             return missingReplicaResult
@@ -81,15 +83,19 @@ extension Transition {
         guard case .primary(let replicas, let formerPrimary)? = replication else { return nil }
         let replica = replicas.first { $0.region == region }
         let hasTakenOver = replica?.conflictPolicy == .takeOver
+        // The policy `takeOver` ends with the first delivery. A region that is later restored to a time before the
+        // takeover is recognized by its lower epoch.
+        let localEpoch = formerPrimary?.promotionEpoch ?? 0
+        let comparesEpochs = mutation.level >= .v0_10 && claim.conflictPolicy != .replace
         if formerPrimary?.region == region, formerPrimary?.requestIndex == claim.origin.requestIndex {
-            return hasTakenOver ? .takenOver : .detached
+            return hasTakenOver || comparesEpochs && localEpoch > claim.origin.promotionEpoch ? .takenOver : .detached
         }
+        // A rule also enrolls a resource that was detached on purpose. That entry has never been delivered.
+        let hasReplicated = replica.map { !$0.isByRule || $0.status == .inSync || $0.deliveredUpToValueNumber != nil }
+        let isRankDecisive = comparesEpochs && hasReplicated == true && localEpoch != claim.origin.promotionEpoch
         // Only a region that was given a replica can take over.
-        if let replica, claim.conflictPolicy == .takeOver || hasTakenOver {
-            guard
-                remoteRank
-                    > PromotionRank(promotionEpoch: formerPrimary?.promotionEpoch ?? 0, region: store.scope.region)
-            else {
+        if let replica, claim.conflictPolicy == .takeOver || hasTakenOver || isRankDecisive {
+            guard remoteRank > PromotionRank(promotionEpoch: localEpoch, region: store.scope.region) else {
                 return .takenOver
             }
             let successor = try updatingDeliveredWatermark(replica, of: resource, in: txn)

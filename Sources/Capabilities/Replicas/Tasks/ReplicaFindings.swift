@@ -27,7 +27,7 @@ struct ReplicaFindings: Sendable {
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
         for record in regions { findings += try store.functionCopyFindings(from: record.region.name) }
-        findings += try store.switchOverFindings(at: now)
+        findings += try store.switchOverFindings(at: now, listedMax: scope.listedMax)
         return findings + (try crossRegionFindings()) + (try crossAccountFindings())
             + (try store.keyDifferenceFindings())
     }
@@ -89,7 +89,7 @@ struct ReplicaFindings: Sendable {
             var findings: [Finding] = []
             for (group, entries) in index.entries {
                 switch group {
-                case .superseded, .failedByRule(_, .nameTaken): break
+                case .superseded, .demoted, .failedByRule(_, .nameTaken): break
                 case .nameConflict:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
                         try store.open(store.tables.replication, key: key.span.bytes, in: txn).flatMap {

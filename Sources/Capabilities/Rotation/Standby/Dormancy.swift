@@ -34,7 +34,7 @@ extension Transition {
     }
 
     /// Resumes the rotation of a secret that a switch-over has just moved here. Its login needs no check, since no
-    /// rotation was under way.
+    /// rotation was under way or held.
     package mutating func resumeSwitchedRotation(of record: SecretRecord, in txn: inout WriteTransaction) throws {
         let originalRotation = try store.rotation(of: record, in: txn)
         var rotation = originalRotation

@@ -16,15 +16,22 @@ extension StateStore {
         try rotation(of: number, in: txn)?.isActive == true
     }
 
-    package func secretNumbersWithActiveRotation(in txn: borrowing some Transaction & ~Copyable) throws -> [UInt64] {
-        var numbers: [UInt64] = []
+    /// Returns the rotations that are active, or held by a restore or an unverified login.
+    package func activeOrHeldRotations(in txn: borrowing some Transaction & ~Copyable) throws
+        -> [(secretNumber: UInt64, isHeld: Bool)]
+    {
+        let isPaused = try areRotationsPaused(in: txn)
+        var rotations: [(secretNumber: UInt64, isHeld: Bool)] = []
         try tables.rotations.raw.forEach(in: txn) { key, sealed in
             let rotation = try decodeRotation(
                 in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
-            if rotation.isActive, let number = StateKeys.number(decoding: key) { numbers.append(number) }
+            let isHeld = rotation.login?.holdsRotation == true || isPaused && rotation.settings?.isEnabled == true
+            if isHeld || rotation.isActive, let number = StateKeys.number(decoding: key) {
+                rotations.append((number, isHeld))
+            }
             return .continue
         }
-        return numbers
+        return rotations
     }
 }
 

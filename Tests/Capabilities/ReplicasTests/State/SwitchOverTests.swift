@@ -42,10 +42,10 @@ struct SwitchOverTests {
         try #require(try a.store.activeSwitchOver()?.phase == .fenced)
     }
 
-    private func release() throws {
+    private func beginHandover() throws {
         try fence()
         try a.advance(to: b)
-        try #require(try a.store.activeSwitchOver()?.phase == .released)
+        try #require(try a.store.activeSwitchOver()?.phase == .handover)
     }
 
     private func primaries(of name: String) throws -> [String] {
@@ -111,8 +111,8 @@ struct SwitchOverTests {
         for name in Self.names { #expect(try a.fixture.put(name, "v2").failure == nil) }
     }
 
-    @Test("the release waits for the last change, and cannot be aborted")
-    func releaseNeedsDrain() throws {
+    @Test("the handover waits for the last change, and cannot be aborted")
+    func handoverNeedsDrain() throws {
         _ = try a.fixture.put("ruled-1", "v2")
         try fence()
         try a.advance(to: b)
@@ -120,7 +120,7 @@ struct SwitchOverTests {
         try a.drain(to: b)
         try a.advance(to: b)
         let switchOver = try #require(try a.store.activeSwitchOver())
-        #expect(switchOver.phase == .released)
+        #expect(switchOver.phase == .handover)
         #expect(try a.apply(switchOver: .abort(id: switchOver.id)).failure == Self.refused)
     }
 
@@ -128,7 +128,7 @@ struct SwitchOverTests {
     func formerPrimaryFollows() throws {
         for token in ["v2", "v3", "v4"] { _ = try a.fixture.put("ruled-1", token) }
         try a.drain(to: b)
-        try release()
+        try beginHandover()
         try b.accept(try #require(try a.demoteAll()), from: a)
         _ = try b.fixture.put("ruled-1", "v5")
         try b.drain(to: a)
@@ -140,7 +140,7 @@ struct SwitchOverTests {
 
     @Test("a target that has lost state takes nothing over")
     func changedHistory() throws {
-        try release()
+        try beginHandover()
         var handover = try #require(try a.demoteAll())
         handover.historyID &+= 1
         #expect(try b.accept(handover, from: a).failure == RegionFailure.sessionEnded.asFailure)
@@ -149,7 +149,7 @@ struct SwitchOverTests {
 
     @Test("a promotion in the source takes everything back", arguments: [false, true])
     func takeBack(hasTargetAccepted: Bool) throws {
-        try release()
+        try beginHandover()
         let handover = try #require(try a.demoteAll())
         if hasTargetAccepted { try b.accept(handover, from: a) }
         try a.apply(switchOver: .endForPromotion(from: "b"))
@@ -166,6 +166,34 @@ struct SwitchOverTests {
         }
     }
 
+    @Test("demoted resources are reported once no switch-over hands them over", arguments: [false, true])
+    func withoutPrimary(isRefused: Bool) throws {
+        try beginHandover()
+        _ = try a.demoteAll()
+        #expect(try a.store.resourcesWithoutPrimary(limit: 10).isEmpty)
+        #expect(try a.apply(.removeRegion(region: "b")).failure == Self.fenced)
+        if isRefused {
+            try a.completeSwitchOver(refusedCount: 1)
+        } else {
+            try a.apply(switchOver: .endForPromotion(from: "b"))
+        }
+        #expect(try a.store.resourcesWithoutPrimary(limit: 10).count == Self.names.count)
+    }
+
+    @Test("accounts that do not fit into the target's list are compared too")
+    func remainingAccounts() throws {
+        try fence()
+        let switchOver = try #require(try a.store.activeSwitchOver())
+        var state = try b.store.switchOverTargetState(
+            for: try #require(try b.store.region("a")), needing: [], withAccounts: true)
+        let accounts = state.accounts.map(\.account)
+        let firstAccount = try #require(accounts.first)
+        state.accounts = []
+        #expect(try a.store.report(for: switchOver, from: state).refusalReason == .accountBehind(firstAccount))
+        state.remainingAccountsDigest = try b.store.digest(ofAccounts: accounts)
+        #expect(try a.store.report(for: switchOver, from: state).refusalReason == nil)
+    }
+
     @Test("the stored and sent bytes are fixed")
     func formats() throws {
         func number(_ value: UInt64) -> [UInt8] {
@@ -178,15 +206,16 @@ struct SwitchOverTests {
             command.write(to: &bytes)
             return bytes
         }
-        let report = SwitchOver.TargetReport(historyID: 3, highestEpoch: 0, objection: .notPaired(with: "c"))
+        let report = SwitchOver.TargetReport(historyID: 3, highestEpoch: 0, refusalReason: .notPaired(with: "c"))
         let reportBytes = number(3) + [0, 0, 0, 0, 6, 1, 99]
         let handover = Handover(epoch: 0, historyID: 3, movesHome: true, resources: [])
         let handoverBytes = [0, 0, 0, 0] + number(3) + [1, 0]
         let commands: [(SwitchOverCommand, [[UInt8]])] = [
             (.begin(target: "b"), [[1, 1, 98]]),
             (.storeReport(id: 7, phase: .fenced, report), [[2], number(7), [2], reportBytes]),
-            (.fence(id: 7), [[3], number(7)]), (.release(id: 7), [[4], number(7)]),
-            (.demote(id: 7, []), [[5], number(7), [0]]), (.complete(id: 7), [[6], number(7)]),
+            (.fence(id: 7), [[3], number(7)]), (.beginHandover(id: 7), [[4], number(7)]),
+            (.demote(id: 7, []), [[5], number(7), [0]]),
+            (.complete(id: 7, refusedCount: 1), [[6], number(7), number(1)]),
             (.abort(id: 7), [[7], number(7)]),
             (.setIncoming(true, source: "a", session: 7), [[8, 1, 1, 97], number(7)]),
             (.takeOver(source: "a", session: 7, handover), [[9, 1, 97], number(7), handoverBytes]),
@@ -201,12 +230,12 @@ struct SwitchOverTests {
             #expect(decoded == command)
         }
         #expect(
-            [SwitchOverMessage.idle, .prepare([]), .handOver(handover)].map { $0.encode() } == [
-                [1], [2, 0], [3] + handoverBytes,
+            [SwitchOverMessage.idle, .prepare([], needsAccounts: true), .handOver(handover)].map { $0.encode() } == [
+                [1], [2, 0, 1], [3] + handoverBytes,
             ])
 
         let switchOver = SwitchOver(
-            target: "b", id: 7, startedAt: StoreFixture.start, phase: .released,
+            target: "b", id: 7, startedAt: StoreFixture.start, phase: .handover,
             scope: SwitchOverScope(secretCount: 4, parameterCount: 5, movesHome: true, followingRegions: ["c"]),
             report: report, demotedCount: 2)
         var time: [UInt8] = []
@@ -215,7 +244,7 @@ struct SwitchOverTests {
         switchOver.encode(to: &row)
         let parts: [[UInt8]] = [
             [1, 1, 98], number(7), time, [3], number(4), number(5), [1, 1, 1, 99, 1], reportBytes, [0, 0, 0, 0],
-            number(2),
+            number(2), number(0),
         ]
         #expect(row == Array(parts.joined()))
         let decoded = try SwitchOver(decoding: row.span.bytes)
@@ -243,17 +272,18 @@ extension RegionFixture {
         try TestDelivery.all(from: self, to: target)
     }
 
-    /// Asks the target for its objections, and tries to enter the next phase.
+    /// Asks the target whether it can take over, and tries to enter the next phase.
     fileprivate func advance(to target: RegionFixture) throws {
-        guard let switchOver = try store.activeSwitchOver(), !switchOver.isReleased else { return }
+        guard let switchOver = try store.activeSwitchOver(), !switchOver.hasBegunHandover else { return }
         let state = try target.store.switchOverTargetState(
-            for: try #require(try target.store.region(region)), needing: [])
+            for: try #require(try target.store.region(region)), needing: [], withAccounts: true)
         let report = try store.report(for: switchOver, from: state)
         try apply(switchOver: .storeReport(id: switchOver.id, phase: switchOver.phase, report))
-        try apply(switchOver: switchOver.phase == .quiescing ? .fence(id: switchOver.id) : .release(id: switchOver.id))
+        try apply(
+            switchOver: switchOver.phase == .quiescing ? .fence(id: switchOver.id) : .beginHandover(id: switchOver.id))
     }
 
-    /// - Returns: The handover to send; nil before the release.
+    /// - Returns: The handover to send; nil before the handover begins.
     fileprivate func demoteAll() throws -> Handover? {
         guard let switchOver = try store.activeSwitchOver(),
             let batch = try store.handoverBatch(of: switchOver, after: 0)
@@ -268,7 +298,9 @@ extension RegionFixture {
         return try apply(switchOver: .takeOver(source: source.region, session: session, handover))
     }
 
-    fileprivate func completeSwitchOver() throws {
-        if let id = try store.activeSwitchOver()?.id { try apply(switchOver: .complete(id: id)) }
+    fileprivate func completeSwitchOver(refusedCount: UInt64 = 0) throws {
+        if let id = try store.activeSwitchOver()?.id {
+            try apply(switchOver: .complete(id: id, refusedCount: refusedCount))
+        }
     }
 }

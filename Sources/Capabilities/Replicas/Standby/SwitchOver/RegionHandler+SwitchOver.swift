@@ -35,23 +35,30 @@ extension RegionHandler {
         }
         if try store.level(ofRegion: target) ?? .v0_1 < .v0_10 { try await refreshLevel(of: record.region) }
         return try store.environment.read { txn in
-            let survey = try store.switchOverSurvey(to: target, in: txn)
-            if let blocker = try store.pairingBlocker(to: target, in: txn) ?? survey.blocker {
+            let scan = try store.scanSwitchOver(to: target, in: txn)
+            if let blocker = try store.pairingBlocker(to: target, in: txn) ?? scan.blocker {
                 throw failure(blocker.text)
             }
             let rules = try store.standbyRecord(.outgoing, of: target, in: txn)
-            if survey.scope.movesHome, survey.scope.secretCount + survey.scope.parameterCount == 0, rules.rules.isEmpty
-            {
+            if scan.scope.movesHome, scan.scope.secretCount + scan.scope.parameterCount == 0, rules.rules.isEmpty {
                 throw failure("nothing is replicated to \(target); run: conclave region standby add \(target)")
             }
-            return SwitchOverStatus(to: target, .planned, survey.scope)
+            if let blocker = try store.rotationBlocker(target, in: txn), !blocker.isTransient {
+                throw failure(blocker.text)
+            }
+            return try withOtherStandbys(SwitchOverStatus(to: target, .planned, scan.scope), in: txn)
         }
     }
 
     func beginSwitchOver(to target: String) async throws -> SwitchOverStatus {
         let plan = try await planSwitchOver(to: target)
         guard plan.state == .planned else { return plan }
-        guard try store.hasRoles(movingTo: target) else {
+        guard try store.hasPrimariesOrHome(toMoveTo: target) else {
+            guard try store.resourcesWithoutPrimary(limit: 1).isEmpty else {
+                throw RegionAdminFailure(
+                    description: "cannot switch over: an earlier switch-over has left secrets or parameters without "
+                        + "a primary; 'conclave status' shows the fix")
+            }
             return SwitchOverStatus(to: target, .completed, SwitchOverScope())
         }
         try requireSuccess(
@@ -66,14 +73,14 @@ extension RegionHandler {
             try await localCluster.handle.catchUp()
             let switchOver = try lastSwitchOver(to: target, id: id)
             var status = try status(of: switchOver)
-            if !switchOver.isReleased, status.waitingFor == nil, status.problem == nil {
+            if !switchOver.hasBegunHandover, status.waitingFor == nil, status.problem == nil {
                 let step: SwitchOverCommand =
-                    switchOver.phase == .quiescing ? .fence(id: switchOver.id) : .release(id: switchOver.id)
+                    switchOver.phase == .quiescing ? .fence(id: switchOver.id) : .beginHandover(id: switchOver.id)
                 if try await localCluster.handle.proposeAndWait(.switchOver(step)) == .done {
                     return SwitchOverStatus(try lastSwitchOver(to: target, id: id))
                 }
                 status.problem = try store.environment.read { txn in
-                    try store.switchOverSurvey(to: target, in: txn).blocker?.text
+                    try store.scanSwitchOver(to: target, in: txn).blocker?.text
                 }
             }
             pollCount += 1
@@ -90,7 +97,7 @@ extension RegionHandler {
         guard let switchOver = try store.activeSwitchOver(), switchOver.target == target,
             id == nil || id == "\(switchOver.id)"
         else { throw RegionAdminFailure(description: "nothing is aborted: no switch-over to \(target) is under way") }
-        guard !switchOver.isReleased else {
+        guard !switchOver.hasBegunHandover else {
             throw RegionAdminFailure(
                 description: "it is too late to abort, since region \(target) may be taking writes; run the command "
                     + "without --abort, or if that region is lost: conclave region promote --from \(target)")
@@ -123,7 +130,9 @@ extension RegionHandler {
     }
 
     private func status(of switchOver: SwitchOver) throws -> SwitchOverStatus {
-        guard switchOver.phase != .completed else { return SwitchOverStatus(switchOver) }
+        guard switchOver.phase != .completed else {
+            return try store.environment.read { txn in try withOtherStandbys(SwitchOverStatus(switchOver), in: txn) }
+        }
         let target = switchOver.target
         var blocker = try store.environment.read { txn in try store.blocker(of: switchOver, in: txn) }
         if blocker == nil, switchOver.phase == .quiescing {
@@ -131,10 +140,25 @@ extension RegionHandler {
             if lag.seconds > Self.fenceLagSecondsMax {
                 blocker = .waiting(for: "region \(target) to catch up (\(lag.changeCount) changes left)")
             }
-        } else if blocker == nil, switchOver.phase == .released {
+        } else if blocker == nil, switchOver.phase == .handover {
             let total = switchOver.scope.secretCount + switchOver.scope.parameterCount
-            blocker = .waiting(for: "region \(target) to take over (\(switchOver.demotedCount) of \(total) offered)")
+            blocker = .waiting(
+                for: "region \(target) to take over (\(switchOver.demotedCount) of \(total) handed over)")
         }
-        return SwitchOverStatus(switchOver, blocker)
+        var status = SwitchOverStatus(switchOver, blocker)
+        let record = try store.region(target)
+        status.mayBeRestoredCopy =
+            try record?.isPaused == true || record?.remoteHistoryID == 0
+            || switchOver.report?.refusalReason == .accountsNotShared || store.takenOverCountByRegion()[target] != nil
+        return status
+    }
+
+    private func withOtherStandbys(_ status: SwitchOverStatus, in txn: borrowing ReadTransaction) throws
+        -> SwitchOverStatus
+    {
+        var status = status
+        status.otherStandbys = try store.standbyRecords(.outgoing, in: txn)
+            .filter { $0.region != status.region && !$0.rules.isEmpty }.map(\.region)
+        return status
     }
 }

@@ -9,7 +9,7 @@ struct RegionSwitchOver: AsyncParsableCommand {
         commandName: "switch-over",
         abstract: "While both regions run: move the primaries and the accounts' home to another region, without loss.",
         discussion: """
-            Run it in the region that takes the writes now. Writes stop for a moment; reads do not.
+            Run it in the region that takes the writes now. Writes stop until everything is handed over; reads do not.
             If it is interrupted, run it again. To go back, run it in the other region.
             Example:
               conclave region switch-over --to eu-west-1 --data-dir /var/lib/conclave
@@ -36,6 +36,11 @@ struct RegionSwitchOver: AsyncParsableCommand {
             abort ? .abort(target: target, id: nil) : dryRun ? .plan(target: target) : .begin(target: target))
         if !dryRun { status = try waitForCompletion(of: status) }
         FileHandles.print(node.format == .json ? JSONText.line(status) : status.text)
+        guard status.refused == 0 else {
+            throw CommandFailure(
+                description: "region \(target) had deleted or detached \(status.refused) of its replicas, whose former "
+                    + "primaries here are now read-only; 'conclave status' names them and the fix")
+        }
     }
 
     private func waitForCompletion(of initialStatus: SwitchOverStatus) throws -> SwitchOverStatus {
@@ -65,10 +70,16 @@ struct RegionSwitchOver: AsyncParsableCommand {
 
     /// Aborts the switch-over if that is still possible, so that writes do not stay stopped.
     private func fail(_ status: SwitchOverStatus, because reason: String) throws -> Never {
-        guard status.state != .released else {
+        guard status.state != .handover else {
             let advice = "; run the command again, or 'conclave region promote' in the region that survives"
             throw CommandFailure(
                 description: "the switch-over is unfinished: \(reason)\(status.problem == nil ? advice : "")")
+        }
+        guard !status.mayBeRestoredCopy else {
+            throw CommandFailure(
+                description:
+                    "the switch-over is unfinished: \(reason). It is not aborted, since region \(status.region) "
+                    + "may have taken over if this region was restored; if it has not, add --abort")
         }
         _ = try send(.abort(target: status.region, id: status.id))
         throw CommandFailure(description: "the switch-over is aborted, and this region takes writes: \(reason)")

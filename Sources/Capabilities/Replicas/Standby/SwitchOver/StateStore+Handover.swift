@@ -1,10 +1,11 @@
+internal import ByteCodec
 internal import Crypto
 internal import LMDB
 internal import Rotation
 internal import Secrets
 internal import State
 
-/// One batch of the resources that a released switch-over has yet to hand over.
+/// One batch of the resources that a switch-over has yet to hand over.
 struct HandoverBatch {
     /// Primaries that can be demoted.
     var primaries: [LocalResource] = []
@@ -18,17 +19,17 @@ struct HandoverBatch {
 
 /// Builds and evaluates the messages of the ``SwitchOverChannel``.
 extension StateStore {
-    /// Returns nil unless the switch-over is released and may proceed.
+    /// Returns nil unless the handover has begun and may proceed.
     func handoverBatch(of switchOver: SwitchOver, after cursor: UInt64) throws -> HandoverBatch? {
         try environment.read { txn in
             let target = switchOver.target
-            guard let stored = try activeSwitchOver(in: txn), stored.id == switchOver.id, stored.phase == .released,
+            guard let stored = try activeSwitchOver(in: txn), stored.id == switchOver.id, stored.phase == .handover,
                 try blocker(of: stored, in: txn) == nil
             else { return nil }
             var batch = HandoverBatch()
             try scanReplication(after: cursor, in: txn) { resource, replication in
                 if case .replica(let origin) = replication, origin.region == target,
-                    origin.requestIndex == SecretReplication.Origin.demotedRequestIndex,
+                    origin.isDemoted,
                     origin.promotionEpoch == stored.epoch
                 {
                     batch.demoted.append(resource.id)
@@ -50,7 +51,7 @@ extension StateStore {
     }
 
     /// Whether this region still has a role that a switch-over to `target` would move.
-    func hasRoles(movingTo target: String) throws -> Bool {
+    func hasPrimariesOrHome(toMoveTo target: String) throws -> Bool {
         try environment.read { txn in
             guard try accountsHome(in: txn)?.region != scope.region else { return true }
             var hasPrimary = false
@@ -63,7 +64,8 @@ extension StateStore {
     }
 
     /// Describes this region as the target of a switch-over from `source`.
-    func switchOverTargetState(for source: RegionRecord, needing functions: [FunctionRequest.Entry]) throws
+    func switchOverTargetState(for source: RegionRecord, needing functions: [FunctionRequest.Entry], withAccounts: Bool)
+        throws
         -> SwitchOverTargetState
     {
         var state = try environment.read { txn in
@@ -71,46 +73,65 @@ extension StateStore {
             var report = SwitchOver.TargetReport(
                 historyID: source.localHistoryID, highestEpoch: try highestRegionEpoch(in: txn))
             if try activeSwitchOver(in: txn) != nil {
-                report.objection = .hasOwnSwitchOver
+                report.refusalReason = .hasOwnSwitchOver
             } else if source.isPaused {
-                report.objection = .isPaused
+                report.refusalReason = .isPaused
             } else if try !sharesAccounts(with: source.region.name, in: txn) {
-                report.objection = .accountsNotShared
+                report.refusalReason = .accountsNotShared
             } else if let contested = try accountSyncStates(in: txn).first(where: { $0.syncState == .contested }) {
-                report.objection = .contestedAccount(contested.account)
+                report.refusalReason = .contestedAccount(contested.account)
             }
             return SwitchOverTargetState(
                 report: report, homeRegion: home?.region, pairedRegions: try regions(in: txn).map(\.region.name),
                 accounts: [])
         }
-        state.accounts = try accountSummaries()
-        for function in functions where state.report.objection == nil {
+        if withAccounts {
+            state.accounts = try accountSummaries()
+            let followingAccounts = try accountSyncStates().filter { $0.syncState == .follows }.map(\.account)
+            state.remainingAccountsDigest = try digest(
+                ofAccounts: Array(followingAccounts.dropFirst(state.accounts.count)))
+        }
+        for function in functions where state.report.refusalReason == nil {
             let copy = FunctionSource(region: source.region.name, key: function.key)
             if try !isFunctionCopyCurrent(copy, version: function.version) {
-                state.report.objection = .functionBehind(function.key)
+                state.report.refusalReason = .functionBehind(function.key)
             }
         }
         return state
     }
 
-    /// Adds the objections that need the state of both regions.
+    /// Adds the refusal reasons that need the state of both regions.
     func report(for switchOver: SwitchOver, from target: SwitchOverTargetState) throws -> SwitchOver.TargetReport {
         var report = target.report
-        guard report.objection == nil else { return report }
+        guard report.refusalReason == nil else { return report }
         let homeRegion = try accountsHome()?.region
         if homeRegion != target.homeRegion {
-            report.objection = .accountsNotShared
+            report.refusalReason = .accountsNotShared
         } else if let region = switchOver.scope.followingRegions.first(where: { !target.pairedRegions.contains($0) }) {
-            report.objection = .notPaired(with: region)
+            report.refusalReason = .notPaired(with: region)
         } else if homeRegion == scope.region, switchOver.phase == .fenced {
             // Compares digests, since an account that could not be delivered also stops being pending.
             let digests = Dictionary(target.accounts.map { ($0.account, $0.digest) }) { first, _ in first }
-            let isTruncated = target.accounts.count == AccountSummary.countMax
-            report.objection = try accounts().first { account in
-                guard let digest = digests[account] else { return !isTruncated }
-                return try [RowDigest](of: account, in: self).digest != digest
-            }.map(SwitchOverObjection.accountBehind)
+            var accountBehind = try accounts().first { account in
+                try digests[account].map { try [RowDigest](of: account, in: self).digest != $0 } ?? false
+            }
+            let remainingAccounts = try accounts().filter { digests[$0] == nil }
+            if accountBehind == nil, try digest(ofAccounts: remainingAccounts) != target.remainingAccountsDigest {
+                accountBehind = remainingAccounts.first
+            }
+            report.refusalReason = accountBehind.map(TargetRefusalReason.accountBehind)
         }
         return report
+    }
+
+    /// Returns one digest of the accounts' numbers and shared rows; nil if there are no accounts.
+    func digest(ofAccounts accounts: [AccountID]) throws -> Digest? {
+        guard !accounts.isEmpty else { return nil }
+        var bytes: [UInt8] = []
+        for account in accounts {
+            bytes.write(account)
+            bytes.write(raw: try [RowDigest](of: account, in: self).digest.bytes)
+        }
+        return SHA256.hash(bytes.span.bytes)
     }
 }

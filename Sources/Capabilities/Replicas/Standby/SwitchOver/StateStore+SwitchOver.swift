@@ -15,7 +15,7 @@ struct SwitchOverBlocker: Equatable, Sendable {
 }
 
 /// The result of one scan of the primaries that a switch-over moves.
-struct SwitchOverSurvey {
+struct SwitchOverScanResult {
     var scope = SwitchOverScope()
     /// The highest promotion epoch of anything that moves, or of any promotion of this region.
     var highestEpoch: UInt32 = 0
@@ -48,16 +48,13 @@ extension StateStore {
 
     /// Returns the resource's replica in `target` if a switch-over moves its primary there.
     ///
-    /// A cross-account replica does not move, since only this region knows its link and copies values to it.
+    /// Neither secret of a cross-account pair moves, since only this region knows their link and enforces it.
     func movingReplica(
         of number: UInt64, _ replication: SecretReplication?, to target: String,
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> SecretReplication.Replica? {
         guard let replica = replication?.replicas.first(where: { $0.region == target }) else { return nil }
-        guard let row = try open(tables.regions, key: AccountLink.key(number).span.bytes, in: txn),
-            case .replica = try decode(tables.regions, { try AccountLink(decoding: row.span.bytes) })
-        else { return replica }
-        return nil
+        return try tables.regions.raw.contains(AccountLink.key(number).span.bytes, in: txn) ? nil : replica
     }
 
     /// Whether the replica has confirmed every change of its primary.
@@ -74,31 +71,32 @@ extension StateStore {
         }
     }
 
-    func switchOverSurvey(to target: String, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverSurvey
+    func scanSwitchOver(to target: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SwitchOverScanResult
     {
-        var survey = SwitchOverSurvey(highestEpoch: try highestRegionEpoch(in: txn))
+        var scan = SwitchOverScanResult(highestEpoch: try highestRegionEpoch(in: txn))
         var regions: Set<String> = []
         if let home = try accountsHome(in: txn), home.region == scope.region {
-            survey.scope.movesHome = true
+            scan.scope.movesHome = true
             regions.formUnion(home.sharedWithRegions)
         }
         try scanReplication(after: 0, in: txn) { resource, replication in
             guard let replica = try movingReplica(of: resource.number, replication, to: target, in: txn) else {
                 return .continue
             }
-            if resource.id.kind == .secret { survey.scope.secretCount += 1 } else { survey.scope.parameterCount += 1 }
-            survey.highestEpoch = max(survey.highestEpoch, replication.promotionEpoch)
+            if resource.id.kind == .secret { scan.scope.secretCount += 1 } else { scan.scope.parameterCount += 1 }
+            scan.highestEpoch = max(scan.highestEpoch, replication.promotionEpoch)
             regions.formUnion(replication.replicas.map(\.region))
-            guard survey.blocker == nil, case .failed(let result) = replica.status else { return .continue }
-            survey.blocker = SwitchOverBlocker(
+            guard scan.blocker == nil, case .failed(let result) = replica.status else { return .continue }
+            scan.blocker = SwitchOverBlocker(
                 text: result == .superseded
                     ? "region \(target) has not rejoined; run there: conclave region rejoin \(scope.region)"
                     : "the replica of \(resource.id.arn(in: scope)) in \(target) has failed (\(result)); "
                         + "'conclave status' shows the fix")
             return .continue
         }
-        survey.scope.followingRegions = regions.subtracting([target]).sorted()
-        return survey
+        scan.scope.followingRegions = regions.subtracting([target]).sorted()
+        return scan
     }
 
     /// Visits the rows of the table `replication` whose resource numbers exceed `number`.
@@ -117,7 +115,7 @@ extension StateStore {
 
     // MARK: Blockers
 
-    /// Checks what a switch-over needs from its start to its release.
+    /// Checks what a switch-over needs until its handover begins.
     func pairingBlocker(to target: String, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverBlocker?
     {
         let text: String
@@ -125,6 +123,8 @@ extension StateStore {
             text = "region \(target) has not reported that it runs release 0.10.0; finish its upgrade"
         } else if try region(target, in: txn)?.isPaused != false {
             text = "region \(target) is paused; run: conclave region resume \(target)"
+        } else if let home = try accountsHome(in: txn), home.isSuperseded {
+            text = "region \(home.region) has taken over; run: conclave region rejoin \(home.region)"
         } else if try !sharesAccounts(with: target, in: txn) {
             text = "the regions do not share their accounts; see 'conclave region accounts show'"
         } else {
@@ -133,12 +133,12 @@ extension StateStore {
         return SwitchOverBlocker(text: text)
     }
 
-    /// Checks the conditions of the next step. The step also needs a ``SwitchOverSurvey`` without a blocker.
+    /// Checks the conditions of the next step. The step also needs a ``SwitchOverScanResult`` without a blocker.
     func blocker(of switchOver: SwitchOver, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverBlocker?
     {
         let target = switchOver.target
         let historyID = try region(target, in: txn)?.remoteHistoryID ?? 0
-        if switchOver.isReleased {
+        if switchOver.hasBegunHandover {
             guard historyID != 0, historyID != switchOver.report?.historyID else {
                 return try region(target, in: txn)?.isPaused == true ? try pairingBlocker(to: target, in: txn) : nil
             }
@@ -150,7 +150,9 @@ extension StateStore {
         guard let report = switchOver.report, report.historyID == historyID else {
             return .waiting(for: "an answer from region \(target)")
         }
-        if let objection = report.objection { return objection.blocker(target: target, source: scope.region) }
+        if let refusalReason = report.refusalReason {
+            return refusalReason.blocker(target: target, source: scope.region)
+        }
         if let backfill = try standbyRecord(.outgoing, of: target, in: txn).backfill {
             return .waiting(
                 for: "the rules to cover existing secrets and parameters (\(backfill.visitedCount) checked)")
@@ -158,19 +160,26 @@ extension StateStore {
         return try switchOver.phase == .quiescing ? rotationBlocker(target, in: txn) : drainBlocker(target, in: txn)
     }
 
-    private func rotationBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
+    /// Refuses a held rotation, since the target would start it without a login check, and waits for a running one.
+    func rotationBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> SwitchOverBlocker?
     {
-        for number in try secretNumbersWithActiveRotation(in: txn) {
+        var blocker: SwitchOverBlocker?
+        for (number, isHeld) in try activeOrHeldRotations(in: txn) {
             guard let plaintext = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else {
                 continue
             }
             let row = try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
-            if try movingReplica(of: number, row.replication, to: target, in: txn) != nil {
-                return .waiting(for: "the rotation of \(row.resource.arn(in: scope)) to finish")
+            guard try movingReplica(of: number, row.replication, to: target, in: txn) != nil else { continue }
+            let arn = row.resource.arn(in: scope)
+            guard !isHeld else {
+                return SwitchOverBlocker(
+                    text: "the rotation of \(arn) is held until its login is verified; "
+                        + "run 'conclave rotation resume', and fix what it reports")
             }
+            blocker = blocker ?? .waiting(for: "the rotation of \(arn) to finish")
         }
-        return nil
+        return blocker
     }
 
     private func drainBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
@@ -185,7 +194,7 @@ extension StateStore {
     }
 }
 
-extension SwitchOverObjection {
+extension TargetRefusalReason {
     fileprivate func blocker(target: String, source: String) -> SwitchOverBlocker {
         let text: String
         switch self {

@@ -15,8 +15,8 @@ struct SwitchOver: Equatable, Sendable {
         /// Writes are refused, and pending changes drain.
         case fenced = 2
         /// The target has everything, and the primaries are handed over. Only a promotion takes them back.
-        case released = 3
-        /// The row only tells a waiting command that its switch-over has succeeded.
+        case handover = 3
+        /// Kept so that the command can report the result.
         case completed = 4
     }
 
@@ -25,7 +25,7 @@ struct SwitchOver: Equatable, Sendable {
         /// The target's history ID. If it changes, the target may have lost what it had confirmed.
         var historyID: UInt64
         var highestEpoch: UInt32
-        var objection: SwitchOverObjection?
+        var refusalReason: TargetRefusalReason?
     }
 
     private static let format: UInt8 = 1
@@ -35,15 +35,17 @@ struct SwitchOver: Equatable, Sendable {
     var id: UInt64
     var startedAt: Timestamp
     var phase = Phase.quiescing
-    /// What moves. Counted at the start, and again at the release.
+    /// What moves. Counted at the start, and again when the handover begins.
     var scope = SwitchOverScope()
-    /// Cleared when writes are fenced, so that the release depends on a later answer.
+    /// Cleared when writes are fenced, so that the handover depends on a later answer.
     var report: TargetReport?
-    /// The epoch of the target's promotion; 0 before the release.
+    /// The epoch of the target's promotion; 0 before the handover.
     var epoch: UInt32 = 0
     var demotedCount: UInt64 = 0
+    /// The demoted resources that the target did not take over, because it had deleted or detached their replicas.
+    var refusedCount: UInt64 = 0
 
-    var isReleased: Bool { phase == .released || phase == .completed }
+    var hasBegunHandover: Bool { phase == .handover || phase == .completed }
 
     func handover(of resources: [ReplicatedResource]) -> Handover {
         Handover(epoch: epoch, historyID: report?.historyID ?? 0, movesHome: scope.movesHome, resources: resources)
@@ -62,6 +64,7 @@ struct SwitchOver: Equatable, Sendable {
         writer.write(optional: report) { $0.write($1) }
         writer.write(epoch)
         writer.write(demotedCount)
+        writer.write(refusedCount)
     }
 }
 
@@ -76,7 +79,7 @@ extension SwitchOver {
                     secretCount: try reader.number(), parameterCount: try reader.number(), movesHome: try reader.flag(),
                     followingRegions: try reader.pairedRegionNames()),
                 report: try reader.flag() ? try reader.targetReport() : nil, epoch: try reader.number(),
-                demotedCount: try reader.number())
+                demotedCount: try reader.number(), refusedCount: try reader.number())
         }
     }
 }
@@ -93,7 +96,7 @@ struct SwitchOverScope: Equatable, Sendable {
 }
 
 /// Why the target cannot take over.
-enum SwitchOverObjection: Equatable, Sendable {
+enum TargetRefusalReason: Equatable, Sendable {
     case hasOwnSwitchOver
     /// The target has paused the source, as after a restore.
     case isPaused
@@ -107,7 +110,7 @@ enum SwitchOverObjection: Equatable, Sendable {
     case functionBehind(FunctionKey)
 }
 
-/// Notes in the target that a switch-over is under way, for its finding. It grants nothing.
+/// Notes in the target that a switch-over is under way. Used only for the finding.
 struct IncomingSwitchOver: Equatable, Sendable {
     private static let format: UInt8 = 1
     static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(25)) } }
@@ -141,13 +144,15 @@ extension SecretReplication.Origin {
     /// The request index of a primary that a switch-over has demoted, until the new primary's first delivery. Unlike a
     /// rejoined primary, whose index is 0, it has all of the new primary's data, so a promotion can take it back.
     static let demotedRequestIndex = UInt64.max
+
+    var isDemoted: Bool { requestIndex == Self.demotedRequestIndex }
 }
 
 extension [UInt8] {
     mutating func write(_ report: SwitchOver.TargetReport) {
         write(report.historyID)
         write(report.highestEpoch)
-        switch report.objection {
+        switch report.refusalReason {
         case nil: write(UInt8(0))
         case .hasOwnSwitchOver: write(UInt8(1))
         case .isPaused: write(UInt8(2))
@@ -173,13 +178,13 @@ extension ByteReader {
         var report = SwitchOver.TargetReport(historyID: try number(), highestEpoch: try number())
         switch try number(UInt8.self) {
         case 0: break
-        case 1: report.objection = .hasOwnSwitchOver
-        case 2: report.objection = .isPaused
-        case 3: report.objection = .accountsNotShared
-        case 4: report.objection = .contestedAccount(try account())
-        case 5: report.objection = .accountBehind(try account())
-        case 6: report.objection = .notPaired(with: try regionName())
-        case 7: report.objection = .functionBehind(try functionKey())
+        case 1: report.refusalReason = .hasOwnSwitchOver
+        case 2: report.refusalReason = .isPaused
+        case 3: report.refusalReason = .accountsNotShared
+        case 4: report.refusalReason = .contestedAccount(try account())
+        case 5: report.refusalReason = .accountBehind(try account())
+        case 6: report.refusalReason = .notPaired(with: try regionName())
+        case 7: report.refusalReason = .functionBehind(try functionKey())
         default: throw .unknownValue
         }
         return report

@@ -5,8 +5,8 @@ internal import NIOCore
 internal import Processes
 internal import State
 
-/// Asks the target of a switch-over for its objections and, once the operator's command has released the switch-over,
-/// hands the primaries over. It never fences or releases, so a restored copy of the source does not continue by itself.
+/// Asks the target of a switch-over whether it can take over and, once the operator's command has begun the handover, hands
+/// the primaries over. It never takes the earlier steps, so a restored copy of the source does not continue by itself.
 struct SwitchOverChannel: DeliveryChannel {
     static let kind = Delivery.Kind.switchOver
     /// The delay before a question or an unfinished pass of the handover is repeated.
@@ -22,6 +22,8 @@ struct SwitchOverChannel: DeliveryChannel {
     private var cursor: UInt64 = 0
     /// Whether the current pass has left a primary behind.
     private var needsAnotherPass = false
+    /// The resources that the target has refused in the current pass.
+    private var refusedCount: UInt64 = 0
 
     private var store: StateStore { localCluster.store }
 
@@ -45,13 +47,15 @@ struct SwitchOverChannel: DeliveryChannel {
         }
         switchOver = current
         guard .now >= retryAt else { return nil }
-        guard current.isReleased else {
+        guard current.hasBegunHandover else {
             retryAt = .now + Self.retryInterval
-            if try store.hasRoles(movingTo: region) {
+            if try store.hasPrimariesOrHome(toMoveTo: region) {
                 let channel = FunctionChannel(to: region, of: localCluster)
                 let functions = try await runBlocking { try channel.scan() }
                 // The rotations of further functions stay dormant, with a finding, if their copies are missing.
-                return .prepare(Array(functions.prefix(StateLimits.deliveriesPerBatchMax)))
+                return .prepare(
+                    Array(functions.prefix(StateLimits.deliveriesPerBatchMax)),
+                    needsAccounts: current.phase == .fenced && current.scope.movesHome)
             }
             // A promotion in the target has superseded everything that the fence was guarding.
             try await propose(.abort(id: current.id))
@@ -69,15 +73,16 @@ struct SwitchOverChannel: DeliveryChannel {
 
     mutating func handleResponse(_ response: ByteBuffer) async throws {
         guard let switchOver else { return }
-        guard switchOver.isReleased else {
-            let report = try store.report(
-                for: switchOver, from: try SwitchOverTargetState(decoding: response.readableBytesSpan))
+        guard switchOver.hasBegunHandover else {
+            let targetState = try SwitchOverTargetState(decoding: response.readableBytesSpan)
+            let report = try await runBlocking { [store] in try store.report(for: switchOver, from: targetState) }
             guard report != switchOver.report else { return }
             return try await propose(.storeReport(id: switchOver.id, phase: switchOver.phase, report))
         }
         let results = try [DeliveryResult](decoding: response)
         guard results.count == sentBatch.demoted.count else { throw RegionRefusal.malformed }
         for (resource, result) in zip(sentBatch.demoted, results) where result != .done {
+            refusedCount += 1
             localCluster.logger.warning(
                 "a region has deleted or detached its replica during a switch-over; the former primary stays read-only",
                 metadata: ["region": "\(region)", "resource": "\(resource.arn(in: store.scope))"])
@@ -85,8 +90,9 @@ struct SwitchOverChannel: DeliveryChannel {
         if sentBatch.hasLaggingPrimary || !sentBatch.primaries.isEmpty { needsAnotherPass = true }
         cursor = sentBatch.nextCursor ?? 0
         guard sentBatch.nextCursor == nil else { return }
-        if !needsAnotherPass { try await propose(.complete(id: switchOver.id)) }
+        if !needsAnotherPass { try await propose(.complete(id: switchOver.id, refusedCount: refusedCount)) }
         needsAnotherPass = false
+        refusedCount = 0
         retryAt = .now + Self.retryInterval
     }
 
@@ -110,12 +116,15 @@ struct SwitchOverChannel: DeliveryChannel {
         }
         switch message {
         case .idle: return ByteBuffer()
-        case .prepare(let functions):
+        case .prepare(let functions, let needsAccounts):
             try await localCluster.handle.catchUp()
             guard let source = try store.region(region), source.session == session else {
                 throw RegionRefusal.sessionEnded
             }
-            return ByteBuffer(bytes: try store.switchOverTargetState(for: source, needing: functions).encode())
+            let state = try await runBlocking {
+                try store.switchOverTargetState(for: source, needing: functions, withAccounts: needsAccounts)
+            }
+            return ByteBuffer(bytes: state.encode())
         case .handOver(let handover):
             let outcome = try await propose(.takeOver(source: region, session: session, handover))
             guard case .deliveries(let results)? = outcome.regionAnswer else { throw RegionRefusal.unavailable }

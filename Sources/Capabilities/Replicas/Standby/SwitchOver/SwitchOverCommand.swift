@@ -16,10 +16,10 @@ enum SwitchOverCommand: Equatable, Sendable {
     case storeReport(id: UInt64, phase: SwitchOver.Phase, SwitchOver.TargetReport)
     case fence(id: UInt64)
     /// Gives up the home of the accounts, and ends the time in which the switch-over can be aborted.
-    case release(id: UInt64)
+    case beginHandover(id: UInt64)
     /// Turns primaries into replicas of the target. Skips any of which the target lacks a change.
     case demote(id: UInt64, [LocalResource])
-    case complete(id: UInt64)
+    case complete(id: UInt64, refusedCount: UInt64)
     case abort(id: UInt64)
 
     // MARK: In the target
@@ -56,7 +56,7 @@ extension SwitchOverCommand: StateCommand {
         case begin = 1
         case storeReport = 2
         case fence = 3
-        case release = 4
+        case beginHandover = 4
         case demote = 5
         case complete = 6
         case abort = 7
@@ -75,14 +75,14 @@ extension SwitchOverCommand: StateCommand {
             case .storeReport:
                 .storeReport(id: try reader.number(), phase: try reader.enumCase(), try reader.targetReport())
             case .fence: .fence(id: try reader.number())
-            case .release: .release(id: try reader.number())
+            case .beginHandover: .beginHandover(id: try reader.number())
             case .demote:
                 .demote(
                     id: try reader.number(),
                     try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
                         LocalResource(number: try reader.number(), id: try reader.resource(of: try reader.enumCase()))
                     })
-            case .complete: .complete(id: try reader.number())
+            case .complete: .complete(id: try reader.number(), refusedCount: try reader.number())
             case .abort: .abort(id: try reader.number())
             case .setIncoming:
                 .setIncoming(try reader.flag(), source: try reader.regionName(), session: try reader.number())
@@ -107,7 +107,7 @@ extension SwitchOverCommand: StateCommand {
             bytes.write(phase.rawValue)
             bytes.write(report)
         case .fence(let id): writeHeader(.fence, id: id)
-        case .release(let id): writeHeader(.release, id: id)
+        case .beginHandover(let id): writeHeader(.beginHandover, id: id)
         case .demote(let id, let resources):
             writeHeader(.demote, id: id)
             bytes.write(list: resources) {
@@ -115,7 +115,9 @@ extension SwitchOverCommand: StateCommand {
                 $0.write($1.id.kind.rawValue)
                 $0.write($1.id)
             }
-        case .complete(let id): writeHeader(.complete, id: id)
+        case .complete(let id, let refusedCount):
+            writeHeader(.complete, id: id)
+            bytes.write(refusedCount)
         case .abort(let id): writeHeader(.abort, id: id)
         case .setIncoming(let isActive, let source, let session):
             writeHeader(.setIncoming)
@@ -140,7 +142,7 @@ extension SwitchOverCommand: StateCommand {
     var lowDiskExemption: Revocation? {
         switch self {
         case .begin, .fence: nil
-        case .storeReport, .release, .demote, .complete, .abort, .setIncoming, .endForPromotion: .pairedLink
+        case .storeReport, .beginHandover, .demote, .complete, .abort, .setIncoming, .endForPromotion: .pairedLink
         case .takeOver: .fromPairedCluster
         }
     }
@@ -150,7 +152,7 @@ extension SwitchOverCommand: StateCommand {
             switch self {
             case .demote(_, let resources): resources.map(\.id)
             case .takeOver(_, _, let handover): handover.resources
-            case .begin, .storeReport, .fence, .release, .complete, .abort, .setIncoming, .endForPromotion: []
+            case .begin, .storeReport, .fence, .beginHandover, .complete, .abort, .setIncoming, .endForPromotion: []
             }
         let keys = resources.map { resource in
             switch resource {
@@ -231,14 +233,17 @@ extension SwitchOverFailure: APIRefusal, CustomStringConvertible {
     var apiError: APIError {
         switch self {
         case .inProgress(let target):
-            APIError(.serviceUnavailable, "This region is switching over to \(target). Try again there.")
+            APIError(
+                .serviceUnavailable,
+                "This region is switching over to \(target). Retry shortly; afterwards, write to \(target).")
         case .stepRefused: .internalFailure
         }
     }
 
     var description: String {
         switch self {
-        case .inProgress(let target): "this region is switching over to \(target); wait until that has ended"
+        case .inProgress(let target):
+            "this region is switching over to \(target); wait until that has ended, or see 'conclave status'"
         case .stepRefused: "the switch-over's state has just changed; run the command again"
         }
     }

@@ -1,22 +1,23 @@
+internal import LMDB
 internal import Operator
 internal import State
 
 extension StateStore {
     /// How long a switch-over may take before its finding is critical.
-    private static let switchOverMillisecondsMax: Int64 = 60_000
+    private static let criticalAfterMilliseconds: Int64 = 60_000
 
-    /// Reports unfinished switch-overs from and to this region.
-    func switchOverFindings(at now: Timestamp) throws -> [Finding] {
+    /// Reports unfinished switch-overs from and to this region, and resources that one has left without a primary.
+    func switchOverFindings(at now: Timestamp, listedMax: Int) throws -> [Finding] {
         func finding(_ region: String, since: Timestamp, _ text: String, advice: String) -> Finding {
             Finding(
                 "switch-over-unfinished",
-                since.adding(milliseconds: Self.switchOverMillisecondsMax) < now ? .critical : .warning,
+                since.adding(milliseconds: Self.criticalAfterMilliseconds) < now ? .critical : .warning,
                 subject: "region \(region)", text: text, advice: advice, since: since, gracePeriod: .seconds(10))
         }
         var findings = try incomingSwitchOvers().map {
             finding(
                 $0.source, since: $0.startedAt,
-                "The switch-over from region \($0.source) is unfinished, so neither region may be taking writes. "
+                "The switch-over from region \($0.source) is unfinished, so writes may be failing in both regions. "
                     + "Run the command on a node there. If that region is lost, use 'conclave region promote' here.",
                 advice: "conclave region switch-over --to \(scope.region) --data-dir ITS_DIRECTORY")
         }
@@ -24,15 +25,46 @@ extension StateStore {
             let target = switchOver.target
             let effect = switchOver.phase == .quiescing ? "starts no rotation of" : "refuses writes to"
             let alternative =
-                switchOver.isReleased
+                switchOver.hasBegunHandover
                 ? "If that region is lost, use 'conclave region promote' here." : "To end it instead, add --abort."
             findings.append(
                 finding(
                     target, since: switchOver.startedAt,
-                    "The switch-over to region \(target) is unfinished, and this region \(effect) what moves there. "
-                        + alternative,
+                    "The switch-over to region \(target) is unfinished, and this region \(effect) the secrets "
+                        + "and parameters being moved. " + alternative,
                     advice: "conclave region switch-over --to \(target) --data-dir DIRECTORY"))
         }
+        for (resource, region) in try resourcesWithoutPrimary(limit: listedMax) {
+            let detachCommand =
+                resource.kind == .secret ? "StopReplicationToReplica" : "'conclave region standby detach'"
+            findings.append(
+                Finding(
+                    "switch-over-no-primary", .critical, subject: resource.arn(in: scope),
+                    text:
+                        "A switch-over has made this a read-only replica, but region \(region) has not taken it over. "
+                        + "If a promotion from \(region) was interrupted, run it again. If that region has deleted or "
+                        + "detached its replica, make this one writable with \(detachCommand).",
+                    advice: "conclave region list --data-dir DIRECTORY", gracePeriod: .seconds(10)))
+        }
         return findings
+    }
+
+    /// Returns demoted resources that no running switch-over is handing over, and that the target has not confirmed.
+    func resourcesWithoutPrimary(limit: Int) throws -> [(resource: ReplicatedResource, region: String)] {
+        try withIndex(ReplicationGroup.self) { index, txn in
+            let switchOver = try lastSwitchOver(in: txn)
+            var resources: [(resource: ReplicatedResource, region: String)] = []
+            for case (.demoted(let region, let epoch), let entries) in index.entries {
+                if let switchOver, switchOver.target == region, switchOver.epoch == epoch, switchOver.refusedCount == 0
+                {
+                    continue
+                }
+                for entry in entries.prefix(limit - resources.count) {
+                    guard let row = try open(tables.replication, key: entry.key.span.bytes, in: txn) else { continue }
+                    resources.append((try ReplicationRow(decoding: row.span.bytes).resource, region))
+                }
+            }
+            return resources
+        }
     }
 }

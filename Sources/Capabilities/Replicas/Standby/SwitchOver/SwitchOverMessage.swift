@@ -1,4 +1,5 @@
 internal import ByteCodec
+internal import Crypto
 internal import Rotation
 internal import Secrets
 internal import State
@@ -8,19 +9,20 @@ enum SwitchOverMessage: Equatable, Sendable {
     /// The sender has no switch-over to this region. The response is empty.
     case idle
     /// Lists rotation functions that the target must have. The response is a ``SwitchOverTargetState``.
-    case prepare([FunctionRequest.Entry])
+    case prepare([FunctionRequest.Entry], needsAccounts: Bool)
     /// The response has one ``DeliveryResult`` per resource.
     case handOver(Handover)
 
     func encode() -> [UInt8] {
         switch self {
         case .idle: return [1]
-        case .prepare(let functions):
+        case .prepare(let functions, let needsAccounts):
             var bytes: [UInt8] = [2]
             bytes.write(list: functions) {
                 $0.write($1.key)
                 $0.write($1.version)
             }
+            bytes.write(needsAccounts)
             return bytes
         case .handOver(let handover):
             var bytes: [UInt8] = [3]
@@ -37,7 +39,7 @@ enum SwitchOverMessage: Equatable, Sendable {
                 .prepare(
                     try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
                         FunctionRequest.Entry(key: try reader.functionKey(), version: try reader.versionID())
-                    })
+                    }, needsAccounts: try reader.flag())
             case 3: .handOver(try reader.handover())
             default: throw .unknownValue
             }
@@ -47,12 +49,14 @@ enum SwitchOverMessage: Equatable, Sendable {
 
 /// What the target of a switch-over tells its source.
 struct SwitchOverTargetState: Equatable {
-    /// Has only the objections that the target can find by itself.
+    /// Has only the refusal reasons that the target can find by itself.
     var report: SwitchOver.TargetReport
     var homeRegion: String?
     var pairedRegions: [String]
-    /// The accounts that follow the home region, in order.
+    /// The accounts that follow the home region, in order. Empty unless the source needs them.
     var accounts: [AccountSummary]
+    /// One digest of all following accounts that did not fit into ``accounts``; nil if there are none.
+    var remainingAccountsDigest: Digest?
 
     func encode() -> [UInt8] {
         var bytes: [UInt8] = []
@@ -60,6 +64,7 @@ struct SwitchOverTargetState: Equatable {
         bytes.write(optional: homeRegion) { $0.write($1) }
         bytes.write(list: pairedRegions) { $0.write($1) }
         bytes.write(summaries: accounts)
+        bytes.write(optional: remainingAccountsDigest) { $0.write(raw: $1.bytes) }
         return bytes
     }
 }
@@ -69,7 +74,8 @@ extension SwitchOverTargetState {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             SwitchOverTargetState(
                 report: try reader.targetReport(), homeRegion: try reader.flag() ? try reader.regionName() : nil,
-                pairedRegions: try reader.pairedRegionNames(), accounts: try reader.accountSummaries() ?? [])
+                pairedRegions: try reader.pairedRegionNames(), accounts: try reader.accountSummaries() ?? [],
+                remainingAccountsDigest: try reader.flag() ? try reader.digest() : nil)
         }
     }
 }

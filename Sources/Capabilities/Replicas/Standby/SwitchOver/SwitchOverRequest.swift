@@ -46,7 +46,7 @@ enum SwitchOverRequest: AdminRequest {
 /// The plan, progress or result of a switch-over.
 struct SwitchOverStatus: Codable, Sendable {
     enum State: String, Codable, Sendable {
-        case planned, quiescing, fenced, released, completed, aborted
+        case planned, quiescing, fenced, handover, completed, aborted
     }
 
     var region: String
@@ -58,6 +58,12 @@ struct SwitchOverStatus: Codable, Sendable {
     var movesHome: Bool
     /// The third regions that follow the target afterwards.
     var followers: [String]
+    /// The third regions that this region has rules for. The target does not adopt those rules.
+    var otherStandbys: [String] = []
+    /// The number of demoted resources that the target did not take over.
+    var refused: UInt64 = 0
+    /// Whether this region may have been restored from a snapshot, after which the switch-over went on.
+    var mayBeRestoredCopy = false
     var waitingFor: String?
     /// What an operator must fix before the switch-over can continue.
     var problem: String?
@@ -76,11 +82,12 @@ struct SwitchOverStatus: Codable, Sendable {
             switch switchOver.phase {
             case .quiescing: .quiescing
             case .fenced: .fenced
-            case .released: .released
+            case .handover: .handover
             case .completed: .completed
             }
         self.init(to: switchOver.target, state, switchOver.scope)
         id = "\(switchOver.id)"
+        refused = switchOver.refusedCount
         if blocker?.isTransient == true { waitingFor = blocker?.text } else { problem = blocker?.text }
     }
 
@@ -97,14 +104,23 @@ struct SwitchOverStatus: Codable, Sendable {
             }
             let isDone = state == .completed
             lines = ["Region \(region) \(isDone ? "is now" : "would become") \(roles)."]
+            if refused > 0 { lines = ["Region \(region) was handed \(counts), and refused \(refused) of them."] }
             lines += followers.map { "Region \($0) \(isDone ? "follows" : "would follow") it." }
+            lines += otherStandbys.map {
+                "Warning: secrets and parameters that are created in \(region) reach the standby \($0) only under a "
+                    + "rule of \(region). Run there: conclave region standby add \($0)"
+            }
+            if isDone, movesHome {
+                lines.append(
+                    "Create accounts and deactivate root keys in \(region); here, that affects only this region.")
+            }
             lines.append(
                 isDone
                     ? "Point the programs that write at \(region). This region follows it, and still serves reads."
                     : "Their rotations move too, and need a runner in \(region). Nothing was changed.")
         case .quiescing: lines = ["No new rotation starts here.\(waiting)"]
         case .fenced: lines = ["Writes are stopped.\(waiting)"]
-        case .released: lines = ["Handing over.\(waiting)"]
+        case .handover: lines = ["Handing over.\(waiting)"]
         case .aborted: lines = ["The switch-over to \(region) is aborted. This region takes writes as before."]
         }
         return lines.map { $0 + "\n" }.joined()

@@ -12,18 +12,18 @@ extension Transition {
         case .begin(let target): try beginSwitchOver(to: target, in: &txn)
         case .storeReport(let id, let phase, let report):
             var switchOver = try requireSwitchOver(id, in: phase, txn)
-            guard !switchOver.isReleased else { throw SwitchOverFailure.stepRefused.asFailure }
+            guard !switchOver.hasBegunHandover else { throw SwitchOverFailure.stepRefused.asFailure }
             switchOver.report = report
             try save(switchOver, in: &txn)
         case .fence(let id):
             var switchOver = try requireSwitchOver(id, in: .quiescing, txn)
-            switchOver.scope = try requireUnblocked(switchOver, in: txn).scope
+            switchOver.scope = try scanUnlessBlocked(switchOver, in: txn).scope
             switchOver.phase = .fenced
             switchOver.report = nil
             try save(switchOver, in: &txn)
-        case .release(let id): try release(try requireSwitchOver(id, in: .fenced, txn), in: &txn)
+        case .beginHandover(let id): try beginHandover(try requireSwitchOver(id, in: .fenced, txn), in: &txn)
         case .demote(let id, let resources):
-            var switchOver = try requireSwitchOver(id, in: .released, txn)
+            var switchOver = try requireSwitchOver(id, in: .handover, txn)
             guard try store.region(switchOver.target, in: txn)?.remoteHistoryID == switchOver.report?.historyID else {
                 throw SwitchOverFailure.stepRefused.asFailure
             }
@@ -31,12 +31,14 @@ extension Transition {
                 switchOver.demotedCount += 1
             }
             try save(switchOver, in: &txn)
-        case .complete(let id):
-            var switchOver = try requireSwitchOver(id, in: .released, txn)
+        case .complete(let id, let refusedCount):
+            var switchOver = try requireSwitchOver(id, in: .handover, txn)
             switchOver.phase = .completed
+            switchOver.refusedCount = refusedCount
             try save(switchOver, in: &txn)
         case .abort(let id):
-            guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.id == id, !switchOver.isReleased
+            guard let switchOver = try store.activeSwitchOver(in: txn), switchOver.id == id,
+                !switchOver.hasBegunHandover
             else { throw SwitchOverFailure.stepRefused.asFailure }
             try delete(tables.regions, key: SwitchOver.key.span.bytes, in: &txn)
         case .setIncoming(let isActive, let source, let session):
@@ -54,8 +56,8 @@ extension Transition {
         return .done
     }
 
-    /// Ends a switch-over with `region` in either direction, because of a promotion or the end of the pairing. What
-    /// has been demoted stays a replica, and the region has not been offered anything else.
+    /// Ends a switch-over with `region` in either direction, because of a promotion or the end of the pairing. Demoted
+    /// resources stay replicas until they are promoted, and have a finding meanwhile.
     mutating func endSwitchOvers(with region: String, in txn: inout WriteTransaction) throws {
         try delete(tables.regions, key: IncomingSwitchOver.key(of: region).span.bytes, in: &txn)
         guard try store.activeSwitchOver(in: txn)?.target == region else { return }
@@ -97,21 +99,21 @@ extension Transition {
         guard try store.pairingBlocker(to: target, in: txn) == nil else {
             throw SwitchOverFailure.stepRefused.asFailure
         }
-        let scope = try store.switchOverSurvey(to: target, in: txn).scope
+        let scope = try store.scanSwitchOver(to: target, in: txn).scope
         try save(SwitchOver(target: target, id: mutation.id.low, startedAt: mutation.at, scope: scope), in: &txn)
     }
 
-    private mutating func release(_ fenced: SwitchOver, in txn: inout WriteTransaction) throws {
-        let survey = try requireUnblocked(fenced, in: txn)
-        let highestEpoch = max(survey.highestEpoch, fenced.report?.highestEpoch ?? 0)
+    private mutating func beginHandover(_ fenced: SwitchOver, in txn: inout WriteTransaction) throws {
+        let scan = try scanUnlessBlocked(fenced, in: txn)
+        let highestEpoch = max(scan.highestEpoch, fenced.report?.highestEpoch ?? 0)
         // The target takes over only what has a lower epoch.
         guard highestEpoch < .max else { throw SwitchOverFailure.stepRefused.asFailure }
         var switchOver = fenced
-        switchOver.phase = .released
-        switchOver.scope = survey.scope
+        switchOver.phase = .handover
+        switchOver.scope = scan.scope
         switchOver.epoch = highestEpoch + 1
         try save(switchOver, in: &txn)
-        if survey.scope.movesHome {
+        if scan.scope.movesHome {
             try handOverAccounts(to: switchOver.target, promotionEpoch: switchOver.epoch, in: &txn)
         }
     }
@@ -131,7 +133,12 @@ extension Transition {
             promotionEpoch: switchOver.epoch,
             otherReplicas: otherReplicas.map { ReplicaRequest.Target(region: $0.region, kmsKeyID: $0.kmsKeyID) },
             retainedUpToValueNumber: lastValueNumber, isByRule: replica.isByRule)
+        let rotation = try store.rotation(of: resource.number, in: txn)?.replicatedRotation
         try movePrimary(resource, to: .replica(origin), in: &txn)
+        // Keeps the rotation settings as any replica does, so that a promotion here finds them.
+        if let rotation, let key = resource.id.secret?.key, let record = try find(key, in: txn) {
+            try setRotation(rotation, ofReplica: record, in: &txn)
+        }
         for replica in replication.replicas {
             let key = StateKeys.delivery(to: replica.region, secret: resource.number)
             try delete(tables.deliveries, key: key.span.bytes, in: &txn)
@@ -147,13 +154,13 @@ extension Transition {
         return switchOver
     }
 
-    private func requireUnblocked(_ switchOver: SwitchOver, in txn: borrowing WriteTransaction) throws
-        -> SwitchOverSurvey
+    private func scanUnlessBlocked(_ switchOver: SwitchOver, in txn: borrowing WriteTransaction) throws
+        -> SwitchOverScanResult
     {
         guard try store.blocker(of: switchOver, in: txn) == nil,
-            case let survey = try store.switchOverSurvey(to: switchOver.target, in: txn), survey.blocker == nil
+            case let scan = try store.scanSwitchOver(to: switchOver.target, in: txn), scan.blocker == nil
         else { throw SwitchOverFailure.stepRefused.asFailure }
-        return survey
+        return scan
     }
 
     private mutating func save(_ switchOver: SwitchOver, in txn: inout WriteTransaction) throws {
@@ -194,7 +201,7 @@ extension Transition {
             try resumeSwitchedRotation(of: record, in: &txn)
         }
         auditEvent(.replicaTakenOver, on: id, region: source, error: nil)
-        // The source has all of a secret's values. Sent again in parts, they would lose their labels meanwhile.
+        // Marks the source's values as delivered, since a partial redelivery would drop their labels.
         if id.kind == .secret,
             case .primary(var replicas, let formerPrimary)? = try store.replication(of: resource.number, in: txn),
             let sourceIndex = replicas.firstIndex(where: { $0.region == source })
