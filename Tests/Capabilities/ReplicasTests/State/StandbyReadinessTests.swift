@@ -44,7 +44,8 @@ struct StandbyReadinessTests {
         let report = comparison { primary, _ in primary.facts?.primary?.isBackfilling = true }.report
         #expect(!report.isReady)
         #expect(report.items.map(\.code) == ["standby-backfill-running"])
-        #expect(!comparison { primary, _ in primary.facts?.omittedFindingCount = 1 }.report.isReady)
+        let truncated = comparison { primary, _ in primary.facts?.omittedFindingCount = 1 }
+        #expect(!truncated.report.isReady)
     }
 
     @Test("facts that are too large lose findings, and count them")
