@@ -81,7 +81,8 @@ struct RegionRejoin: RegionPlan, Sendable {
         }
         let fate =
             keepsHistory == true
-            ? "stays in 'conclave region replaced list' for \(ReplacedParameter.divergedDays) days" : "loses them"
+            ? "stays in 'conclave region replaced list' for \(ReplacedParameter.divergedRecoveryWindowDays) days"
+            : "loses them"
         return "\n" + TextTable.text(["ACCOUNT", "PARAMETER", "NEVER ARRIVED"], rows) + """
             Parameters get the versions of region \(region). One with versions that never arrived \(fate).
             To keep one as a parameter of its own, run 'conclave region standby detach' before.

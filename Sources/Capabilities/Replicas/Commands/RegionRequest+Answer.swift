@@ -38,7 +38,9 @@ extension RegionRequest {
                 var promotion = RegionPromotion(
                     region: region, number: plan.epoch, replicas: plan.replicas.count,
                     parameters: plan.parameters.count,
-                    expiredParameters: plan.expiredParameters, movesHome: plan.movesHome,
+                    expiredParameters: plan.expiredParameters, orphans: plan.orphans,
+                    adoptedRules: plan.adoptedRules.map { .init(account: $0.account?.description, prefix: $0.prefix) },
+                    movesHome: plan.movesHome,
                     followers: plan.followingRegions,
                     unpaired: plan.unpairedRegions, isPromoted: acceptsLoss,
                     plan: RegionHandler.id(ofPlan: plan.digest),

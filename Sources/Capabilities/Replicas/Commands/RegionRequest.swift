@@ -71,10 +71,14 @@ struct RegionPromotion: RegionPlan, Sendable {
     var number: UInt32
     /// The number of replicas here that become primaries.
     var replicas: Int
-    /// The number of parameters that do. Nodes of release 0.9.0 omit this field and the next.
+    /// The number of parameters that do. Nodes of release 0.9.0 omit this field and the next three.
     var parameters: Int?
     /// The ARNs of the parameters that the promotion deletes, because they are past their expiration.
     var expiredParameters: [String]?
+    /// The ARNs of the replicas whose primaries no longer exist.
+    var orphans: [String]?
+    /// The lost region's standby rules, which this region reverses.
+    var adoptedRules: [Rule]?
     /// Whether this region becomes the home of the shared accounts.
     var movesHome: Bool
     /// The other regions that will replicate from this one.
@@ -91,6 +95,12 @@ struct RegionPromotion: RegionPlan, Sendable {
     var plan: String?
     /// Whether the promotion ends an unfinished switch-over. Nodes of release 0.9.0 omit this field.
     var endsSwitchOver: Bool?
+
+    struct Rule: Codable, Equatable {
+        /// Nil for all accounts.
+        var account: String?
+        var prefix: String
+    }
 
     var text: String {
         let switchOverText =
@@ -117,6 +127,18 @@ struct RegionPromotion: RegionPlan, Sendable {
         }
         lines += (expiredParameters ?? []).map {
             "\($0) has expired, and is deleted once this region is its primary. Read it before, if you need it."
+        }
+        lines += (orphans ?? []).map { "\($0) has no primary in \(region) any more, and is taken over too." }
+        if let adoptedRules, !adoptedRules.isEmpty {
+            lines += adoptedRules.map { rule in
+                let names = rule.prefix.isEmpty ? "all names" : "the prefix \(rule.prefix.debugDescription)"
+                let accounts = rule.account.map { "account \($0)" } ?? "all accounts"
+                return
+                    "New secrets and parameters will replicate to \(region), by its rule for \(names) in \(accounts)."
+            }
+            lines.append(
+                "This region's own existing ones are not copied until you add the rule with 'conclave region standby add \(region)'."
+            )
         }
         if replicas > 0 {
             lines.append(

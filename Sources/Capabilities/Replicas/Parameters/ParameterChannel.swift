@@ -101,6 +101,7 @@ struct ParameterChannel: DeliveryChannel {
             let change: ParameterCopy<SecretBytes>.Change =
                 switch row.kind {
                 case .removed: .removed
+                case .primaryDeleted(let claim): .primaryDeleted(claim)
                 case .detached(let requestIndex): .detached(requestIndex: requestIndex)
                 case .resendRequested: .resendRequested
                 case .changed, .behind, .read: try readChange(of: id, &sent, in: txn)
@@ -138,6 +139,9 @@ struct ParameterChannel: DeliveryChannel {
             requestIndex: replica.requestIndex, promotionEpoch: replication.promotionEpoch,
             isTakeOver: replica.conflictPolicy == .takeOver,
             otherReplicas: replication.replicas.filter { $0.region != region }.map { .init(region: $0.region) })
+        if try store.isAccountUnshared(id.account, for: replica, in: txn) {
+            return .blocked(claim, tags: exported.tags, .noAccount)
+        }
         return exported.content.map { .stored(claim, $0) } ?? .blocked(claim, tags: exported.tags, .unreadable)
     }
 
@@ -231,6 +235,7 @@ extension ParameterCopy<SecretBytes> {
                 encrypted.map { .stored(claim, $0) } ?? .blocked(claim, tags: content.tags, keyResult ?? .keyNotFound)
         case .blocked(let claim, let tags, let result): encryptedChange = .blocked(claim, tags: tags, result)
         case .removed: encryptedChange = .removed
+        case .primaryDeleted(let claim): encryptedChange = .primaryDeleted(claim)
         case .detached(let requestIndex): encryptedChange = .detached(requestIndex: requestIndex)
         case .resendRequested: encryptedChange = .resendRequested
         }

@@ -7,12 +7,13 @@ internal import State
 /// One change to a replicated parameter. `Value` is plaintext on the link, and encrypted in the receiver's log. Since
 /// ``FeatureLevel/v0_10``.
 struct ParameterCopy<Value: Sendable>: Sendable {
-    /// The last three cases are those of ``DeliveryRow/Kind``.
+    /// The last four cases are those of ``DeliveryRow/Kind``.
     enum Change: Sendable {
         case stored(ParameterClaim, ParameterContent<Value>)
         /// The value cannot be delivered, for that reason. The tags still apply, since they may revoke access.
         case blocked(ParameterClaim, tags: [Tag], DeliveryResult)
         case removed
+        case primaryDeleted(TakeoverClaim)
         case detached(requestIndex: UInt64)
         case resendRequested
     }
@@ -46,6 +47,9 @@ struct ParameterCopy<Value: Sendable>: Sendable {
             writer.write(UInt8(4))
             writer.write(requestIndex)
         case .resendRequested: writer.write(UInt8(5))
+        case .primaryDeleted(let claim):
+            writer.write(UInt8(6))
+            claim.write(to: &writer)
         }
     }
 }
@@ -60,7 +64,7 @@ struct ParameterClaim: Equatable, Sendable {
     var isTakeOver: Bool
     var otherReplicas: [ReplicaRequest.Target]
 
-    func made(by region: String) -> PrimaryClaim {
+    func primaryClaim(from region: String) -> PrimaryClaim {
         let origin = SecretReplication.Origin(
             region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch, otherReplicas: otherReplicas,
             isByRule: true)
@@ -95,11 +99,12 @@ extension ByteReader {
             let claim = try parameterClaim()
             let tags = try parameterTags()
             let result = try deliveryResult()
-            guard result.blocksValues else { throw .unknownValue }
+            guard result.blocksValues || result == .noAccount else { throw .unknownValue }
             return .blocked(claim, tags: tags, result)
         case 3: return .removed
         case 4: return .detached(requestIndex: try number())
         case 5: return .resendRequested
+        case 6: return .primaryDeleted(try takeoverClaim())
         default: throw .unknownValue
         }
     }

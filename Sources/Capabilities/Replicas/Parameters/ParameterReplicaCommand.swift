@@ -127,7 +127,7 @@ extension ParameterReplicaCommand: StateCommand {
     func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         guard case .deliver(let region, _, let copies) = self, case .deliveries(let results)? = outcome.regionAnswer
         else { return }
-        for (copy, result) in zip(copies, results) {
+        for (copy, result) in zip(copies, results) where result.isAuditedByReceiver {
             transition.auditEvent(
                 .replicationReceived, on: copy.resource, region: region, error: result == .done ? nil : "\(result)")
         }

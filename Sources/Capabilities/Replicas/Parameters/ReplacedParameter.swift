@@ -5,7 +5,8 @@ internal import Logging
 internal import ParameterStore
 internal import State
 
-/// A replica that its primary has removed or contradicted, kept for a recovery window. It is invisible to API calls.
+/// A parameter whose primary was deleted, or whose history has diverged, kept for a recovery window. It is invisible to
+/// API calls.
 ///
 /// Its sealed row is in the table `regions`: `format | region | time | deletion date | parameter`.
 struct ReplacedParameter: Equatable, Sendable {
@@ -29,12 +30,12 @@ struct ReplacedParameter: Equatable, Sendable {
     }
 
     /// The recovery window of a replica whose primary was deleted.
-    static let removedDays = 7
+    static let removedRecoveryWindowDays = 7
     /// The recovery window of a parameter with versions that may exist nowhere else.
-    static let divergedDays = 30
+    static let divergedRecoveryWindowDays = 30
     private static let format: UInt8 = 1
 
-    /// The region that removed or contradicted the parameter.
+    /// The region of the parameter's primary.
     var region: String
     var replacedAt: Timestamp
     var deletionDate: Timestamp

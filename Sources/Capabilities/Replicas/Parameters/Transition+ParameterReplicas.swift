@@ -42,27 +42,36 @@ extension Transition {
     ) throws -> DeliveryResult {
         let local = try replicatedParameter(copy.id, in: txn)
         // A parameter that was deleted and recreated under the same name has another suffix.
-        let same = local?.resource.id == copy.resource ? local : nil
+        let matchingParameter = local?.resource.id == copy.resource ? local : nil
         switch copy.change {
         case .stored(let claim, _), .blocked(let claim, _, _):
-            return try receive(copy, claim.made(by: region), over: local, in: &txn)
+            return try receive(copy, claim.primaryClaim(from: region), over: local, in: &txn)
         case .removed:
-            guard let same else { break }
-            if same.replication.isReplica(of: region) {
-                // A former primary that has not heard from its successor yet may have versions that exist nowhere else.
+            guard let matchingParameter else { break }
+            if matchingParameter.replication.isReplica(of: region) {
+                // A former primary that has received no delivery from the new primary may have versions that exist
+                // nowhere else.
                 let days =
-                    same.replication.retainedUpToValueNumber == nil
-                    ? ReplacedParameter.removedDays : ReplacedParameter.divergedDays
-                try retainReplaced(same.resource, replacedBy: region, days: days, isSucceeded: false, in: &txn)
-            } else if same.replication.successor?.region == region {
-                try movePrimary(same.resource, to: .primary([], former: nil), in: &txn)
+                    matchingParameter.replication.retainedUpToValueNumber == nil
+                    ? ReplacedParameter.removedRecoveryWindowDays : ReplacedParameter.divergedRecoveryWindowDays
+                try retainReplaced(
+                    matchingParameter.resource, replacedBy: region, days: days, isNameReused: false, in: &txn)
+            } else if matchingParameter.replication.successor?.region == region {
+                try releaseSuperseded(matchingParameter.resource, in: &txn)
             }
+        case .primaryDeleted(let claim):
+            guard let resource = matchingParameter?.resource,
+                try acceptDeletion(of: resource, by: claim.primaryClaim(from: region), in: &txn)
+            else { break }
+            try retainReplaced(
+                resource, replacedBy: region, days: ReplacedParameter.divergedRecoveryWindowDays, isNameReused: false,
+                in: &txn)
         case .detached(let requestIndex):
-            guard let same else { break }
-            try detachReplica(of: same.resource, in: region, requestIndex: requestIndex, in: &txn)
+            guard let matchingParameter else { break }
+            try detachReplica(of: matchingParameter.resource, in: region, requestIndex: requestIndex, in: &txn)
         case .resendRequested:
-            guard let same else { return missingReplicaResult }
-            return try requeueReplica(same.resource, same.replication, to: region, in: &txn)
+            guard let matchingParameter else { return missingReplicaResult }
+            return try requeueReplica(matchingParameter.resource, matchingParameter.replication, to: region, in: &txn)
         }
         return .done
     }
@@ -83,23 +92,31 @@ extension Transition {
         if relation == .unrelated, try store.parameterNumber(of: id, in: txn) != nil { return .nameTaken }
         guard try isSame || store.isAccount(id.account, sharedWith: region, in: txn) else { return .noAccount }
 
-        func waiting(_ result: DeliveryResult, tags: [Tag]) throws -> DeliveryResult {
-            if isSame { try setReplicaTags(tags, of: id, in: &txn) }
+        func applyTagsOnly(_ result: DeliveryResult, tags: [Tag]) throws -> DeliveryResult {
+            guard isSame else { return result }
+            try setReplicaTags(tags, of: id, in: &txn)
+            // Audits the failure after all, since the replica's tags may have changed.
+            if !result.isAuditedByReceiver {
+                auditEvent(.replicationReceived, on: copy.resource, region: region, error: "\(result)")
+            }
             return result
         }
-        if case .blocked(_, let tags, let result) = copy.change { return try waiting(result, tags: tags) }
+        if case .blocked(_, let tags, let result) = copy.change { return try applyTagsOnly(result, tags: tags) }
         guard let content = copy.content else { return .incomplete }
-        guard try hasRoom(for: content, as: id, in: txn) else { return try waiting(.tierFull, tags: content.tags) }
+        guard try hasRoom(for: content, as: id, in: txn) else {
+            return try applyTagsOnly(.tierFull, tags: content.tags)
+        }
 
         if let local {
             let hasJustRejoined = replication?.hasJustRejoined == true
             let match = isSame ? try compareHistory(of: id, to: content, in: txn) : .diverged
-            // Only a replica that has always followed the sender can be sure that the sender had all its versions.
+            // Treats an unknown history as diverged after a rejoin or a change of primary.
             if match == .diverged || match == .unknown && (hasJustRejoined || relation != .replica) {
                 let discardsHistory = isSame && hasJustRejoined && replication?.retainedUpToValueNumber == nil
                 try retainReplaced(
-                    local.resource, replacedBy: region, days: discardsHistory ? 0 : ReplacedParameter.divergedDays,
-                    isSucceeded: true, in: &txn)
+                    local.resource, replacedBy: region,
+                    days: discardsHistory ? 0 : ReplacedParameter.divergedRecoveryWindowDays,
+                    isNameReused: true, in: &txn)
             }
         }
         let number = try storeReplica(content, as: id, in: &txn)

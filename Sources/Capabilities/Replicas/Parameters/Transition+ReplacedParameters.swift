@@ -9,13 +9,13 @@ extension Transition {
     /// Frees the parameter's name.
     ///
     /// - Parameter days: The recovery window; 0 destroys the parameter now.
-    /// - Parameter isSucceeded: Whether the same command gives the name to another parameter.
+    /// - Parameter isNameReused: Whether the same command gives the name to another parameter.
     mutating func retainReplaced(
-        _ resource: LocalResource, replacedBy region: String, days: Int, isSucceeded: Bool,
+        _ resource: LocalResource, replacedBy region: String, days: Int, isNameReused: Bool,
         in txn: inout WriteTransaction
     ) throws {
         guard case .parameter(let id, _) = resource.id,
-            let parameter = try archiveParameter(id, isSucceeded: isSucceeded, in: &txn)
+            let parameter = try archiveParameter(id, isSucceeded: isNameReused, in: &txn)
         else { return }
         guard days > 0 else { return try destroy(parameter, in: &txn) }
         let replaced = ReplacedParameter(

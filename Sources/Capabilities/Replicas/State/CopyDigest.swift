@@ -16,7 +16,9 @@ package struct CopyDigest: Equatable, Sendable {
 extension CopyDigest {
     /// Returns nil unless the delivery contains a complete secret.
     package init?(_ delivery: PendingDelivery) {
-        guard delivery.isFinalPart, case .stored(let content) = delivery.copy.change else { return nil }
+        guard delivery.isFinalPart, !delivery.isAccountUnshared, case .stored(let content) = delivery.copy.change else {
+            return nil
+        }
         self.init(delivery.copy.account, delivery.copy.secret, content)
     }
 
@@ -58,7 +60,8 @@ extension StateStore {
                 let record = try record(
                     SecretKey(account: remoteDigest.account, name: remoteDigest.secret.name), in: txn),
                 case .replica(let origin)? = try replication(of: record.number, in: txn), origin.region == region,
-                !record.areValuesWithheld, case .usable(let key) = try replicaKey(of: record, in: txn)
+                !origin.isOrphaned, !record.areValuesWithheld,
+                case .usable(let key) = try replicaKey(of: record, in: txn)
             else { return .incomplete }
             var content = try copyContent(of: record, in: txn) { _ in false }
             for version in content.versions

@@ -3,29 +3,29 @@
 package struct DeliveryBackoff: Sendable {
     private static let delayMax = Duration.seconds(300)
 
-    private var backoffBySecretNumber: [UInt64: (logIndex: UInt64, delay: Duration, until: ContinuousClock.Instant)] =
+    private var backoffByResourceNumber: [UInt64: (logIndex: UInt64, delay: Duration, until: ContinuousClock.Instant)] =
         [:]
 
     package init() {}
 
     /// The least delay between two rounds. Each round reads all rows that are backing off, and must not keep a core busy.
-    var roundDelayMin: Duration { .microseconds(10) * backoffBySecretNumber.count }
+    var roundDelayMin: Duration { .microseconds(10) * backoffByResourceNumber.count }
 
     package mutating func add(_ delivery: PendingDelivery) { add(delivery.secretNumber, at: delivery.logIndex) }
 
     mutating func add(_ number: UInt64, at logIndex: UInt64) {
         let delay =
-            backoffBySecretNumber[number].flatMap {
+            backoffByResourceNumber[number].flatMap {
                 $0.logIndex == logIndex ? min($0.delay * 2, Self.delayMax) : nil
             } ?? .seconds(1)
-        backoffBySecretNumber[number] = (logIndex, delay, .now + delay)
+        backoffByResourceNumber[number] = (logIndex, delay, .now + delay)
     }
 
     package mutating func remove(_ delivery: PendingDelivery) { remove(delivery.secretNumber) }
 
-    mutating func remove(_ number: UInt64) { backoffBySecretNumber[number] = nil }
+    mutating func remove(_ number: UInt64) { backoffByResourceNumber[number] = nil }
 
     func isBackingOff(_ secretNumber: UInt64, at logIndex: UInt64) -> Bool {
-        backoffBySecretNumber[secretNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false
+        backoffByResourceNumber[secretNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false
     }
 }

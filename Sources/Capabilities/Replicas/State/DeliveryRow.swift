@@ -18,6 +18,8 @@ struct DeliveryRow: Equatable {
         case behind(deliveredUpToValueNumber: UInt64)
         /// The region must remove its replica.
         case removed
+        /// Like `removed`, for a region that has not followed this region's takeover yet. Since ``FeatureLevel/v0_10``.
+        case primaryDeleted(TakeoverClaim)
         /// The local replica was promoted, and the region has its former primary. `requestIndex` is the log index at which
         /// the replica was requested; 0 means that the local secret is the former primary, and will not follow the
         /// region's.
@@ -58,6 +60,9 @@ struct DeliveryRow: Equatable {
         case .read(let day):
             writer.write(UInt8(6))
             writer.write(day)
+        case .primaryDeleted(let claim):
+            writer.write(UInt8(7))
+            claim.write(to: &writer)
         }
         return writer
     }
@@ -96,6 +101,7 @@ struct DeliveryRow: Equatable {
             case 4: kind = .resendRequested
             case 5: kind = .behind(deliveredUpToValueNumber: try reader.number())
             case 6: kind = .read(try reader.day())
+            case 7: kind = .primaryDeleted(try reader.takeoverClaim())
             default: throw .unknownValue
             }
             return DeliveryRow(
@@ -127,13 +133,15 @@ package struct PendingDelivery: Sendable {
     var isByRule = false
     /// Why a rule's replica has no key. The copy then names a key that the standby cannot find, and has no values.
     var keyRefusal: DeliveryResult?
+    /// Whether the delivery fails unsent, because the two regions do not share the secret's account.
+    var isAccountUnshared = false
     /// The secret's type, tags and policy. Nil unless the delivery is a change to the secret.
     var accessAttributes: CopiedAccessAttributes?
     /// The secret's scheduled deletion.
     var deletion: SecretRecord.Deletion?
 
     /// Whether only a region at ``FeatureLevel/v0_10`` understands the delivery.
-    var requiresStandbySupport: Bool { isByRule || deletion != nil }
+    var requiresStandbySupport: Bool { isByRule || deletion != nil || copy.level >= .v0_10 }
 
     /// The copy to send instead if the values cannot be delivered.
     package var withoutValues: SecretCopy<SecretBytes>? {

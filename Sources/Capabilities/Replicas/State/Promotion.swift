@@ -35,6 +35,10 @@ package struct PromotionPlan: Sendable {
     var parameters: [ParameterID] = []
     /// The ARNs of the parameters that are past their expiration, which is enforced once they are primaries.
     var expiredParameters: [String] = []
+    /// The ARNs of the replicas whose primaries no longer exist, which the promotion revives.
+    var orphans: [String] = []
+    /// The lost region's rules, which this region reverses.
+    var adoptedRules: [StandbyRule] = []
     /// Whether the lost region is home to the accounts.
     package var movesHome = false
     /// Third regions that will follow this one.
@@ -57,6 +61,10 @@ package struct PromotionPlan: Sendable {
         bytes.write(movesHome)
         for regions in [followingRegions, unpairedRegions] { bytes.write(list: regions) { $0.write($1) } }
         if !parameters.isEmpty { bytes.write(list: parameters) { $0.write($1) } }
+        if !adoptedRules.isEmpty || !orphans.isEmpty {
+            bytes.write(adoptedRules)
+            bytes.write(list: orphans) { $0.write($1) }
+        }
         return SHA256.hash(bytes.span.bytes)
     }
 }

@@ -165,6 +165,11 @@ extension Transition {
     }
 }
 
+extension DeliveryResult {
+    /// False for the failures that a rule retries indefinitely. The sender audits those once.
+    var isAuditedByReceiver: Bool { ![.nameTaken, .noAccount, .keyNotFound, .tierFull].contains(self) }
+}
+
 extension SecretCopy {
     var resource: ResourceKey { SecretKey(account: account, name: secret.name).resource }
 
@@ -173,7 +178,7 @@ extension SecretCopy {
     fileprivate func isAudited(with result: DeliveryResult) -> Bool {
         switch change {
         case .read, .attributesAndDeletion: false
-        case .stored(let content): !content.isByRule || ![.nameTaken, .noAccount, .keyNotFound].contains(result)
+        case .stored(let content): !content.isByRule || result.isAuditedByReceiver
         default: true
         }
     }
@@ -194,7 +199,8 @@ extension SecretCopy<ReplicaValue> {
         switch change {
         case .stored(let content): content.versions.contains { $0.value?.expiry != nil || $0.author != nil }
         case .values(let versions): versions.contains { $0.value?.expiry != nil || $0.author != nil }
-        case .removed, .detached, .resendRequested, .read, .accessAttributes, .attributesAndDeletion: false
+        case .removed, .primaryDeleted, .detached, .resendRequested, .read, .accessAttributes, .attributesAndDeletion:
+            false
         }
     }
 

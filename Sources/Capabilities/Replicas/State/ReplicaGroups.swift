@@ -7,7 +7,7 @@ internal import State
 /// Indexes the replicated secrets that need an operator's attention. Entries have no meaningful timestamp.
 enum ReplicationGroup: RowGroup {
     /// The region has taken over the secret, and the local secret has not rejoined yet.
-    case superseded(by: String)
+    case superseded(by: String, ReplicatedResource.Kind)
     /// A switch-over has demoted the primary, and the region has not delivered it since.
     case demoted(to: String, epoch: UInt32)
     /// The region had the primary, and has not rejoined this region yet.
@@ -18,6 +18,8 @@ enum ReplicationGroup: RowGroup {
     case failedByRule(in: String, DeliveryResult)
     /// A standby has its own resource with the same name. These rows are also in ``failedByRule(in:_:)``.
     case nameConflict(AccountID)
+    /// A rule's replica whose primary no longer exists.
+    case orphaned(AccountID)
 
     static var table: TableDescription { .replication }
 
@@ -26,7 +28,10 @@ enum ReplicationGroup: RowGroup {
     {
         let plaintext = try store.keyring.openRecord(value, table: table.name, key: key.span.bytes)
         let row = try store.decode(store.tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
-        var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region)] } ?? []
+        var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region, row.resource.kind)] } ?? []
+        if case .replica(let origin) = row.replication, origin.isOrphaned {
+            groups.append(.orphaned(row.resource.account))
+        }
         if case .replica(let origin) = row.replication, origin.isDemoted {
             groups.append(.demoted(to: origin.region, epoch: origin.promotionEpoch))
         }
@@ -86,16 +91,18 @@ extension StateStore {
         }
     }
 
-    /// The regions that have taken over from this one and that it has not rejoined yet, each with the number of secrets
+    /// The regions that have taken over from this one and that it has not rejoined yet, each with the number of resources
     /// taken over.
-    func takenOverCountByRegion() throws -> [String: Int] {
+    func takenOverCountByRegion() throws -> [String: [ReplicatedResource.Kind: Int]] {
         var counts = try withIndex(ReplicationGroup.self) { index, _ in
-            index.entries.reduce(into: [String: Int]()) { counts, group in
-                if case .superseded(let region) = group.key { counts[region] = group.value.count }
+            index.entries.reduce(into: [String: [ReplicatedResource.Kind: Int]]()) { counts, group in
+                if case .superseded(let region, let kind) = group.key {
+                    counts[region, default: [:]][kind] = group.value.count
+                }
             }
         }
         // Lists a region that took over the accounts even if it took over no secrets.
-        if let home = try accountsHome(), home.isSuperseded { counts[home.region, default: 0] += 0 }
+        if let home = try accountsHome(), home.isSuperseded { counts[home.region] = counts[home.region] ?? [:] }
         return counts
     }
 }

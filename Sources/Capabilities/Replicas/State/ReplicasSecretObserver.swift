@@ -99,7 +99,7 @@ package struct ReplicasSecretObserver: SecretObserver {
         _ txn: borrowing some Transaction & ~Copyable
     ) throws {
         guard attributes.primaryRegion != store.scope.region else { return }
-        attributes.isRuleReplica = try store.replication(of: record.number, in: txn)?.followsByRule == true
+        attributes.isRuleReplica = try store.replication(of: record.number, in: txn)?.isRuleReplica == true
     }
 
     package func dueDeletions(

@@ -16,6 +16,8 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         case values([Version])
         /// The replica must be removed.
         case removed
+        /// The sender took over the secret, and has deleted it. Since ``FeatureLevel/v0_10``.
+        case primaryDeleted(TakeoverClaim)
         /// The replica that was requested at the log index `requestIndex` was promoted, so its primary must forget it. A
         /// `requestIndex` of 0 means that a former primary declines to follow the region that took over.
         case detached(requestIndex: UInt64)
@@ -91,7 +93,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         case .values, .removed, .detached, .resendRequested: .v0_5
         case .read: .v0_7
         case .accessAttributes: .v0_9
-        case .attributesAndDeletion: .v0_10
+        case .attributesAndDeletion, .primaryDeleted: .v0_10
         }
     }
 }
@@ -155,6 +157,7 @@ extension SecretCopy {
                         expectedDigest: content.expectedDigest, isByRule: content.isByRule, deletion: content.deletion))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
+            case .primaryDeleted(let claim): .primaryDeleted(claim)
             case .detached(let requestIndex): .detached(requestIndex: requestIndex)
             case .resendRequested: .resendRequested
             case .read(let day): .read(day)
@@ -180,6 +183,7 @@ private enum CopyTag: UInt8 {
     case storedOverwriting = 7
     case accessAttributes = 8
     case attributesAndDeletion = 9
+    case primaryDeleted = 10
 }
 
 /// Set in a copy's conflict policy byte if a scheduled deletion follows its rotation.
@@ -209,6 +213,9 @@ extension ByteWriter {
             write(CopyTag.values.rawValue)
             write(list: versions) { $0.write($1, writeValue) }
         case .removed: write(CopyTag.removed.rawValue)
+        case .primaryDeleted(let claim):
+            write(CopyTag.primaryDeleted.rawValue)
+            claim.write(to: &self)
         case .detached(let requestIndex):
             write(CopyTag.detached.rawValue)
             write(requestIndex)
@@ -283,6 +290,7 @@ extension ByteReader {
             change = .stored(content)
         case .values: change = .values(try copiedVersions(readValue))
         case .removed: change = .removed
+        case .primaryDeleted: change = .primaryDeleted(try takeoverClaim())
         case .detached: change = .detached(requestIndex: try number())
         case .resendRequested: change = .resendRequested
         case .read: change = .read(try day())

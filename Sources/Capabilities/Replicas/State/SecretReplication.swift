@@ -76,6 +76,9 @@ package enum SecretReplication: Equatable, Sendable {
         var retainedUpToValueNumber: UInt64?
         /// See ``Replica/isByRule``. Stored only for a replica, not for a former primary.
         var isByRule = false
+        /// Whether the primary's region has answered that it has no such replica, as after a restore of either region.
+        /// Stored only for a rule's replica, and cleared by the next delivery.
+        var isOrphaned = false
 
         var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
     }
@@ -99,7 +102,7 @@ package enum SecretReplication: Equatable, Sendable {
     }
 
     /// Whether the resource is a rule's replica, or a former primary whose successor was one.
-    var followsByRule: Bool {
+    var isRuleReplica: Bool {
         if case .replica(let origin) = self { origin.isByRule } else { successor?.isByRule == true }
     }
 
@@ -194,7 +197,7 @@ extension SecretReplication {
             }
             writer.write(optional: former) { $0.write($1) }
         case .replica(let origin) where origin.isByRule:
-            writer.write(UInt8(5))
+            writer.write(UInt8(origin.isOrphaned ? 6 : 5))
             writer.write(origin)
             writer.write(optional: origin.retainedUpToValueNumber) { $0.write($1) }
         case .replica(let origin):
@@ -285,8 +288,9 @@ extension ByteReader {
             }
             return .primary(replicas, former: try optional { reader throws(DecodingFailure) in try reader.origin() })
         case 2: return .superseded(by: try replica(), promotion: try number())
-        case 5:
+        case let tag where tag == 5 || tag == 6:
             var origin = try origin()
+            origin.isOrphaned = tag == 6
             origin.isByRule = true
             if try flag() { origin.retainedUpToValueNumber = try number(UInt64.self) }
             return .replica(origin)

@@ -78,8 +78,10 @@ extension StateStore {
                 highestEpoch = max(highestEpoch, origin.promotionEpoch)
                 if let (key, reference) = row.resource.secret { plan.replicas.append((key.account, reference)) }
                 if case .parameter(let id, _) = row.resource { plan.parameters.append(id) }
+                if origin.isOrphaned { plan.orphans.append(row.resource.arn(in: scope)) }
                 otherRegions.formUnion(origin.otherReplicas.map(\.region))
             }
+            if plan.hasResources || plan.movesHome { plan.adoptedRules = try adoptableRules(of: region, in: txn) }
             plan.endsSwitchOver =
                 try activeSwitchOver(in: txn)?.target == region
                 || tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
@@ -233,6 +235,7 @@ extension StateStore {
         }
         switch row.kind {
         case .removed: return makeDelivery(.removed)
+        case .primaryDeleted(let claim): return makeDelivery(.primaryDeleted(claim))
         case .detached(let requestIndex): return makeDelivery(.detached(requestIndex: requestIndex))
         case .resendRequested: return makeDelivery(.resendRequested)
         case .read(let day): return makeDelivery(.read(day))
@@ -265,6 +268,7 @@ extension StateStore {
                 replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester
             delivery.isByRule = replica.isByRule
+            delivery.isAccountUnshared = try isAccountUnshared(key.account, for: replica, in: txn)
             delivery.keyRefusal = standbyKey?.refusal
             delivery.deletion = content.deletion
             delivery.accessAttributes = content.accessAttributes
@@ -366,7 +370,7 @@ extension SecretCopy<EncryptedValue>.Change {
                 + content.versions.reduce(0) { $0 + $1.byteCount }
         case .values(let versions): return versions.reduce(0) { $0 + $1.byteCount }
         case .accessAttributes(let protection), .attributesAndDeletion(let protection, _): return protection.byteCount
-        case .removed, .detached, .resendRequested, .read: return 0
+        case .removed, .primaryDeleted, .detached, .resendRequested, .read: return 0
         }
     }
 }

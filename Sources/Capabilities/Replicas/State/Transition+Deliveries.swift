@@ -21,8 +21,9 @@ import State
 ///     the same, superseded by R              `superseded`       stored               `superseded`
 ///     the same, promoted from R's request    `detached`, or `takenOver` if this region took over
 ///     the same, primary of a replica in R    R's replica is forgotten; see below     the higher rank stays primary
-///     another secret, of this region alone   `nameTaken`        replaced             `nameTaken`
-///     another secret, with or as a replica   `nameTaken`        `nameTaken`          `nameTaken`
+///     another secret, a replica              `nameTaken`        `nameTaken`          `nameTaken`
+///     another, with a requested replica      `nameTaken`        `nameTaken`          `nameTaken`
+///     any other secret                       `nameTaken`        replaced             `nameTaken`
 ///
 /// "The same" means a secret with the same ARN suffix. Once either region has taken over, ``PromotionRank``
 /// decides regardless of R's conflict policy. Every "stored" and "replaced" also requires the account, a usable key and
@@ -75,7 +76,7 @@ extension Transition {
                 // Retain a replica that has history, since no other region has those versions. Retain a rule's replica,
                 // since the deletion of its primary may have been a mistake.
                 if try replication?.retainedUpToValueNumber != nil
-                    || isStandbyReplica(localRecord, replication, in: txn)
+                    || isCoveredByStandbyRule(localRecord, replication, in: txn)
                 {
                     try retainReplacedSecret(localRecord, replacedBy: region, in: &txn)
                 } else {
@@ -83,8 +84,15 @@ extension Transition {
                 }
             }
             if replication?.successor?.region == region {
-                try movePrimary(localRecord.localResource, to: .primary([], former: nil), in: &txn)
+                try releaseSuperseded(localRecord.localResource, in: &txn)
             }
+        case .primaryDeleted(let claim):
+            guard let localRecord, localRecord.suffix == copy.secret.suffix,
+                try acceptDeletion(of: localRecord.localResource, by: claim.primaryClaim(from: region), in: &txn),
+                // Reads the record again, since accepting the claim may have changed it.
+                let record = try find(key, in: txn)
+            else { break }
+            try retainReplacedSecret(record, replacedBy: region, mayBeLastCopy: true, in: &txn)
         case .detached(let requestIndex):
             guard let localRecord, localRecord.suffix == copy.secret.suffix else { break }
             try detachReplica(of: localRecord.localResource, in: region, requestIndex: requestIndex, in: &txn)
@@ -149,7 +157,7 @@ extension Transition {
             {
                 recordDeliveryEvent(.replicationReceived, on: arn(existingReplica), region: region, result)
             }
-            // The replica's values are under a key that the primary has left, which may allow more callers.
+            // The replica's values are under the primary's previous key, which may allow more callers.
             if origin.isByRule, let existingReplica, existingReplica.kmsKeyID != content.kmsKeyID {
                 try withholdValues(of: key, in: &txn)
             }
@@ -201,7 +209,7 @@ extension Transition {
         throws
     {
         if mutation.level >= .v0_9 {
-            try retainReplacedSecret(record, replacedBy: region, in: &txn)
+            try retainReplacedSecret(record, replacedBy: region, mayBeLastCopy: true, in: &txn)
         } else {
             try remove(record, in: &txn)
         }

@@ -180,6 +180,7 @@ extension Transition {
     {
         var record = try requireRegion(name, in: txn)
         guard record.remoteHistoryID != historyID else { return .done }
+        let wasRefounded = record.remoteHistoryID != 0
         record.remoteHistoryID = historyID
         try save(record, in: &txn)
         for number in try replicatedNumbers(with: name, in: txn) {
@@ -187,6 +188,12 @@ extension Transition {
             for replica in row.replication.replicas where replica.region == name {
                 try enqueueDelivery(replica, of: row.resource, in: &txn)
             }
+        }
+        guard wasRefounded, mutation.level >= .v0_10 else { return .done }
+        // Checks each of a rule's replicas with its primary, which a restore of that region may have lost.
+        for number in try replicatedNumbers(in: txn, where: { $0.isReplica(of: name) && $0.isRuleReplica }) {
+            guard let row = try replicationRow(number, in: txn) else { continue }
+            try enqueueDelivery(name, .resendRequested, of: row.resource, in: &txn)
         }
         return .done
     }

@@ -9,6 +9,31 @@ struct PrimaryClaim: Equatable, Sendable {
     var conflictPolicy: SecretReplication.ConflictPolicy
 }
 
+/// The claim of a region that took over a resource, and deleted it before the receiver had followed. Since
+/// ``FeatureLevel/v0_10``.
+package struct TakeoverClaim: Equatable, Sendable {
+    var requestIndex: UInt64
+    var promotionEpoch: UInt32
+
+    func primaryClaim(from region: String) -> PrimaryClaim {
+        PrimaryClaim(
+            origin: SecretReplication.Origin(
+                region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch),
+            conflictPolicy: .takeOver)
+    }
+
+    func write(to writer: inout some ByteWriter) {
+        writer.write(requestIndex)
+        writer.write(promotionEpoch)
+    }
+}
+
+extension ByteReader {
+    mutating func takeoverClaim() throws(DecodingFailure) -> TakeoverClaim {
+        TakeoverClaim(requestIndex: try number(), promotionEpoch: try number())
+    }
+}
+
 /// Decides which region is the primary, and so may write. The rules are the same for every kind of resource.
 extension Transition {
     /// Refuses a caller's change to a resource unless this region is its primary, and no switch-over has fenced it.
@@ -29,6 +54,28 @@ extension Transition {
         // Queue a removal, in case a delivery recreated the replica after it was promoted and deleted.
         try enqueueDelivery(region, .removed, of: resource, in: &txn)
         // A rule's new delivery replaces that removal. It adopts such a replica, or else reports the name conflict.
+        try enroll(resource, in: &txn)
+    }
+
+    /// Applies the claim of a region that took over the resource and then deleted it.
+    ///
+    /// - Returns: Whether the claim wins, so that the caller must retain the local resource as replaced.
+    mutating func acceptDeletion(of resource: LocalResource, by claim: PrimaryClaim, in txn: inout WriteTransaction)
+        throws -> Bool
+    {
+        var replication = try store.replication(of: resource.number, in: txn)
+        if let result = try resolvePrimaryConflict(claim, resource, &replication, in: &txn) {
+            guard result == .superseded else { return false }
+            // Queues a removal, in case a delivery from this region has recreated the resource there.
+            try enqueueDelivery(claim.origin.region, .removed, of: resource, in: &txn)
+            return true
+        }
+        return relation(of: replication, to: claim.origin, isSameResource: true, policy: .takeOver) != .unrelated
+    }
+
+    /// Makes a former primary independent, since the region that took over has removed it from its replicas.
+    mutating func releaseSuperseded(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
+        try movePrimary(resource, to: .primary([], former: nil), in: &txn)
         try enroll(resource, in: &txn)
     }
 

@@ -49,6 +49,9 @@ extension Transition {
                 auditEvent(.replicaOrphaned, on: resource, region: region, error: nil)
             }
         }
+        if originalRow.kind == .resendRequested, settlement.result == .detached {
+            try markOrphaned(settlement.secretNumber, from: region, in: &txn)
+        }
         var row = originalRow
         if case .behind(let valueNumber) = originalRow.kind {
             row.kind =
@@ -71,6 +74,15 @@ extension Transition {
         if case .detached = row.kind, let current = try replicationRow(settlement.secretNumber, in: txn) {
             try enroll(current.resource, in: &txn)
         }
+    }
+
+    /// Records that a rule's replica has no primary in `region` any more.
+    private mutating func markOrphaned(_ number: UInt64, from region: String, in txn: inout WriteTransaction) throws {
+        guard let row = try replicationRow(number, in: txn), case .replica(var origin) = row.replication,
+            origin.region == region, origin.isByRule
+        else { return }
+        origin.isOrphaned = true
+        try save(.replica(origin), of: row.resource, in: &txn)
     }
 
     /// Whether a rule's replica has failed again for the same reason, which needs no further audit record.

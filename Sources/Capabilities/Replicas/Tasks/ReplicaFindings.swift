@@ -21,9 +21,9 @@ struct ReplicaFindings: Sendable {
 
     func findings(at now: Timestamp) throws -> [Finding] {
         let regions = try store.regions()
-        var findings = try store.takenOverCountByRegion().map { name, count in
+        var findings = try store.takenOverCountByRegion().map { name, counts in
             Self.rejoinNeededFinding(
-                by: name, secretCount: count, isPaired: regions.contains { $0.region.name == name })
+                by: name, counts: counts, isPaired: regions.contains { $0.region.name == name })
         }
         for record in regions { findings += try self.findings(of: record, at: now) }
         for record in regions { findings += try store.functionCopyFindings(from: record.region.name) }
@@ -34,10 +34,16 @@ struct ReplicaFindings: Sendable {
 
     // MARK: Regions
 
-    private static func rejoinNeededFinding(by region: String, secretCount: Int, isPaired: Bool) -> Finding {
-        let takenOverText = secretCount == 0 ? "the accounts" : secretCount == 1 ? "1 secret" : "\(secretCount) secrets"
+    private static func rejoinNeededFinding(by region: String, counts: [ReplicatedResource.Kind: Int], isPaired: Bool)
+        -> Finding
+    {
+        let takenOverText =
+            counts.isEmpty
+            ? "the accounts" : resourceCountText(secrets: counts[.secret] ?? 0, parameters: counts[.parameter] ?? 0)
         let unpairedAdvice =
-            "Pair the regions again, or call StopReplicationToReplica on each secret and run: conclave region accounts leave --data-dir DIRECTORY"
+            "Pair the regions again, or call StopReplicationToReplica on each secret"
+            + (counts[.parameter] == nil ? "" : ", run 'conclave region standby detach' on each parameter,")
+            + " and run: conclave region accounts leave --data-dir DIRECTORY"
         return Finding(
             "region-rejoin-needed", .critical, subject: "region \(region)",
             text:
@@ -92,8 +98,14 @@ struct ReplicaFindings: Sendable {
                 case .superseded, .demoted, .failedByRule(_, .nameTaken): break
                 case .nameConflict:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
-                        try store.open(store.tables.replication, key: key.span.bytes, in: txn).flatMap {
-                            .standbyNameConflict(try ReplicationRow(decoding: $0.span.bytes), in: store.scope)
+                        try store.replicationRow(at: key, in: txn).flatMap {
+                            try store.nameConflictFinding($0, in: txn)
+                        }
+                    }
+                case .orphaned:
+                    findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
+                        try store.replicationRow(at: key, in: txn).flatMap {
+                            .orphanedStandbyReplica($0, in: store.scope)
                         }
                     }
                 case .awaitingRejoin(let region):
@@ -101,7 +113,7 @@ struct ReplicaFindings: Sendable {
                         Finding(
                             "region-not-rejoined", .warning, subject: "region \(region)",
                             text:
-                                "The region is back, and still serves its old values of the secrets that this region took over: \(entries.count). "
+                                "The region is back, and still serves its old values of the secrets and parameters that this region took over: \(entries.count). "
                                 + "Run the command on a node of \(region).",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
                 case .failedByRule(let region, let result):

@@ -175,12 +175,12 @@ struct StandbyRuleTests {
         try home.create("s", "1")
         let replaced = ReplacedSecret(
             record: try #require(try home.fixture.record("s")), region: "r", replacedAt: deletion.requestedAt,
-            keptUntil: deletion.date)
+            recoveryWindowEnd: deletion.date)
         row = []
         replaced.encode(to: &row)
         #expect(row.starts(with: [[2, 1, 114], uint64(5), uint64(6), [0]].joined()))
         #expect(replaced.key.array.starts(with: [21, 0] + uint64(6)))
         let decodedReplaced = try ReplacedSecret(decoding: row.span.bytes)
-        #expect(decodedReplaced.keptUntil == deletion.date)
+        #expect(decodedReplaced.recoveryWindowEnd == deletion.date)
     }
 }

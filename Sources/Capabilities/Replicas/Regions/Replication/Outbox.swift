@@ -196,6 +196,10 @@ struct Outbox: Sendable {
                 unsentResults.append((delivery, .done))
                 continue
             }
+            guard !delivery.isAccountUnshared else {
+                unsentResults.append((delivery, .noAccount))
+                continue
+            }
             do {
                 copies.append(try localCluster.store.decryptDelivery(delivery, withAuthors: supportsAuthors))
                 sent.append(delivery)

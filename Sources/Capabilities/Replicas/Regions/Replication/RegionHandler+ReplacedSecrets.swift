@@ -36,6 +36,18 @@ extension RegionHandler {
         }
         let outcome = try await localCluster.proposeAndWait(.restoreReplaced(arn.reference), in: arn.account)
         if case .failed(.refusal(SecretFailure.secretAlreadyExists)) = outcome {
+            let holder = try store.environment.read { txn in
+                try store.record(SecretKey(account: arn.account, name: arn.name), in: txn).flatMap {
+                    try store.replication(of: $0.number, in: txn)
+                }
+            }
+            if let holder, holder.isRuleReplica, let primaryRegion = holder.primaryRegion {
+                throw RegionAdminFailure(
+                    description:
+                        "a standby rule's replica has the name '\(arn.name.rawValue)'; run 'conclave region pause \(store.scope.region)' in "
+                        + "\(primaryRegion), call StopReplicationToReplica here, delete that secret here without a recovery window, "
+                        + "restore again, and resume")
+            }
             throw RegionAdminFailure(
                 description:
                     "another secret has the name '\(arn.name.rawValue)'; remove that first, a replica with RemoveRegionsFromReplication in "

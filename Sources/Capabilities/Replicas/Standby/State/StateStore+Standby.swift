@@ -44,4 +44,20 @@ extension StateStore {
         if try accountsHome(in: txn)?.region == scope.region { return true }
         return try accountSyncState(of: account, in: txn) == .follows
     }
+
+    /// Whether a rule must not send a new replica, because the account is not shared with the replica's region. Existing
+    /// replicas keep following their primaries.
+    func isAccountUnshared(
+        _ account: AccountID, for replica: SecretReplication.Replica, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        guard replica.isByRule, replica.deliveredUpToValueNumber == nil, replica.conflictPolicy != .takeOver else {
+            return false
+        }
+        return try !isAccount(account, sharedWith: replica.region, in: txn)
+    }
+
+    /// The rules of `region` that this region reverses when it takes over.
+    func adoptableRules(of region: String, in txn: borrowing some Transaction & ~Copyable) throws -> [StandbyRule] {
+        try sharesAccounts(with: region, in: txn) ? standbyRecord(.incoming, of: region, in: txn).rules : []
+    }
 }

@@ -47,15 +47,17 @@ extension Transition {
         for case let account? in rules.map(\.account) where try store.accountRevision(of: account, in: txn) == nil {
             throw StoreFailure.accountNotFound
         }
-        let record = try outgoingRecord(of: region, adding: rules, in: txn)
+        var record = try outgoingRecord(of: region, adding: rules, in: txn)
+        record.backfill = StandbyRecord.Backfill()
         guard record.rules.count <= StandbyRule.countMax else { throw StandbyFailure.tooManyRules.asFailure }
         try save(record, .outgoing, in: &txn)
     }
 
     /// Reverses the rules of a region that this one takes over from, so that it becomes the standby when it returns.
+    /// Starts no backfill, since only this region's operator may export the resources that it already had.
     mutating func adoptStandbyRules(of region: String, in txn: inout WriteTransaction) throws {
-        let rules = try store.standbyRecord(.incoming, of: region, in: txn).rules
-        guard !rules.isEmpty, try store.sharesAccounts(with: region, in: txn) else { return }
+        let rules = try store.adoptableRules(of: region, in: txn)
+        guard !rules.isEmpty else { return }
         var record = try outgoingRecord(of: region, adding: rules, in: txn)
         // A promotion must not fail, so rules beyond the limit are dropped.
         record.rules = Array(record.rules.prefix(StandbyRule.countMax))
@@ -76,7 +78,6 @@ extension Transition {
     {
         var record = try store.standbyRecord(.outgoing, of: region, in: txn)
         for rule in rules where !record.rules.contains(rule) { record.rules.append(rule) }
-        record.backfill = StandbyRecord.Backfill()
         return record
     }
 
@@ -92,7 +93,9 @@ extension Transition {
     // MARK: Resources
 
     /// Whether the secret is a rule's replica, or a requested replica that a rule of its primary's region covers.
-    func isStandbyReplica(_ record: SecretRecord, _ replication: SecretReplication?, in txn: borrowing WriteTransaction)
+    func isCoveredByStandbyRule(
+        _ record: SecretRecord, _ replication: SecretReplication?, in txn: borrowing WriteTransaction
+    )
         throws -> Bool
     {
         guard mutation.level >= .v0_10, case .replica(let origin)? = replication else { return false }
@@ -111,9 +114,15 @@ extension Transition {
     /// Deletes the replication row of a removed resource, and queues the removal of its remaining replicas.
     /// These include requested ones if a resource that was scheduled for deletion has been promoted.
     mutating func removeReplication(of resource: LocalResource, in txn: inout WriteTransaction) throws {
-        for replica in try store.replication(of: resource.number, in: txn)?.replicas ?? []
-        where mutation.level >= .v0_10 {
-            try enqueueDelivery(replica.region, .removed, of: resource, in: &txn)
+        let replication = try store.replication(of: resource.number, in: txn)
+        for replica in replication?.replicas ?? [] where mutation.level >= .v0_10 {
+            // The removal replaces an undelivered takeover, and so must carry its claim.
+            let needsClaim =
+                try replica.conflictPolicy == .takeOver
+                && (replica.isByRule || store.level(ofRegion: replica.region, in: txn) ?? .v0_1 >= .v0_10)
+            let claim = TakeoverClaim(
+                requestIndex: replica.requestIndex, promotionEpoch: replication?.promotionEpoch ?? 0)
+            try enqueueDelivery(replica.region, needsClaim ? .primaryDeleted(claim) : .removed, of: resource, in: &txn)
         }
         try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
     }

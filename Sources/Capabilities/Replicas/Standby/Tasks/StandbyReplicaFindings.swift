@@ -1,4 +1,7 @@
+internal import LMDB
 internal import Operator
+internal import ParameterStore
+internal import Secrets
 internal import State
 
 extension Finding {
@@ -6,7 +9,7 @@ extension Finding {
     static func failedStandbyReplicas(count: Int, in region: String, _ result: DeliveryResult) -> Finding {
         let reason =
             switch result {
-            case .noAccount: "it does not follow their accounts"
+            case .noAccount: "the two regions do not share their accounts"
             case .tierFull: "their account has no room in their tier there"
             case .diskLow: "one of its disks is low"
             case .unreadable: "their KMS keys cannot be used here"
@@ -16,7 +19,10 @@ extension Finding {
             case .primaryKeyUnusable: "their KMS keys here are disabled, pending deletion or deleted"
             case .keyDisabled: "its KMS key is disabled"
             case .keyPendingDeletion: "its KMS key is pending deletion"
-            default: "it answered '\(result)'"
+            case .keyDenied: "the use of their KMS keys was denied"
+            case .nameTaken, .overwriteDenied, .overwriteUndecided: "it has others with the same names"
+            case .superseded: "it has not rejoined this region"
+            case .done, .incomplete, .detached, .takenOver: "it has not accepted them"
             }
         return Finding(
             "standby-replica-failed", .warning, subject: "region \(region): \(result)",
@@ -24,23 +30,57 @@ extension Finding {
             advice: "Fix the cause. The cluster then tries again within five minutes.", gracePeriod: .seconds(8))
     }
 
-    /// Returns nil unless a standby has its own resource with the row's name.
-    static func standbyNameConflict(_ row: ReplicationRow, in scope: ARNScope) -> Finding? {
+    /// Returns nil unless the row is a replica's.
+    static func orphanedStandbyReplica(_ row: ReplicationRow, in scope: ARNScope) -> Finding? {
+        guard let region = row.replication.primaryRegion else { return nil }
+        let arn = row.resource.arn(in: scope)
+        let account = row.resource.account
+        let command =
+            switch row.resource {
+            case .secret: AWSCommand.text("secretsmanager", "stop-replication-to-replica", "--secret-id", arn)
+            case .parameter(let id, _):
+                "conclave region standby detach \(id.name.path) --account \(account) --data-dir DIRECTORY"
+            }
+        return Finding(
+            "standby-replica-orphaned", .warning, subject: arn,
+            owner: row.resource.kind == .secret ? .secret(account, arn: arn) : .resource(account, arn: arn),
+            text:
+                "The replica has no primary in \(region) since one of the regions was restored. It is still readable, "
+                + "gets no changes, and may be the last copy.",
+            advice: "Make it independent, and then keep or delete it: \(command)", gracePeriod: .seconds(8))
+    }
+}
+
+extension StateStore {
+    /// Returns nil unless a standby has another resource with the row's name.
+    func nameConflictFinding(_ row: ReplicationRow, in txn: borrowing ReadTransaction) throws -> Finding? {
         let regions = row.replication.replicas.filter { $0.isByRule && $0.status == .failed(.nameTaken) }.map(\.region)
         guard let region = regions.first else { return nil }
         let arn = row.resource.arn(in: scope)
         let isSecret = row.resource.kind == .secret
-        let overwriteCommand = AWSCommand.text(
-            "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
-            "Region=\(region)", "--force-overwrite-replica-secret")
+        var advice =
+            "Compare the two parameters, and delete the one that you do not need, in one region only. "
+            + "That cannot be undone."
+        if let key = row.resource.secret?.key, let record = try record(key, in: txn) {
+            var resolver = StandbyKeyResolver(store: self)
+            let standbyKey = try resolver.key(of: record, in: txn)
+            let keyOption = standbyKey.name.map { ",KmsKeyId=\(standbyKey.refusal == nil ? $0 : "KEY")" } ?? ""
+            let overwriteCommand = AWSCommand.text(
+                "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
+                "Region=\(region)\(keyOption)", "--force-overwrite-replica-secret")
+            let returnCommand = AWSCommand.text(
+                "secretsmanager", "remove-regions-from-replication", "--secret-id", arn, "--remove-replica-regions",
+                region)
+            advice =
+                "Compare the two secrets. To keep this one, overwrite the other, which stays recoverable for 30 days: "
+                + "\(overwriteCommand) ; once the replica is InSync, return it to the rule: \(returnCommand)"
+        }
         return Finding(
             "standby-name-conflict", .warning, subject: arn,
             owner: isSecret ? .secret(row.resource.account, arn: arn) : .resource(row.resource.account, arn: arn),
             text:
-                "The standby \(regions.joined(separator: ", ")) has its own \(isSecret ? "secret" : "parameter") with this name, and so no replica.",
-            advice: isSecret
-                ? "Delete the standby's secret without a recovery window, or overwrite it: \(overwriteCommand)"
-                : "Delete the standby's parameter.",
-            gracePeriod: .seconds(8))
+                "The standby \(regions.joined(separator: ", ")) has another \(isSecret ? "secret" : "parameter") with "
+                + "this name, and so no replica. If that is a replica from a third region, remove it at its primary.",
+            advice: advice, gracePeriod: .seconds(8))
     }
 }

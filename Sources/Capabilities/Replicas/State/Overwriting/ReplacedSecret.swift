@@ -47,15 +47,15 @@ package struct ReplacedSecret: Equatable, Sendable {
     package var region: String
     package var replacedAt: Timestamp
     /// The stored end of the recovery window. Nil in format 1, which is written below ``FeatureLevel/v0_10``.
-    var keptUntil: Timestamp?
+    var recoveryWindowEnd: Timestamp?
 
     /// The end of the recovery window. By default, an already scheduled deletion keeps its date.
     package var deletionDate: Timestamp {
-        keptUntil ?? record.deletion?.date ?? replacedAt.adding(days: Self.recoveryWindowDays)
+        recoveryWindowEnd ?? record.deletion?.date ?? replacedAt.adding(days: Self.recoveryWindowDays)
     }
 
     var key: ShortBytes {
-        var key = keptUntil == nil ? Self.unindexedKeyPrefix : Self.indexedKeyPrefix
+        var key = recoveryWindowEnd == nil ? Self.unindexedKeyPrefix : Self.indexedKeyPrefix
         key.write(deletionDate)
         key.write(record.number)
         return key
@@ -63,17 +63,17 @@ package struct ReplacedSecret: Equatable, Sendable {
 
     /// Nil in format 1.
     var indexKey: ShortBytes? {
-        guard keptUntil != nil else { return nil }
+        guard recoveryWindowEnd != nil else { return nil }
         var key = Self.indexKeyPrefix(of: record.reference, in: record.account)
         key.write(record.number)
         return key
     }
 
     func encode(to writer: inout some ByteWriter) {
-        writer.write(UInt8(keptUntil == nil ? 1 : 2))
+        writer.write(UInt8(recoveryWindowEnd == nil ? 1 : 2))
         writer.write(region)
         writer.write(replacedAt)
-        if let keptUntil { writer.write(keptUntil) }
+        if let recoveryWindowEnd { writer.write(recoveryWindowEnd) }
         writer.write(optional: policy) { $0.write($1) }
         record.encode(to: &writer)
     }
@@ -86,12 +86,12 @@ extension ReplacedSecret {
             guard format == 1 || format == 2 else { throw .unknownValue }
             let region = try reader.regionName()
             let time = try reader.timestamp()
-            let keptUntil = format == 2 ? try reader.timestamp() : nil
+            let recoveryWindowEnd = format == 2 ? try reader.timestamp() : nil
             let policy = try reader.optionalText(max: StateLimits.policyBytesMax)
             let record = try reader.rest()
             return ReplacedSecret(
                 record: try SecretRecord(decoding: record.span.bytes), policy: policy, region: region, replacedAt: time,
-                keptUntil: keptUntil)
+                recoveryWindowEnd: recoveryWindowEnd)
         }
     }
 }

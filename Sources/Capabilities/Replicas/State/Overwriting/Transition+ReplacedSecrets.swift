@@ -7,12 +7,17 @@ import State
 /// Retains, restores and purges secrets that another region has overwritten or removed.
 extension Transition {
     /// Frees the secret's name, keeps the secret as a ``ReplacedSecret``, and ends its rotation.
+    ///
+    /// - Parameter mayBeLastCopy: Whether the primary may never have had these versions, or may have lost them in a
+    ///   restore. A rule's replica then gets the full recovery window.
     mutating func retainReplacedSecret(
-        _ record: SecretRecord, replacedBy region: String, in txn: inout WriteTransaction
+        _ record: SecretRecord, replacedBy region: String, mayBeLastCopy: Bool = false, in txn: inout WriteTransaction
     ) throws {
         let policy = try store.accessAttributes(of: record, in: txn).policy
         var replaced = ReplacedSecret(record: record, policy: policy, region: region, replacedAt: mutation.at)
-        if mutation.level >= .v0_10 { replaced.keptUntil = try recoveryWindowEnd(of: replaced, in: txn) }
+        if mutation.level >= .v0_10 {
+            replaced.recoveryWindowEnd = try recoveryWindowEnd(of: replaced, mayBeLastCopy: mayBeLastCopy, in: txn)
+        }
         try remove(record, keepingVersions: true, in: &txn)
         let key = replaced.key
         try seal(tables.regions, key: key.span.bytes, in: &txn) { replaced.encode(to: &$0) }
@@ -30,15 +35,17 @@ extension Transition {
     }
 
     /// A scheduled deletion does not shorten the window of a replica, since this region may have missed a RestoreSecret.
-    private func recoveryWindowEnd(of replaced: ReplacedSecret, in txn: borrowing WriteTransaction) throws -> Timestamp
+    private func recoveryWindowEnd(of replaced: ReplacedSecret, mayBeLastCopy: Bool, in txn: borrowing WriteTransaction)
+        throws -> Timestamp
     {
         guard let replication = try store.replication(of: replaced.record.number, in: txn),
             replication.primaryRegion != nil
         else { return replaced.deletionDate }
-        let isShort =
-            try replication.retainedUpToValueNumber == nil && isStandbyReplica(replaced.record, replication, in: txn)
+        let usesStandbyWindow =
+            try !mayBeLastCopy && replication.retainedUpToValueNumber == nil
+            && isCoveredByStandbyRule(replaced.record, replication, in: txn)
         return mutation.at.adding(
-            days: isShort ? ReplacedSecret.standbyRecoveryWindowDays : ReplacedSecret.recoveryWindowDays)
+            days: usesStandbyWindow ? ReplacedSecret.standbyRecoveryWindowDays : ReplacedSecret.recoveryWindowDays)
     }
 
     /// Retains a replica whose scheduled deletion is due by this region's clock, instead of letting it be destroyed.

@@ -1,0 +1,199 @@
+"""Under a standby rule, promotions, restores and conflicts neither lose nor leak secrets and parameters."""
+
+from __future__ import annotations
+
+import json
+from datetime import datetime
+
+import pytest
+
+from support.audit import records
+from support.findings import findings_with_code
+from support.marks import LONG
+from support.node import Node
+from support.operator import admin_json, conclave
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.standby import secret_value, standby  # noqa: F401
+from support.waiting import wait_for
+
+pytestmark = [pytest.mark.about("replicas"), LONG]
+
+
+@pytest.fixture
+def regions(standby: Regions) -> Regions:  # noqa: F811
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    return standby
+
+
+def create(node: Node, name: str, value: str) -> None:
+    """Creates a secret and a parameter with that name."""
+    node.client().create_secret(Name=name, SecretString=value)
+    node.client(service="ssm").put_parameter(Name=name, Value=value, Type="SecureString")
+
+
+def delete(node: Node, name: str) -> None:
+    node.client().delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+    node.client(service="ssm").delete_parameter(Name=name)
+
+
+def values(node: Node, name: str) -> tuple[str | None, str | None]:
+    found = node.client(service="ssm").get_parameters(Names=[name], WithDecryption=True)["Parameters"]
+    return secret_value(node, name), found[0]["Value"] if found else None
+
+
+def wait_for_values(node: Node, name: str, value: str | None) -> None:
+    wait_for(lambda: values(node, name) == (value, value), ARRIVES_SECONDS, f"{name} to be {value} in {node.region}")
+
+
+def recovery_days(regions: Regions, node: Node, name: str) -> list[int]:
+    listed = regions.region_json(node, "replaced", "list", "--prefix", name)
+    return [
+        (datetime.fromisoformat(row["deletion_date"]) - datetime.fromisoformat(row["replaced_at"])).days
+        for row in listed["secrets"] + listed["parameters"]
+    ]
+
+
+def wait_for_findings(node: Node, code: str, count: int) -> list[dict]:
+    wait_for(lambda: len(findings_with_code(node, code)) == count, 40, f"{count} of {code}", every=0.5)
+    return findings_with_code(node, code)
+
+
+def promotion_plan(regions: Regions, *options: str) -> str:
+    return conclave("region", "promote", "--from", HOME, *options, "--data-dir", regions.away.data).stdout
+
+
+def test_deletions_after_a_promotion_reach_the_former_primary(regions: Regions) -> None:
+    home = regions.home
+    away = regions.away
+    for name in ("early", "recreated", "late", "kept"):
+        create(home, name, "1")
+    wait_for_values(away, "kept", "1")
+    regions.wait_until_delivered(home)
+    regions.cut()
+    regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    delete(away, "early")
+    delete(away, "recreated")
+    create(away, "recreated", "2")
+    regions.heal()
+    wait_for_values(home, "early", None)
+    regions.wait_until_delivered(away)
+    delete(away, "late")
+    wait_for_values(home, "late", None)
+    (finding,) = wait_for_findings(home, "region-rejoin-needed", 1)
+    assert "taken over 1 secret and 1 parameter." in finding["text"]
+    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    regions.region_command(away, "standby", "add", HOME)
+    wait_for_values(home, "recreated", "2")
+    for name in ("early", "recreated", "late"):
+        assert recovery_days(regions, home, name) == [30, 30]
+    assert values(home, "kept") == ("1", "1")
+    assert values(away, "early") == (None, None)
+
+
+def test_a_promotion_shows_the_rules_and_exports_nothing_that_existed(regions: Regions) -> None:
+    home = regions.home
+    away = regions.away
+    create(away, "own", "1")
+    wait_for(lambda: "all names in all accounts" in promotion_plan(regions), ARRIVES_SECONDS, "the rule")
+    plan = json.loads(promotion_plan(regions, "--format", "json"))["plan"]
+    regions.region_command(home, "standby", "add", AWAY, "--prefix", "more/")
+    wait_for(lambda: '"more/"' in promotion_plan(regions), ARRIVES_SECONDS, "the second rule")
+    assert json.loads(promotion_plan(regions, "--format", "json"))["plan"] != plan
+    regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    wait_for_findings(home, "region-rejoin-needed", 1)
+    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    create(away, "new", "2")
+    wait_for_values(home, "new", "2")
+    regions.wait_until_delivered(away)
+    assert values(home, "own") == (None, None)
+    regions.region_command(away, "standby", "add", HOME)
+    wait_for_values(home, "own", "1")
+
+
+def test_a_rule_creates_no_replica_in_an_account_that_the_sender_does_not_share(regions: Regions) -> None:
+    home = regions.home
+    away = regions.away
+    regions.region_command(away, "standby", "add", HOME)
+    create(away, "old", "1")
+    wait_for_values(home, "old", "1")
+    regions.wait_until_delivered(away)
+    regions.region_command(away, "accounts", "leave")
+    create(away, "new", "1")
+    away.client().put_secret_value(SecretId="old", SecretString="2")
+    wait_for(lambda: secret_value(home, "old") == "2", ARRIVES_SECONDS, "the existing replica to follow")
+    (finding,) = wait_for_findings(away, "standby-replica-failed", 1)
+    assert "do not share their accounts: 2." in finding["text"]
+    assert values(home, "new") == (None, None)
+
+
+@pytest.mark.parametrize("side", ["home", "away"])
+def test_a_restore_reports_replicas_without_a_primary(regions: Regions, side: str) -> None:
+    home = regions.home
+    away = regions.away
+    node = getattr(regions, side)
+    snapshot = regions.directory / "snapshot"
+    for name in ("kept", "deleted"):
+        create(home, name, "1")
+        wait_for_values(away, name, "1")
+    assert conclave("operator", "snapshot", "save", snapshot, "--data-dir", node.data).returncode == 0
+    orphan = "created" if side == "home" else "deleted"
+    if side == "home":
+        create(home, orphan, "1")
+    else:
+        delete(home, orphan)
+    regions.wait_until_delivered(home)
+    regions.restore(node, snapshot)
+    regions.region_command(node, "resume", AWAY if side == "home" else HOME)
+    assert all(orphan in finding["subject"] for finding in wait_for_findings(away, "standby-replica-orphaned", 2))
+    assert promotion_plan(regions).count(f"has no primary in {HOME}") == 2
+    create(home, orphan, "2")
+    wait_for_values(away, orphan, "2")
+    assert recovery_days(regions, away, orphan) == [30, 30]
+    wait_for_findings(away, "standby-replica-orphaned", 0)
+
+
+def test_the_advice_for_a_taken_name_loses_nothing(regions: Regions) -> None:
+    home = regions.home
+    away = regions.away
+    kms = home.client(service="kms")
+    kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+    create(away, "taken", "own")
+    home.client().create_secret(Name="taken", SecretString="1", KmsKeyId="alias/prod")
+    home.client(service="ssm").put_parameter(Name="taken", Value="1", Type="String")
+    findings = sorted(wait_for_findings(home, "standby-name-conflict", 2), key=lambda finding: finding["subject"])
+    secret_advice, parameter_advice = (finding["advice"] for finding in findings)
+    assert f"Region={AWAY},KmsKeyId=alias/prod" in secret_advice
+    assert "remove-regions-from-replication" in secret_advice
+    assert "cannot be undone" in parameter_advice
+
+    home.client().create_secret(Name="db", SecretString="old")
+    wait_for(lambda: secret_value(away, "db") == "old", ARRIVES_SECONDS, "the replica")
+    home.client().delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
+    home.client().create_secret(Name="db", SecretString="new")
+    wait_for(lambda: secret_value(away, "db") == "new", ARRIVES_SECONDS, "the new replica")
+    (row,) = regions.region_json(away, "replaced", "list")["secrets"]
+    refused = conclave("region", "replaced", "restore", row["arn"], "--data-dir", away.data)
+    assert "StopReplicationToReplica" in refused.stderr
+    regions.region_command(home, "pause", AWAY)
+    away.client().stop_replication_to_replica(SecretId="db")
+    away.client().delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
+    regions.region_command(away, "replaced", "restore", row["arn"])
+    assert secret_value(away, "db") == "old"
+
+
+def test_retries_of_a_failed_parameter_are_not_audited(regions: Regions) -> None:
+    home = regions.home
+    away = regions.away
+    admin_json(away, "audit", "enable")
+    create(away, "taken", "own")
+    create(home, "taken", "1")
+    regions.wait_until_delivered(home)
+    regions.region_command(home, "standby", "add", AWAY)
+    regions.wait_until_delivered(home)
+    create(home, "last", "1")
+
+    def received() -> str:
+        return json.dumps(records(away, "--action", "ReplicationReceived"))
+
+    wait_for(lambda: "parameter/last" in received(), 60, "the last record", every=0.3)
+    assert "taken" not in received()
