@@ -11,7 +11,7 @@ from support.audit import records
 from support.findings import findings_with_code
 from support.marks import LONG
 from support.node import Node
-from support.operator import admin_json, conclave
+from support.operator import conclave
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.standby import secret_value, standby  # noqa: F401
 from support.waiting import wait_for
@@ -106,6 +106,8 @@ def test_a_promotion_shows_the_rules_and_exports_nothing_that_existed(regions: R
     wait_for_values(home, "new", "2")
     regions.wait_until_delivered(away)
     assert values(home, "own") == (None, None)
+    check = ("region", "standby", "check", "--data-dir", away.data)
+    wait_for(lambda: "no rule covers: 2." in " ".join(conclave(*check).stdout.split()), 40, "the check", every=0.5)
     regions.region_command(away, "standby", "add", HOME)
     wait_for_values(home, "own", "1")
 
@@ -184,7 +186,7 @@ def test_the_advice_for_a_taken_name_loses_nothing(regions: Regions) -> None:
 def test_retries_of_a_failed_parameter_are_not_audited(regions: Regions) -> None:
     home = regions.home
     away = regions.away
-    admin_json(away, "audit", "enable")
+    assert conclave("audit", "enable", "--data-dir", away.data).returncode == 0
     create(away, "taken", "own")
     create(home, "taken", "1")
     regions.wait_until_delivered(home)

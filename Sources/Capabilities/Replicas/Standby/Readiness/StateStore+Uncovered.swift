@@ -15,7 +15,8 @@ extension StateStore {
     /// Counts this region's secrets and parameters that the record's region does not get. Unless there is no rule, or
     /// one covers everything, it reads all of them, so call it off the event loop.
     func uncoveredResources(by record: StandbyRecord) throws -> RegionFacts.Uncovered {
-        guard !record.rules.isEmpty, !record.rules.contains(StandbyRule(account: nil, prefix: "")) else {
+        let enrolledRules = record.hasSkippedBackfill ? [] : record.rules
+        guard !record.rules.isEmpty, !enrolledRules.contains(StandbyRule(account: nil, prefix: "")) else {
             return RegionFacts.Uncovered()
         }
         var counts: [NameGroup: Int] = [:]
@@ -24,7 +25,7 @@ extension StateStore {
             repeat {
                 cursor = try environment.read { txn in
                     let page = try namePage(of: kind, after: cursor, in: txn)
-                    for row in page.rows where !record.rules.contains(where: row.isCovered) {
+                    for row in page.rows where !enrolledRules.contains(where: row.isCovered) {
                         let replication = try replication(of: row.number, in: txn) ?? .primary([], former: nil)
                         let isReplicated = replication.replicas.contains { $0.region == record.region }
                         guard replication.primaryRegion == nil, !isReplicated else { continue }

@@ -56,17 +56,17 @@ struct StandbyRecord: Equatable, Sendable {
         var visitedCount: UInt64 = 0
     }
 
-    private static let format: UInt8 = 1
-
     var region: String
     var rules: [StandbyRule] = []
     /// Nil once all existing resources are enrolled, and for incoming rules.
     var backfill: Backfill?
+    /// Whether a takeover has added rules without enrolling the existing resources. Stored as format 2 instead of 1.
+    var hasSkippedBackfill = false
 
     func covers(_ resource: ReplicatedResource) -> Bool { rules.contains { $0.covers(resource) } }
 
     func encode(to writer: inout [UInt8]) {
-        writer.write(Self.format)
+        writer.write(UInt8(hasSkippedBackfill ? 2 : 1))
         writer.write(region)
         writer.write(rules)
         writer.write(optional: backfill) {
@@ -80,8 +80,10 @@ struct StandbyRecord: Equatable, Sendable {
 extension StandbyRecord {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.format)
+            let format = try reader.number(UInt8.self)
+            guard format == 1 || format == 2 else { throw .unknownValue }
             var record = StandbyRecord(region: try reader.regionName(), rules: try reader.standbyRules())
+            record.hasSkippedBackfill = format == 2
             guard try reader.flag() else { return record }
             record.backfill = Backfill(
                 kind: try reader.enumCase(), lastKey: try reader.flag() ? try reader.field() : nil,

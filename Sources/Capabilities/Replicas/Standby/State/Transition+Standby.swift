@@ -49,6 +49,7 @@ extension Transition {
         }
         var record = try outgoingRecord(of: region, adding: rules, in: txn)
         record.backfill = StandbyRecord.Backfill()
+        record.hasSkippedBackfill = false
         guard record.rules.count <= StandbyRule.countMax else { throw StandbyFailure.tooManyRules.asFailure }
         try save(record, .outgoing, in: &txn)
     }
@@ -58,7 +59,9 @@ extension Transition {
     mutating func adoptStandbyRules(of region: String, in txn: inout WriteTransaction) throws {
         let rules = try store.adoptableRules(of: region, in: txn)
         guard !rules.isEmpty else { return }
+        let existingRules = try store.standbyRecord(.outgoing, of: region, in: txn).rules
         var record = try outgoingRecord(of: region, adding: rules, in: txn)
+        if record.rules != existingRules { record.hasSkippedBackfill = true }
         // A promotion must not fail, so rules beyond the limit are dropped.
         record.rules = Array(record.rules.prefix(StandbyRule.countMax))
         try save(record, .outgoing, in: &txn)
