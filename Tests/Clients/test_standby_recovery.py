@@ -147,7 +147,7 @@ def test_a_restore_reports_replicas_without_a_primary(regions: Regions, side: st
     regions.restore(node, snapshot)
     regions.region_command(node, "resume", AWAY if side == "home" else HOME)
     assert all(orphan in finding["subject"] for finding in wait_for_findings(away, "standby-replica-orphaned", 2))
-    assert promotion_plan(regions).count(f"has no primary in {HOME}") == 2
+    assert promotion_plan(regions).count("and is taken over too") == 2
     create(home, orphan, "2")
     wait_for_values(away, orphan, "2")
     assert recovery_days(regions, away, orphan) == [30, 30]
