@@ -15,6 +15,7 @@ from botocore.config import Config
 from botocore.exceptions import ClientError, ConnectionError, HTTPClientError, SSLError
 
 from harness.sessions import new_client
+from support.continuous import now
 from support.manual import blocks
 from support.packaged import PRODUCTION, Machine, Site
 from support.waiting import wait_for
@@ -204,6 +205,14 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
     wait_for(lambda: read_token(client_for(node)) != "kept", 60, "the first rotation", every=0.1)
     leaked = read_token(thief)
     assert leaked == read_token(client_for(node))
+
+    client_for(node).create_secret(Name="shop/url", SecretString="good")
+    since = now()
+    thief.put_secret_value(SecretId="shop/url", SecretString="bad")
+    search, undo = blocks(PAGE, "A script has damaged secrets")
+    assert "user/shop" in node.run(search)
+    node.confirm(undo.strip().replace("TIME", since).replace("ARN", f"arn:aws:iam::{account}:user/shop"), "undo")
+    assert thief.get_secret_value(SecretId="shop/url")["SecretString"] == "good"
 
     close, open_node, search = blocks(PAGE, "An attack is under way")
     node.run(close)

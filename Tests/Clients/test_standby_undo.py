@@ -14,7 +14,7 @@ from support.snapshots import schedule, wait_until_shipped
 from support.standby import share_accounts, wait_for_value
 from support.waiting import wait_for
 
-pytestmark = [pytest.mark.about("regions"), LONG]
+pytestmark = [pytest.mark.about("replicas", "backups"), LONG]
 
 
 def test_what_an_undo_recreates_reaches_the_standby(tmp_path: Path, request: pytest.FixtureRequest) -> None:

@@ -2,7 +2,6 @@ internal import CommandLine
 internal import Keyring
 internal import State
 
-
 extension SnapshotSource {
     /// Warns if the store has changes that a restore of the snapshot alone leaves out.
     func warnOfChanges(after snapshot: LocalSnapshot, _ backup: Backup, schema: Schema) async {
