@@ -84,7 +84,8 @@ extension SnapshotCommands {
             let node = try firstNode.parse()
             // Never overwrite existing files: they may be more valuable than the snapshot.
             if let existingEntry = directory.entryNames(excluding: sealPath).min() {
-                let isLeftover = !directory.hasNode && directory.entryNames.isSuperset(of: ["lock", "state"])
+                let isLeftover =
+                    !directory.hasNode && directory.entryNames(excluding: sealPath).isSuperset(of: ["lock", "state"])
                 throw CommandFailure(
                     description:
                         "'\(directory.path)' is not empty (it has '\(existingEntry)'); restore into a new directory"
