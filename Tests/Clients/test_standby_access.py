@@ -18,8 +18,8 @@ from support.identities import client_with_credentials
 from support.marks import LONG
 from support.node import Node, with_options
 from support.operator import conclave
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.standby import secret_value, standby, wait_for_value  # noqa: F401
+from support.regions import ARRIVES_SECONDS, AWAY, HOME, THIRD, Regions
+from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -82,6 +82,13 @@ def key_policy(node: Node, via_region: str) -> str:
 def wait_for_read(node: Node, name: str, code: str | None) -> None:
     read = node.client().get_secret_value
     wait_for(lambda: error_code(read, SecretId=name) == code, ARRIVES_SECONDS, f"a read of {name} to give {code}")
+
+
+def wait_for_decryption(node: Node, name: str, code: str | None) -> None:
+    read = node.client(service="ssm").get_parameter
+    wait_for(
+        lambda: error_code(read, Name=name, WithDecryption=True) == code, ARRIVES_SECONDS, f"{name} to give {code}"
+    )
 
 
 def run_aws_advice(regions: Regions, finding: dict) -> None:
@@ -174,6 +181,8 @@ def test_values_are_withheld_until_the_standby_has_the_new_key(standby: Regions)
     kms = standby.home.client(service="kms")
     kms.disable_key(KeyId=key)
     wait_for_read(standby.away, "db", "DecryptionFailure")
+    with pytest.raises(ClientError, match="InvalidRequestException.*cannot become independent"):
+        standby.away.client().stop_replication_to_replica(SecretId="db")
     kms.enable_key(KeyId=key)
     wait_for_read(standby.away, "db", None)
     kms.delete_alias(AliasName="alias/prod")
@@ -215,7 +224,7 @@ def test_keys_that_differ_are_reported(standby: Regions) -> None:  # noqa: F811
 
     warnings = standby.region_json(standby.home, "standby", "add", AWAY)["warnings"]
     assert [warning.split()[3] for warning in warnings] == ["alias/copied", "alias/granted", "alias/other"]
-    assert "treats" in warnings[0] and "other grants" in warnings[1] and "another policy" in warnings[2]
+    assert "treats" in warnings[0] and "different grants" in warnings[1] and "different policy" in warnings[2]
 
     code = "standby-key-policy-differs"
     subject = f"arn:aws:kms:{AWAY}:{user['Arn'].split(':')[4]}:alias/other"
@@ -271,3 +280,128 @@ def test_a_parameter_waits_for_the_key_with_the_same_alias(standby: Regions) -> 
     assert error_code(read, Name="/db") == "ParameterNotFound"
     create_key(standby.away, "alias/prod")
     wait_for(lambda: not error_code(read, Name="/db", WithDecryption=True), ARRIVES_SECONDS, "the replica")
+
+
+@LONG
+def test_replicas_follow_an_alias_that_moves_in_the_standby(standby: Regions) -> None:  # noqa: F811
+    away = standby.away
+    create_key(standby.home, "alias/prod")
+    old_key = create_key(away, "alias/prod")
+    standby.home.client().create_secret(Name="db", SecretString="1", KmsKeyId="alias/prod")
+    for value in "12":
+        standby.home.client(service="ssm").put_parameter(
+            Name="/db", Value=value, Type="SecureString", KeyId="alias/prod", Overwrite=True
+        )
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    wait_for_value(away, "db", "1")
+    wait_for_decryption(away, "/db:1", None)
+
+    kms = away.client(service="kms")
+    kms.update_alias(AliasName="alias/prod", TargetKeyId=create_key(away))
+    kms.disable_key(KeyId=old_key)
+    wait_for_read(away, "db", None)
+    wait_for_decryption(away, "/db:1", None)
+    history = away.client(service="ssm").get_parameter_history(Name="/db", WithDecryption=True)["Parameters"]
+    assert [version["Value"] for version in history] == ["1", "2"]
+
+    # The values' key stays enabled, but no longer has the alias.
+    kms.update_alias(AliasName="alias/prod", TargetKeyId=old_key)
+    wait_for_read(away, "db", "DecryptionFailure")
+    wait_for_decryption(away, "/db", "InvalidKeyId")
+
+
+@LONG
+def test_parameter_versions_are_withheld_with_the_primarys_key(standby: Regions) -> None:  # noqa: F811
+    away = standby.away
+    keys = {}
+    for alias in ("alias/old", "alias/new"):
+        keys[alias] = create_key(standby.home, alias)
+        create_key(away, alias)
+        standby.home.client(service="ssm").put_parameter(
+            Name="/app/db", Value=alias, Type="SecureString", KeyId=alias, Overwrite=True
+        )
+    standby.region_command(standby.home, "standby", "add", AWAY)
+    wait_for_decryption(away, "/app/db:1", None)
+    kms = standby.home.client(service="kms")
+    ssm = away.client(service="ssm")
+
+    kms.disable_key(KeyId=keys["alias/old"])
+    wait_for_decryption(away, "/app/db:1", "InvalidKeyId")
+    assert error_code(ssm.get_parameter_history, Name="/app/db", WithDecryption=True) == "InvalidKeyId"
+    assert error_code(ssm.get_parameter, Name="/app/db", WithDecryption=True) is None
+    kms.enable_key(KeyId=keys["alias/old"])
+    wait_for_decryption(away, "/app/db:1", None)
+
+    kms.schedule_key_deletion(KeyId=keys["alias/new"])
+    kms.delete_alias(AliasName="alias/new")
+    wait_for_decryption(away, "/app/db", "InvalidKeyId")
+    assert error_code(ssm.get_parameters_by_path, Path="/app", WithDecryption=True) == "InvalidKeyId"
+    assert error_code(ssm.get_parameter, Name="/app/db") is None
+    wait_for_finding(standby.home, "standby-replica-failed")
+    account = away.client(service="sts").get_caller_identity()["Account"]
+    detached = conclave("region", "standby", "detach", "/app/db", "--account", account, "--data-dir", away.data)
+    assert detached.returncode != 0 and "does not match" in detached.stderr
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    assert ssm.get_parameter(Name="/app/db", WithDecryption=True)["Parameter"]["Value"] == "alias/new"
+
+
+@LONG
+def test_a_deny_that_misses_the_standbys_key_is_reported(standby: Regions) -> None:  # noqa: F811
+    keys = [create_key(node, "alias/prod") for node in standby.nodes]
+    assert standby.region_json(standby.home, "standby", "add", AWAY)["warnings"] == []
+    deny = {"Effect": "Deny", "Action": "kms:Decrypt", "Resource": "*"}
+    one_key = {**deny, "Resource": f"arn:aws:kms:*:*:key/{keys[0]}"}
+    both_keys = {**deny, "Resource": [f"arn:aws:kms:*:*:key/{key}" for key in keys]}
+    context = {"StringLike": {"kms:EncryptionContext:SecretARN": f"arn:aws:secretsmanager:{HOME}:*"}}
+    statements = {
+        "both": both_keys,
+        "by-alias": {**deny, "Condition": {"ForAnyValue:StringEquals": {"kms:ResourceAliases": "alias/prod"}}},
+        "context": {**deny, "Condition": context},
+        "one": one_key,
+        "region": {**deny, "Resource": f"arn:aws:kms:{HOME}:*:key/*"},
+    }
+    for name, statement in statements.items():
+        create_user(standby, name, statement)
+
+    def wait_for_users(*names: str) -> None:
+        def users() -> list[str]:
+            findings = findings_with_code(standby.home, "standby-deny-differs")
+            return sorted(finding["subject"].split("/")[1].split(",")[0] for finding in findings)
+
+        wait_for(lambda: users() == list(names), ARRIVES_SECONDS, f"findings for {names}", every=0.5)
+
+    wait_for_users("context", "one", "region")
+    iam = standby.home.client(service="iam")
+    iam.put_user_policy(UserName="one", PolicyName="own", PolicyDocument=policy(both_keys))
+    iam.delete_user_policy(UserName="region", PolicyName="own")
+    standby.home.client(service="kms").tag_resource(KeyId=keys[0], Tags=[{"TagKey": "class", "TagValue": "secret"}])
+    wait_for_users("context")
+    assert "different tags" in wait_for_finding(standby.home, "standby-key-policy-differs")["text"]
+
+
+@LONG
+def test_a_second_standby_matches_keys_after_a_promotion(tmp_path: Path) -> None:
+    regions = Regions(tmp_path, (HOME, AWAY, THIRD))
+    try:
+        home, away, third = regions.nodes
+        for node in (away, third):
+            share_accounts(regions, node)
+            regions.region_command(home, "standby", "add", node.region)
+        create_key(home, "alias/prod")
+        key = create_key(away, "alias/prod")
+        home.client().create_secret(Name="db", SecretString="1", KmsKeyId="alias/prod")
+        wait_for_value(away, "db", "1")
+        home.kill()
+        regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+
+        wait_for_finding(away, "standby-key-missing")
+        assert secret_value(third, "db") is None
+        create_key(third, "alias/prod")
+        wait_for_value(third, "db", "1")
+        assert third.client().describe_secret(SecretId="db")["KmsKeyId"] == "alias/prod"
+        away.client(service="kms").disable_key(KeyId=key)
+        wait_for_read(third, "db", "DecryptionFailure")
+    finally:
+        for node in regions.nodes:
+            node.kill()
+        regions.end()

@@ -1,7 +1,7 @@
 /// Compares what a policy means in two regions, so that operators can be warned before they rely on a standby.
 extension Policy {
     /// A statement as it applies in one region, with the region's name removed.
-    private struct RegionalRule: Hashable {
+    private struct RegionalStatement: Hashable {
         let isAllow: Bool
         let principals: InvertibleList<PrincipalPattern>?
         let actions: InvertibleList<Pattern>
@@ -17,44 +17,84 @@ extension Policy {
         "ssm:GetParameter", "ssm:GetParameters", "ssm:GetParametersByPath", "ssm:GetParameterHistory",
         "ssm:PutParameter", "kms:Decrypt",
     ].map { Action($0) }
+    private static let decrypt = Action("kms:Decrypt")
 
     /// Whether the policy's ARNs or conditions treat secrets, parameters or keys differently in the two regions.
     package func distinguishes(_ first: String, from second: String) -> Bool {
-        rules(in: first, not: second) != rules(in: second, not: first)
+        // Matching keys have different IDs, so any two key IDs count as equal.
+        let results = [(first, second), (second, first)].map { region, otherRegion in
+            Self.regionalForms(
+                of: statements, for: Self.comparedActions, of: Self.services, in: region, not: otherRegion
+            ) { _ in ["key"] }
+        }
+        return results[0] != results[1]
     }
 
-    private func rules(in region: String, not otherRegion: String) -> Set<RegionalRule> {
+    /// Whether any statement denies `kms:Decrypt`.
+    package var hasDecryptDeny: Bool {
         let steps = StepBudget(40 * StepBudget.decisionMax)
-        var rules: Set<RegionalRule> = []
+        let action = Self.decrypt
+        return statements.contains { statement in
+            !statement.isAllow
+                && statement.actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, steps) }
+        }
+    }
+
+    /// Whether a Deny of `kms:Decrypt` applies in `region`, and has no equivalent in `otherRegion`.
+    ///
+    /// - Parameter aliases: Returns the aliases of the key with an ID in a region. They identify it in both regions.
+    package func deniesDecrypt(
+        in region: String, butNotIn otherRegion: String, aliases: (_ region: String, _ keyID: String) -> [String]
+    ) -> Bool {
+        let results = [(region, otherRegion), (otherRegion, region)].map { region, otherRegion in
+            Self.regionalForms(
+                of: statements.filter { !$0.isAllow }, for: [Self.decrypt], of: ["kms"], in: region, not: otherRegion
+            ) { $0.contains("*") || $0.contains("?") ? ["\(region) \($0)"] : aliases(region, $0) }
+        }
+        return !results[0].isSubset(of: results[1])
+    }
+
+    /// - Parameter keyNames: Returns region-independent names for the key ID, or partial key ID, in an ARN.
+    private static func regionalForms(
+        of statements: [Statement], for actions: [Action], of services: [String], in region: String,
+        not otherRegion: String, keyNames: (String) -> [String]
+    ) -> Set<RegionalStatement> {
+        let steps = StepBudget(40 * StepBudget.decisionMax)
+        var forms: Set<RegionalStatement> = []
         for statement in statements {
-            let isCompared = Self.comparedActions.contains { action in
+            let isCompared = actions.contains { action in
                 statement.actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, steps) }
             }
             let conditions = statement.conditions.map { $0.summary(in: region, not: otherRegion, steps) }
             guard isCompared, !conditions.contains(nil) else { continue }
-            let resources = statement.resources.entries.compactMap { Self.summary(of: $0, in: region, steps) }
+            let resources = statement.resources.entries.flatMap {
+                summaries(of: $0, of: services, in: region, steps, keyNames: keyNames)
+            }
             for group in statement.resources.isInverted ? [resources] : resources.map({ [$0] }) {
-                rules.insert(
-                    RegionalRule(
+                forms.insert(
+                    RegionalStatement(
                         isAllow: statement.isAllow, principals: statement.principals, actions: statement.actions,
                         conditions: Set(conditions.compactMap { $0 }), resources: Set(group),
                         isResourceListInverted: statement.resources.isInverted))
             }
         }
-        return rules
+        return forms
     }
 
-    /// Returns the entry without its region; nil if it matches no secret, parameter or key in `region`.
-    private static func summary(of resource: ResourcePattern, in region: String, _ steps: StepBudget) -> String? {
-        guard case .arn(let head, let lastField) = resource else { return "*" }
+    /// Returns the entry without its region; nothing if it matches no resource of `services` in `region`.
+    private static func summaries(
+        of resource: ResourcePattern, of services: [String], in region: String, _ steps: StepBudget,
+        keyNames: (String) -> [String]
+    ) -> [String] {
+        guard case .arn(let head, let lastField) = resource else { return ["*"] }
         let fields = head.text.split(separator: ":", omittingEmptySubsequences: false)
         func matches(field index: Int, _ text: String) -> Bool {
             Pattern(fields[index].utf8, .wildcards).matches(text.utf8.span, { _ in nil }, steps)
         }
-        guard matches(field: 3, region), services.contains(where: { matches(field: 2, $0) }) else { return nil }
-        // Counterparts among keys have different IDs.
-        let isKeyID = fields[2] == "kms" && lastField.text.hasPrefix("key/") && !lastField.hasWildcards
-        return "\(fields[2]):\(fields[4]):\(isKeyID ? "key" : lastField.text)"
+        guard matches(field: 3, region), services.contains(where: { matches(field: 2, $0) }) else { return [] }
+        let isKeyID = matches(field: 2, "kms") && lastField.text.hasPrefix("key/") && lastField.text != "key/*"
+        let names = isKeyID ? keyNames(String(lastField.text.dropFirst("key/".count))) : [lastField.text]
+        return names.map { "\(fields[2]):\(fields[4]):\($0)" }
     }
 }
 

@@ -8,17 +8,16 @@ from pathlib import Path
 import pytest
 
 from support.node import Node
-from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.regions import ARRIVES_SECONDS, HOME, Regions
 from support.waiting import wait_for
 
 
-def share_accounts(regions: Regions) -> None:
-    regions.region_command(regions.home, "accounts", "share", AWAY)
-    regions.region_command(regions.away, "accounts", "follow", HOME)
+def share_accounts(regions: Regions, follower: Node | None = None) -> None:
+    node = follower or regions.away
+    regions.region_command(regions.home, "accounts", "share", node.region)
+    regions.region_command(node, "accounts", "follow", HOME)
     wait_for(
-        lambda: all(
-            row["state"] == "follows" for row in regions.region_json(regions.away, "accounts", "show")["accounts"]
-        ),
+        lambda: all(row["state"] == "follows" for row in regions.region_json(node, "accounts", "show")["accounts"]),
         ARRIVES_SECONDS,
         "the accounts to follow",
     )

@@ -48,7 +48,7 @@ enum GetParameterHistory: ReadOperation {
         }
         var entries: [(version: ParameterVersion, value: SecretBytes)] = []
         for version in versions {
-            entries.append((version, try reader.readValue(version, of: arn, decrypts: input.decrypts)))
+            entries.append((version, try reader.readValue(version, of: record, arn: arn, decrypts: input.decrypts)))
         }
         let cursor = versions.last.flatMap { $0.number < record.currentVersion.number ? String($0.number) : nil }
 

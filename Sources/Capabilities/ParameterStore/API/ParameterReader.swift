@@ -9,7 +9,7 @@ internal import Policies
 internal import State
 
 /// Reads parameters for a caller, using its permissions as of the read barrier. Every value is read through
-/// ``readValue(_:of:decrypts:)``.
+/// ``readValue(_:of:arn:decrypts:)``.
 struct ParameterReader {
     let call: Call
     let permissions: CallerPermissions
@@ -122,10 +122,18 @@ struct ParameterReader {
 
     /// Returns the text of the `Value` member and audits the read. The caller must already be authorized to read the
     /// parameter.
-    func readValue(_ version: ParameterVersion, of arn: String, decrypts: Bool) throws(APIError) -> SecretBytes {
+    func readValue(_ version: ParameterVersion, of record: ParameterRecord, arn: String, decrypts: Bool)
+        throws(APIError) -> SecretBytes
+    {
         call.state.audit?.add { $0.add(.resource, arn) }
         guard decrypts || version.settings.type != .secureString else {
             return SecretBytes(utf8: PageTokens.base64(version.value.ciphertext))
+        }
+        guard !record.withheldVersions.contains(version.number) else {
+            throw APIError(
+                .ssm("InvalidKeyId"),
+                "This standby replica has no usable counterpart of its primary's KMS key. 'conclave status' in the "
+                    + "primary's region shows the cause.")
         }
         let generation = version.value.generation
         var material: KeyMaterial?

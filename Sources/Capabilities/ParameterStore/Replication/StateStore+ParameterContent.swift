@@ -127,7 +127,7 @@ extension StateStore {
         return (encrypted, keyFailure)
     }
 
-    /// Returns the versions in the primary's history that the replica lacks, newest first.
+    /// Returns the versions in the primary's history that the replica lacks or withholds, newest first.
     package func missingVersions(of id: ParameterID, comparedTo content: ParameterContent<ParameterValue>) throws
         -> [Int64]
     {
@@ -136,12 +136,31 @@ extension StateStore {
             guard let record = try parameter(id, in: txn) else { return [] }
             return try content.history.filter {
                 try version($0.number, of: record, in: txn)?.createdAt != $0.createdAt
+                    || record.withheldVersions.contains($0.number)
             }.map(\.number).sorted(by: >)
         }
     }
 }
 
 extension StateStore {
+    /// Returns the versions that are encrypted with a customer's key, oldest first, each with its `KeyId`.
+    package func customerKeyVersions(of id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> [(number: Int64, key: KeyID, keyName: String?)]
+    {
+        guard let record = try parameter(id, in: txn) else { return [] }
+        var versions: [(number: Int64, key: KeyID, keyName: String?)] = []
+        for number in record.retainedVersions {
+            guard let version = try version(number, of: record, in: txn), let key = version.value.generation?.key
+            else { continue }
+            versions.append((number, key, version.settings.keyID))
+        }
+        return versions
+    }
+
+    package func hasWithheldVersions(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        try parameter(id, in: txn)?.withheldVersions.isEmpty == false
+    }
+
     /// Returns the customer's keys that a replica needs next, each with the name that a version has for it: the current
     /// version's key if the replica lacks that version, and otherwise the other keys of older versions.
     package func keysAwaited(

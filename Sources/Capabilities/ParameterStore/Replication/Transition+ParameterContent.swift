@@ -1,4 +1,5 @@
 internal import ByteCodec
+internal import KMS
 package import LMDB
 package import State
 
@@ -50,8 +51,12 @@ extension Transition {
             ?? ParameterRecord(
                 id: id, parameterNumber: takeResourceNumber(), changeIndex: index, changedAt: mutation.at,
                 currentVersion: content.currentVersion, labels: [], tags: [])
-        // A version that is already here keeps its ciphertext, so that a repeated delivery changes nothing.
-        if record.currentVersion.number != content.versionNumber { record.currentVersion = content.currentVersion }
+        // A version that is already under the right key keeps its ciphertext, so a repeated delivery changes nothing.
+        if record.currentVersion.number != content.versionNumber
+            || record.currentVersion.value.generation?.key != content.currentVersion.value.generation?.key
+        {
+            record.currentVersion = content.currentVersion
+        }
         record.labels = content.labels
         record.tags = content.tags
         let notifiesWatchers = record != previous || !content.olderVersions.isEmpty
@@ -80,6 +85,16 @@ extension Transition {
     package mutating func setReplicaTags(_ tags: [Tag], of id: ParameterID, in txn: inout WriteTransaction) throws {
         guard var record = try store.parameter(id, in: txn), record.tags != tags else { return }
         record.tags = tags
+        markChanged(&record)
+        try writeRow(record, in: &txn)
+    }
+
+    /// Makes these versions of a replica unreadable, and all others readable.
+    package mutating func setWithheldVersions(_ numbers: [Int64], of id: ParameterID, in txn: inout WriteTransaction)
+        throws
+    {
+        guard var record = try store.parameter(id, in: txn), record.withheldVersions != numbers else { return }
+        record.withheldVersions = numbers
         markChanged(&record)
         try writeRow(record, in: &txn)
     }

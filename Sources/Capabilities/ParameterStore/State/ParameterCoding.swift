@@ -5,9 +5,11 @@ package import State
 /// A parameter's row: `format | id | parameter number | log index | time | newest version | labels | tags`.
 extension ParameterRecord {
     private static let formatVersion: UInt8 = 1
+    /// The row ends with ``withheldVersions``. Since ``FeatureLevel/v0_10``.
+    private static let withheldFormatVersion: UInt8 = 2
 
     func encode(to bytes: inout [UInt8]) {
-        bytes.write(Self.formatVersion)
+        bytes.write(withheldVersions.isEmpty ? Self.formatVersion : Self.withheldFormatVersion)
         bytes.write(id)
         bytes.write(parameterNumber)
         bytes.write(changeIndex)
@@ -15,16 +17,19 @@ extension ParameterRecord {
         bytes.write(currentVersion) { $0.write($1) }
         bytes.write(labels: labels)
         bytes.write(list: tags) { $0.write($1) }
+        if !withheldVersions.isEmpty { bytes.write(list: withheldVersions) { $0.write($1) } }
     }
 
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
-            try reader.expect(Self.formatVersion)
+            let format = try reader.number(UInt8.self)
+            guard format == Self.formatVersion || format == Self.withheldFormatVersion else { throw .unknownValue }
             return ParameterRecord(
                 id: try reader.parameterID(), parameterNumber: try reader.number(), changeIndex: try reader.number(),
                 changedAt: try reader.timestamp(),
                 currentVersion: try reader.parameterVersion(),
-                labels: try reader.parameterLabels(), tags: try reader.parameterTags())
+                labels: try reader.parameterLabels(), tags: try reader.parameterTags(),
+                withheldVersions: format == Self.formatVersion ? [] : try reader.parameterVersionNumbers())
         }
     }
 }
@@ -174,6 +179,10 @@ extension ByteReader {
         return try list(max: countMax) { reader throws(DecodingFailure) in
             ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
         }
+    }
+
+    package mutating func parameterVersionNumbers() throws(DecodingFailure) -> [Int64] {
+        try list(max: Int(ParameterRecord.versionsMax)) { reader throws(DecodingFailure) in try reader.number() }
     }
 
     package mutating func parameterTags() throws(DecodingFailure) -> [Tag] {

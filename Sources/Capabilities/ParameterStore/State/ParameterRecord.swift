@@ -81,6 +81,8 @@ struct ParameterRecord: Equatable, Sendable {
     var currentVersion: ParameterVersion
     var labels: [ParameterLabel]
     var tags: [Tag]
+    /// The versions of a replica that may not be decrypted, because their key does not match the primary's. Ascending.
+    var withheldVersions: [Int64] = []
 
     /// The numbers of the retained versions.
     var retainedVersions: ClosedRange<Int64> { Self.retainedVersions(upTo: currentVersion.number) }

@@ -32,6 +32,11 @@ extension RegionFailure: APIRefusal {
         case .secondAccountReplica: APIError(.limitExceeded, "A secret can have at most one cross-account replica.")
         case .notItsReplica:
             APIError(.invalidRequest, "CrossAccountReplicaARN names no cross-account replica of this secret.")
+        case .valuesWithheld:
+            APIError(
+                .invalidRequest,
+                "This standby replica has no usable counterpart of its primary's KMS key, so it cannot become "
+                    + "independent. Fix the cause that 'conclave status' shows in the primary's region.")
         case .homeIs(let region): .accountIsReadOnly(homeRegion: region)
         case .tooManyReplicas:
             APIError(.limitExceeded, "You've exceeded the number of regions that a secret can be replicated to.")

@@ -67,7 +67,8 @@ extension DeliveryResult {
                 + " Until that region has finished its upgrade, only the account's root can overwrite it."
         case .keyNotFound, .keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied:
             return reason(key: replica.kmsKeyID, at: "arn:aws:kms:\(replica.region):\(account):")
-        case .mixedKeys, .keyWithoutAlias, .primaryKeyUnusable: return "The standby cannot follow the secret's KMS key."
+        case .mixedKeys, .keyWithoutAlias, .primaryKeyUnusable:
+            return "The standby has no match for the secret's KMS key."
         case .tierFull: return "Account \(account) has no room in that tier in region \(replica.region)."
         case .diskLow: return "A disk in region \(replica.region) is low. The value is sent again when there is room."
         case .noAccount: return "Account \(account) does not exist in region \(replica.region)."

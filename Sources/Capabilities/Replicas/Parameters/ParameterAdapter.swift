@@ -15,12 +15,13 @@ struct ParameterAdapter: ResourceAdapter {
         return resources
     }
 
-    /// Moves the enforcement of the parameter's policies with its primary.
+    /// Moves the enforcement of the parameter's policies with its primary, and releases withheld versions.
     func primaryWillMove(
         of resource: LocalResource, to replication: SecretReplication, in transition: inout Transition,
         _ txn: inout WriteTransaction
     ) throws {
         guard case .parameter(let id, _) = resource.id else { return }
+        try transition.setWithheldVersions([], of: id, in: &txn)
         try transition.setEnforcesPolicies(replication.primaryRegion == nil, of: id, in: &txn)
     }
 }

@@ -106,7 +106,12 @@ struct ParameterChannel: DeliveryChannel {
                 case .resendRequested: .resendRequested
                 case .changed, .behind, .read: try readChange(of: id, &sent, in: txn)
                 }
-            return (ParameterCopy(id: id, suffix: suffix, change: change), sent)
+            var copy = ParameterCopy(id: id, suffix: suffix, change: change)
+            switch change {
+            case .stored, .blocked: copy.keys = try keys.keyUses(of: id, in: txn)
+            case .removed, .detached, .resendRequested, .primaryDeleted: break
+            }
+            return (copy, sent)
         } catch {
             backoff.add(number, at: row.logIndex)
             localCluster.logger.error(
@@ -138,7 +143,7 @@ struct ParameterChannel: DeliveryChannel {
         let claim = ParameterClaim(
             requestIndex: replica.requestIndex, promotionEpoch: replication.promotionEpoch,
             isTakeOver: replica.conflictPolicy == .takeOver,
-            otherReplicas: replication.replicas.filter { $0.region != region }.map { .init(region: $0.region) })
+            otherReplicas: replication.replicas.filter { $0.region != region }.map { ReplicaRequest.Target($0) })
         if try store.isAccountUnshared(id.account, for: replica, in: txn) {
             return .blocked(claim, tags: exported.tags, .noAccount)
         }
@@ -215,10 +220,13 @@ struct ParameterChannel: DeliveryChannel {
 extension ParameterCopy<SecretBytes> {
     /// Estimates the size in bytes, on the link and in the receiver's log.
     fileprivate var byteCount: Int {
-        if let content { return id.name.path.utf8.count + 128 + content.byteCount(value: \.count) }
         var counter = ByteCounter()
-        write(to: &counter) { _, _ in }
-        return counter.count
+        guard let content else {
+            write(to: &counter) { _, _ in }
+            return counter.count
+        }
+        for use in keys { use.write(to: &counter) }
+        return counter.count + id.name.path.utf8.count + 128 + content.byteCount(value: \.count)
     }
 
     /// Returns the copy under this region's keys, and the reason if a version had to be omitted.
@@ -239,7 +247,7 @@ extension ParameterCopy<SecretBytes> {
         case .detached(let requestIndex): encryptedChange = .detached(requestIndex: requestIndex)
         case .resendRequested: encryptedChange = .resendRequested
         }
-        return (ParameterCopy<ParameterValue>(id: id, suffix: suffix, change: encryptedChange), keyResult)
+        return (ParameterCopy<ParameterValue>(id: id, suffix: suffix, change: encryptedChange, keys: keys), keyResult)
     }
 }
 
@@ -247,6 +255,6 @@ extension ParameterCopy {
     /// Returns the copy without values.
     fileprivate func blocked(by result: DeliveryResult) -> ParameterCopy {
         guard case .stored(let claim, let content) = change else { return self }
-        return ParameterCopy(id: id, suffix: suffix, change: .blocked(claim, tags: content.tags, result))
+        return ParameterCopy(id: id, suffix: suffix, change: .blocked(claim, tags: content.tags, result), keys: keys)
     }
 }

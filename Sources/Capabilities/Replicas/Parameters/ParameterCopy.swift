@@ -24,6 +24,8 @@ struct ParameterCopy<Value: Sendable>: Sendable {
     var id: ParameterID
     var suffix: ARNSuffix
     var change: Change
+    /// The keys of all the primary's versions under a customer's key. Sent only with `stored` and `blocked`.
+    var keys: [ParameterKeyUse] = []
 
     var resource: ReplicatedResource { .parameter(id, suffix) }
     var content: ParameterContent<Value>? { if case .stored(_, let content) = change { content } else { nil } }
@@ -37,11 +39,13 @@ struct ParameterCopy<Value: Sendable>: Sendable {
             writer.write(UInt8(1))
             claim.write(to: &writer)
             content.write(to: &writer, value: writeValue)
+            writer.write(list: keys) { $1.write(to: &$0) }
         case .blocked(let claim, let tags, let result):
             writer.write(UInt8(2))
             claim.write(to: &writer)
             writer.write(list: tags) { $0.write($1) }
             writer.write(result)
+            writer.write(list: keys) { $1.write(to: &$0) }
         case .removed: writer.write(UInt8(3))
         case .detached(let requestIndex):
             writer.write(UInt8(4))
@@ -84,9 +88,17 @@ extension ByteReader {
         throws(DecodingFailure) -> [ParameterCopy<Value>]
     {
         try list(max: ParameterCopy<Value>.countMax) { reader throws(DecodingFailure) in
-            ParameterCopy(
+            var copy = ParameterCopy(
                 id: try reader.parameterID(), suffix: try reader.suffix(),
                 change: try reader.parameterChange(value: readValue))
+            switch copy.change {
+            case .stored, .blocked:
+                copy.keys = try reader.list(max: 100) { reader throws(DecodingFailure) in
+                    try ParameterKeyUse(from: &reader)
+                }
+            case .removed, .detached, .resendRequested, .primaryDeleted: break
+            }
+            return copy
         }
     }
 

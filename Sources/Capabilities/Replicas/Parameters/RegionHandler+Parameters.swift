@@ -31,6 +31,11 @@ extension RegionHandler {
                     "this region has no replica of a parameter '\(name.displayName)' in account \(account); "
                     + "for a secret, call StopReplicationToReplica")
         }
+        if case .failed(let failure) = outcome, failure.regionFailure == .valuesWithheld {
+            throw RegionAdminFailure(
+                description: "the replica's KMS key does not match its primary's; "
+                    + "fix the cause that 'conclave status' shows in the primary's region")
+        }
         try requireSuccess(outcome, "the parameter stays a replica")
     }
 

@@ -95,6 +95,7 @@ extension Transition {
         func applyTagsOnly(_ result: DeliveryResult, tags: [Tag]) throws -> DeliveryResult {
             guard isSame else { return result }
             try setReplicaTags(tags, of: id, in: &txn)
+            try withholdVersions(of: id, unlessUnder: copy.keys, in: &txn)
             // Audits the failure after all, since the replica's tags may have changed.
             if !result.isAuditedByReceiver {
                 auditEvent(.replicationReceived, on: copy.resource, region: region, error: "\(result)")
@@ -120,6 +121,7 @@ extension Transition {
             }
         }
         let number = try storeReplica(content, as: id, in: &txn)
+        try withholdVersions(of: id, unlessUnder: copy.keys, in: &txn)
         if number != local?.resource.number || replication != .replica(claim.origin) {
             try save(.replica(claim.origin), of: LocalResource(number: number, id: copy.resource), in: &txn)
         }

@@ -37,6 +37,9 @@ private enum OverwriteTag: UInt8 {
     case forcedByRequester = 2
 }
 
+/// Replaces the optional key of a target that is a rule's replica.
+private let ruleTargetTag: UInt8 = 2
+
 extension ByteWriter {
     private mutating func write(_ tag: RegionCommandTag) { write(tag.rawValue) }
 
@@ -152,7 +155,7 @@ extension ByteWriter {
     mutating func write(_ targets: [ReplicaRequest.Target]) {
         write(list: targets) {
             $0.write($1.region)
-            $0.write(optional: $1.kmsKeyID) { $0.write($1) }
+            if $1.isByRule { $0.write(ruleTargetTag) } else { $0.write(optional: $1.kmsKeyID) { $0.write($1) } }
         }
     }
 }
@@ -236,13 +239,21 @@ extension ByteReader {
 
     /// Reads a secret's other replicas, of which there is at most one fewer than the limit.
     mutating func otherReplicas() throws(DecodingFailure) -> [ReplicaRequest.Target] {
-        try replicaTargets(max: StateLimits.replicasPerSecretMax - 1)
+        try replicaTargets(max: StateLimits.replicasPerSecretMax - 1, allowsRules: true)
     }
 
-    private mutating func replicaTargets(max: Int) throws(DecodingFailure) -> [ReplicaRequest.Target] {
+    private mutating func replicaTargets(max: Int, allowsRules: Bool = false) throws(DecodingFailure) -> [ReplicaRequest
+        .Target]
+    {
         try list(max: max) { reader throws(DecodingFailure) in
-            ReplicaRequest.Target(
-                region: try reader.regionName(), kmsKeyID: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax))
+            let region = try reader.regionName()
+            var lookahead = reader
+            if allowsRules, try lookahead.number(UInt8.self) == ruleTargetTag {
+                reader = lookahead
+                return ReplicaRequest.Target(region: region, isByRule: true)
+            }
+            return ReplicaRequest.Target(
+                region: region, kmsKeyID: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax))
         }
     }
 }
@@ -267,6 +278,7 @@ private enum RegionFailureTag: UInt8 {
     case hasAccountReplica = 16
     case secondAccountReplica = 17
     case notItsReplica = 18
+    case valuesWithheld = 19
 }
 
 extension ByteWriter {
@@ -298,6 +310,7 @@ extension ByteWriter {
         case .isAccountReplica: write(RegionFailureTag.isAccountReplica.rawValue)
         case .hasAccountReplica: write(RegionFailureTag.hasAccountReplica.rawValue)
         case .secondAccountReplica: write(RegionFailureTag.secondAccountReplica.rawValue)
+        case .valuesWithheld: write(RegionFailureTag.valuesWithheld.rawValue)
         case .notItsReplica: write(RegionFailureTag.notItsReplica.rawValue)
         }
     }
@@ -324,6 +337,7 @@ extension ByteReader {
         case .isAccountReplica: return .isAccountReplica
         case .hasAccountReplica: return .hasAccountReplica
         case .secondAccountReplica: return .secondAccountReplica
+        case .valuesWithheld: return .valuesWithheld
         case .notItsReplica: return .notItsReplica
         }
     }

@@ -79,9 +79,13 @@ package struct ReplicaRequest: Equatable, Sendable {
         package var region: String
         /// The replica's KMS key; nil for the default key.
         package var kmsKeyID: String?
+        /// Whether this entry of ``SecretReplication/Origin/otherReplicas`` is a rule's replica, whose key is matched by
+        /// alias. Since ``FeatureLevel/v0_10``.
+        var isByRule: Bool
 
-        package init(region: String, kmsKeyID: String? = nil) {
+        package init(region: String, kmsKeyID: String? = nil, isByRule: Bool = false) {
             self.region = region
+            self.isByRule = isByRule
             self.kmsKeyID = kmsKeyID
         }
     }
@@ -130,6 +134,8 @@ package enum RegionFailure: Error, Hashable, Sendable {
     case hasReplicas(SecretARN, regions: [String])
     /// The request would exceed ``StateLimits/replicasPerSecretMax``.
     case tooManyReplicas
+    /// The replica cannot become independent, because its values are withheld. Since ``FeatureLevel/v0_10``.
+    case valuesWithheld
 
     // MARK: Replicas in other accounts
 

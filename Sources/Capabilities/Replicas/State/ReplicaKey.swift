@@ -20,12 +20,18 @@ extension StateStore {
         -> ReplicaKey
     {
         guard let text, !DefaultKey.isIdentified(by: text) else { return .usable(nil) }
-        guard let name = try? KeyName(text, for: account, in: scope), let id = try keyID(name, in: txn),
-            let key = try key(id, in: txn)
+        guard let id = try keyID(named: text, for: account, in: txn), let key = try key(id, in: txn)
         else {
             return .unusable(.keyNotFound)
         }
         return key.failure(in: scope).map { .unusable(DeliveryResult($0)) } ?? .usable(id)
+    }
+
+    func keyID(named text: String, for account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> KeyID?
+    {
+        guard let name = try? KeyName(text, for: account, in: scope) else { return nil }
+        return try keyID(name, in: txn)
     }
 
     /// Returns the stored version that matches `copiedVersion`, provided that it is encrypted under `key`.

@@ -212,6 +212,12 @@ extension SecretReplication {
     }
 }
 
+extension ReplicaRequest.Target {
+    init(_ replica: SecretReplication.Replica) {
+        self.init(region: replica.region, kmsKeyID: replica.kmsKeyID, isByRule: replica.isByRule)
+    }
+}
+
 /// The stored row of a replicated resource: `kind | account | name | suffix | replication`.
 struct ReplicationRow: Equatable {
     var resource: ReplicatedResource

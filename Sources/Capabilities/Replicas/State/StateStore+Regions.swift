@@ -159,6 +159,11 @@ extension StateStore {
         return try decode(tables.replication) { try ReplicationRow(decoding: row.span.bytes) }
     }
 
+    func replicationRow(at key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> ReplicationRow? {
+        guard let number = StateKeys.number(decoding: key.span.bytes) else { return nil }
+        return try replicationRow(of: number, in: txn)
+    }
+
     /// Like ``replication(of:in:)``, but decrypts into the reusable `buffer`, replacing its contents.
     func replication(
         of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable, opening buffer: inout [UInt8]
@@ -260,8 +265,13 @@ extension StateStore {
                 content.rotation?.isDormant = false
             }
             for otherReplica in replication.replicas where otherReplica.region != region {
-                content.otherReplicas.append(
-                    ReplicaRequest.Target(region: otherReplica.region, kmsKeyID: otherReplica.kmsKeyID))
+                var target = ReplicaRequest.Target(otherReplica)
+                // A release without rules gets the key's name, so that its takeover cannot select the default key.
+                if target.isByRule, !replica.isByRule, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10 {
+                    target = ReplicaRequest.Target(
+                        region: target.region, kmsKeyID: try keys.key(of: record, in: txn).name)
+                }
+                content.otherReplicas.append(target)
             }
             var delivery = makeDelivery(.stored(content), requestIndex: replica.requestIndex)
             delivery.deliveredUpToValueNumber = max(

@@ -157,8 +157,11 @@ extension Transition {
             {
                 recordDeliveryEvent(.replicationReceived, on: arn(existingReplica), region: region, result)
             }
-            // The replica's values are under the primary's previous key, which may allow more callers.
-            if origin.isByRule, let existingReplica, existingReplica.kmsKeyID != content.kmsKeyID {
+            // The replica's values may be under a previous key, which may allow more callers.
+            if origin.isByRule, existingReplica != nil,
+                try previousRecord.kmsKeyID != content.kmsKeyID
+                    || !store.isEncryptedUnderOwnKey(previousRecord, in: txn)
+            {
                 try withholdValues(of: key, in: &txn)
             }
             return result

@@ -272,9 +272,7 @@ extension Transition {
     func replicationRow(_ number: UInt64, in txn: borrowing WriteTransaction) throws -> (
         resource: LocalResource, replication: SecretReplication
     )? {
-        guard let plaintext = try store.open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
-        else { return nil }
-        let row = try store.decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
+        guard let row = try store.replicationRow(of: number, in: txn) else { return nil }
         return (LocalResource(number: number, id: row.resource), row.replication)
     }
 

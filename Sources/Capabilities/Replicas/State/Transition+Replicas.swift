@@ -127,7 +127,9 @@ extension Transition {
                 origin.rank.nextPromotionEpoch, try store.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
             formerPrimary = SecretReplication.Origin(
                 region: origin.region, requestIndex: origin.requestIndex, promotionEpoch: epoch)
-            for target in [ReplicaRequest.Target(region: origin.region)] + origin.otherReplicas {
+            for target in [ReplicaRequest.Target(region: origin.region, isByRule: origin.isByRule)]
+                + origin.otherReplicas
+            {
                 guard try store.region(target.region, in: txn) != nil,
                     !replicas.contains(where: { $0.region == target.region })
                 else { continue }
@@ -136,14 +138,18 @@ extension Transition {
                         region: target.region, kmsKeyID: target.kmsKeyID, conflictPolicy: .takeOver,
                         requestIndex: index,
                         status: .inProgress,
-                        isByRule: origin.isByRule && (target.region == origin.region || resource.id.kind == .parameter))
-                )
+                        isByRule: target.isByRule))
+                if target.isByRule { try enableKeyComparison(with: target.region, in: &txn) }
             }
             try enqueueDeliveries(replicas, of: resource, in: &txn)
         case .replica(let origin)?:
             formerPrimary = SecretReplication.Origin(region: origin.region, requestIndex: origin.requestIndex)
             // A region that is no longer paired cannot be notified.
             guard try store.region(origin.region, in: txn) != nil else { break }
+            // Otherwise a caller in this region could bypass a key that was disabled in the primary's.
+            if !takingOver, try store.hasWithheldValues(resource.id, in: txn) {
+                throw RegionFailure.valuesWithheld.asFailure
+            }
             try enqueueDelivery(
                 origin.region, .detached(requestIndex: origin.requestIndex), of: resource,
                 in: &txn)

@@ -35,7 +35,7 @@ package enum Decision: Hashable, Sendable {
         }
     }
 
-    /// Orders decisions from allowed over implicitly denied to forbidden.
+    /// Order: allowed, implicitly denied, denied.
     package func isStricter(than other: Decision) -> Bool {
         other.isAllowed && !isAllowed || isForbidden && !other.isForbidden
     }

@@ -33,7 +33,8 @@ struct ParameterReplicaFormatTests {
             labels: [ParameterLabel(name: "l", version: 3)], tags: [],
             history: [.init(number: olderVersion, createdAt: time)], currentVersion: version, olderVersions: [])
         var bytes: [UInt8] = []
-        ParameterBatch(copies: [ParameterCopy(id: id, suffix: suffix, change: .stored(claim, content))])
+        let keys = [ParameterKeyUse(keyName: "k", versions: [2])]
+        ParameterBatch(copies: [ParameterCopy(id: id, suffix: suffix, change: .stored(claim, content), keys: keys)])
             .write(to: &bytes)
         return bytes
     }
@@ -43,6 +44,7 @@ struct ParameterReplicaFormatTests {
         let parts: [[UInt8]] = [
             [1], idBytes, [6], Array("abcdef".utf8), [1], number(7), [0, 0, 0, 2, 1, 0], [1, 1, 0x6C], number(3),
             [0, 1], number(2), number(5), number(3), number(5), [1, 0x72, 1, 1, 0, 0, 1, 0, 0, 1, 0x76, 0],
+            [1, 1, 0x6B, 1], number(2),
         ]
         let bytes = batch(olderVersion: 2)
         #expect(bytes == parts.flatMap { $0 })

@@ -10,9 +10,9 @@ import Testing
 struct StandbyKeyFormatTests {
     private static let digest = SHA256.hash(RawSpan())
     private static let report = KeyReport(
-        rulesDigest: digest, bindingsDigest: digest,
+        rulesDigest: digest, aliasStatesDigest: digest,
         differences: [KeyDifference(account: StoreFixture.account, alias: "a", comparison: .grantsDiffer)],
-        omittedCount: 2)
+        omittedCount: 2, regionalDenies: ["p"])
 
     @Test("a command is its tag, its case, the region and its members")
     func commands() throws {
@@ -26,6 +26,8 @@ struct StandbyKeyFormatTests {
         report.write("a")
         report.write(UInt8(5))
         report.write(UInt64(2))
+        report.write(count: 1)
+        report.write("p")
         var session: [UInt8] = []
         session.write(UInt64(7))
         let cases: [(StandbyKeysCommand, [UInt8])] = [
@@ -43,11 +45,23 @@ struct StandbyKeyFormatTests {
         }
     }
 
+    @Test("a rule's entry among the other replicas has a 2 in place of its optional key")
+    func otherReplicas() throws {
+        let targets = [ReplicaRequest.Target(region: "a", isByRule: true), ReplicaRequest.Target(region: "b")]
+        var bytes: [UInt8] = []
+        bytes.write(targets)
+        #expect(bytes == [2, 1, 0x61, 2, 1, 0x62, 0])
+        let decoded = try ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
+            try reader.otherReplicas()
+        }
+        #expect(decoded == targets)
+    }
+
     @Test("a request decodes to what was encoded")
     func request() throws {
         let key = KeySummary(
             account: StoreFixture.account, alias: "a", isEnabled: true, policyDigest: Self.digest,
-            swappedPolicyDigest: Self.digest, grantsDigest: Self.digest)
+            swappedPolicyDigest: Self.digest, grantsDigest: Self.digest, tagsDigest: Self.digest)
         let request = KeyComparisonRequest(keys: [key], report: Self.report)
         let bytes = request.encode()
         let decoded = try KeyComparisonRequest(decoding: bytes.span.bytes)

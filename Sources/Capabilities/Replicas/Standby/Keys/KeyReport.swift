@@ -15,6 +15,7 @@ enum KeyComparison: UInt8, Sendable {
     case grantsDiffer = 5
     /// The primary's key is disabled or pending deletion.
     case enabledOnlyInStandby = 6
+    case tagsDiffer = 7
 }
 
 struct KeyDifference: Equatable, Sendable {
@@ -32,10 +33,12 @@ struct KeyReport: Equatable, Sendable {
     /// The hash of the rules that selected the compared accounts.
     var rulesDigest: Digest
     /// The hash of the keys' aliases and states for which the primary has requeued its replicas.
-    var bindingsDigest: Digest
+    var aliasStatesDigest: Digest
     var differences: [KeyDifference] = []
     /// The number of differences beyond ``differencesMax``.
     var omittedCount: UInt64 = 0
+    /// The first ``differencesMax`` identity policies whose Deny of `kms:Decrypt` does not hold in the standby.
+    var regionalDenies: [String] = []
 
     static func rowKey(_ direction: StandbyRecord.Direction, of region: String) -> ShortBytes {
         ShortBytes {
@@ -54,26 +57,30 @@ struct KeyReport: Equatable, Sendable {
     func encode(to writer: inout [UInt8]) {
         writer.write(Self.format)
         writer.write(rulesDigest)
-        writer.write(bindingsDigest)
+        writer.write(aliasStatesDigest)
         writer.write(list: differences) {
             $0.write($1.account)
             $0.write($1.alias)
             $0.write($1.comparison.rawValue)
         }
         writer.write(omittedCount)
+        writer.write(list: regionalDenies) { $0.write($1) }
     }
 }
 
 extension KeyReport {
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
-        self.init(rulesDigest: try reader.digest(), bindingsDigest: try reader.digest())
+        self.init(rulesDigest: try reader.digest(), aliasStatesDigest: try reader.digest())
         differences = try reader.list(max: Self.differencesMax) { reader throws(DecodingFailure) in
             KeyDifference(
                 account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
                 comparison: try reader.enumCase())
         }
         omittedCount = try reader.number()
+        regionalDenies = try reader.list(max: Self.differencesMax) { reader throws(DecodingFailure) in
+            try reader.text(max: 2_048)
+        }
     }
 }
 

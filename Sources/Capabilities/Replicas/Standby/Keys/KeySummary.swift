@@ -14,6 +14,14 @@ struct KeySummary: Equatable, Sendable {
     /// The hash of the policy with the names of the two regions exchanged.
     var swappedPolicyDigest: Digest
     var grantsDigest: Digest
+    var tagsDigest: Digest
+}
+
+/// The standby's answer to one ``KeySummary``.
+struct KeyMatch {
+    /// The ID of the standby's key with the alias, if there is one.
+    var keyID: String?
+    var comparison: KeyComparison
 }
 
 /// A request of ``StandbyKeysChannel``.
@@ -30,7 +38,7 @@ struct KeyComparisonRequest: Equatable, Sendable {
             $0.write($1.account)
             $0.write($1.alias)
             $0.write($1.isEnabled)
-            for digest in [$1.policyDigest, $1.swappedPolicyDigest, $1.grantsDigest] { $0.write(digest) }
+            for digest in [$1.policyDigest, $1.swappedPolicyDigest, $1.grantsDigest, $1.tagsDigest] { $0.write(digest) }
         }
         bytes.write(optional: report) { $1.encode(to: &$0) }
         return bytes
@@ -44,7 +52,8 @@ extension KeyComparisonRequest {
                 KeySummary(
                     account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
                     isEnabled: try reader.flag(), policyDigest: try reader.digest(),
-                    swappedPolicyDigest: try reader.digest(), grantsDigest: try reader.digest())
+                    swappedPolicyDigest: try reader.digest(), grantsDigest: try reader.digest(),
+                    tagsDigest: try reader.digest())
             }
             return KeyComparisonRequest(keys: keys, report: try reader.optional(KeyReport.init(from:)))
         }
@@ -64,18 +73,26 @@ extension StateStore {
             let constraint = grant.scope.constraint.map { "\($0.isExact) \($0.context.flattenedPairs)" } ?? ""
             return "\(grant.grantee) \(grant.scope.operations.sorted()) \(constraint.replacing(scope.region, with: ""))"
         }
+        var tags: [UInt8] = []
+        tags.write(list: key.tags.sorted { $0.key.rawValue < $1.key.rawValue }) { $0.write($1) }
         return KeySummary(
             account: key.id.account, alias: alias, isEnabled: key.state == .enabled,
             policyDigest: digest(PolicyText.canonicalForm(of: key.policy)),
             swappedPolicyDigest: digest(PolicyText.canonicalForm(of: swapRegions(in: key.policy))),
-            grantsDigest: digest(Set(grants).sorted().joined(separator: "\n")))
+            grantsDigest: digest(Set(grants).sorted().joined(separator: "\n")), tagsDigest: SHA256.hash(tags.span.bytes)
+        )
     }
 
-    /// Compares a key of the primary `region` with this region's. Keys of accounts that are not shared stay hidden.
-    func compare(_ remote: KeySummary, of region: String) throws -> KeyComparison {
+    /// Finds this region's key for a key of the primary `region`. Keys of accounts that are not shared stay hidden.
+    func match(_ remote: KeySummary, of region: String) throws -> KeyMatch {
         guard try environment.read({ txn in try isAccount(remote.account, sharedWith: region, in: txn) }),
-            let key = try key(.alias(remote.account, remote.alias))?.record, key.state == .enabled
-        else { return .unusable }
+            let key = try key(.alias(remote.account, remote.alias))?.record
+        else { return KeyMatch(keyID: nil, comparison: .unusable) }
+        return KeyMatch(keyID: key.id.uuid, comparison: try compare(key, with: remote, of: region))
+    }
+
+    private func compare(_ key: KeyRecord, with remote: KeySummary, of region: String) throws -> KeyComparison {
+        guard key.state == .enabled else { return .unusable }
         guard remote.isEnabled else { return .enabledOnlyInStandby }
         let local = try summary(of: key, alias: remote.alias, for: region)
         if local.policyDigest != remote.swappedPolicyDigest {
@@ -84,7 +101,14 @@ extension StateStore {
                 return .policyNamesRegion
             }
         }
-        return local.grantsDigest == remote.grantsDigest ? .matches : .grantsDiffer
+        guard local.grantsDigest == remote.grantsDigest else { return .grantsDiffer }
+        return local.tagsDigest == remote.tagsDigest ? .matches : .tagsDiffer
+    }
+
+    func sharedAccounts(with region: String) throws -> [AccountID] {
+        try accounts().filter { account in
+            try environment.read { txn in try isAccount(account, sharedWith: region, in: txn) }
+        }
     }
 
     /// A number that changes whenever a key, an alias, a grant or the sharing of an account does.

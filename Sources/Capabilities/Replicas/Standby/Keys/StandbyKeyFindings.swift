@@ -67,7 +67,7 @@ extension StateStore {
         }
     }
 
-    /// Reports the standbys' keys that may let in other callers than this region's keys of the same alias.
+    /// Reports the standbys' keys that may allow other callers than this region's keys of the same alias.
     func keyDifferenceFindings() throws -> [Finding] {
         try standbyRecords(.outgoing).flatMap { record -> [Finding] in
             guard let report = try keyReport(.outgoing, of: record.region) else { return [] }
@@ -80,8 +80,17 @@ extension StateStore {
                         + " In the commands, replace STANDBY_URL with the endpoint of \(record.region).",
                     advice: advice(for: difference, in: record.region), gracePeriod: .seconds(8))
             }
-            guard let last = findings.last, report.omittedCount > 0 else { return findings }
-            return findings + [last.overflow(Int(clamping: report.omittedCount))]
+            let denyFindings = report.regionalDenies.map { name in
+                Finding(
+                    "standby-deny-differs", .warning, subject: "\(name) in \(record.region)",
+                    text:
+                        "The policy denies kms:Decrypt for a key in \(scope.region), but not for the key with the same alias in \(record.region).",
+                    advice:
+                        "Name the keys of both regions in the Deny, or use the condition key kms:ResourceAliases. Write * for the region in its other ARNs and conditions.",
+                    gracePeriod: .seconds(8))
+            }
+            guard let last = findings.last, report.omittedCount > 0 else { return denyFindings + findings }
+            return denyFindings + findings + [last.overflow(Int(clamping: report.omittedCount))]
         }
     }
 
@@ -96,6 +105,8 @@ extension StateStore {
         case .enabledOnlyInStandby: "With a key of account \(difference.account): \(run("disable-key"))"
         case .grantsDiffer:
             "Give both keys the same grants. With a key of account \(difference.account): \(run("list-grants"))"
+        case .tagsDiffer:
+            "Give both keys the same tags. With a key of account \(difference.account): \(run("list-resource-tags"))"
         case .matches, .unusable, .policyDiffers, .policyNamesRegion:
             "\(savePolicyCommand(of: difference.alias, difference.account, for: region)) && "
                 + "\(run("put-key-policy")) --policy-name default --policy file://key-policy.json"
@@ -149,9 +160,10 @@ extension KeyDifference {
         let subject = "The KMS key \(alias) of account \(account)"
         return switch comparison {
         case .enabledOnlyInStandby: "\(subject) is enabled in \(standby), but not in \(primary)."
-        case .grantsDiffer: "\(subject) has other grants in \(standby) than in \(primary)."
+        case .grantsDiffer: "\(subject) has different grants in \(standby) than in \(primary)."
+        case .tagsDiffer: "\(subject) has different tags in \(standby) than in \(primary)."
         case .policyNamesRegion: "\(subject) has a policy that treats \(primary) and \(standby) differently."
-        case .matches, .unusable, .policyDiffers: "\(subject) has another policy in \(standby) than in \(primary)."
+        case .matches, .unusable, .policyDiffers: "\(subject) has a different policy in \(standby) than in \(primary)."
         }
     }
 }

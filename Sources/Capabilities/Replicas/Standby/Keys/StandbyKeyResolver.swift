@@ -1,6 +1,7 @@
 internal import KMS
 internal import Keyring
 internal import LMDB
+internal import ParameterStore
 internal import Secrets
 internal import State
 
@@ -69,9 +70,25 @@ extension StateStore {
 
     /// Returns nil for a secret under the default key, and for one whose alias was deleted.
     func ownKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> KeyID? {
-        guard record.hasOwnKey, let text = record.kmsKeyID,
-            let name = try? KeyName(text, for: record.account, in: scope)
-        else { return nil }
-        return try keyID(name, in: txn)
+        guard record.hasOwnKey, let text = record.kmsKeyID else { return nil }
+        return try keyID(named: text, for: record.account, in: txn)
+    }
+
+    /// Whether the labelled versions are under the key that the secret's `KmsKeyId` refers to now.
+    func isEncryptedUnderOwnKey(_ record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+        let key = try ownKey(of: record, in: txn)
+        for version in record.versions where version.isLabelled {
+            if try encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == false { return false }
+        }
+        return true
+    }
+
+    func hasWithheldValues(_ resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+        -> Bool
+    {
+        switch resource {
+        case .secret(let key, _): try record(key, in: txn)?.areValuesWithheld == true
+        case .parameter(let id, _): try hasWithheldVersions(id, in: txn)
+        }
     }
 }

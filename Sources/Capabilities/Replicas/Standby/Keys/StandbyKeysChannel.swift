@@ -3,14 +3,16 @@ internal import Crypto
 internal import KMS
 internal import LMDB
 internal import NIOCore
+internal import ParameterStore
+internal import Processes
 internal import Secrets
 internal import State
 
 /// Compares this region's keys with the standby's by alias, and requeues the replicas whose keys have changed.
 ///
 /// An empty request polls the standby's ``StateStore/keyRevision(for:)``. When either region's revision or the rules
-/// have changed, a pass sends all aliases, requeues, and stores the ``KeyReport`` in both regions. The response is
-/// `revision | one KeyComparison per key`.
+/// have changed, a pass sends the shared accounts' aliases, requeues, and stores the ``KeyReport`` in both regions. The response is
+/// `revision | one KeyMatch per key`.
 struct StandbyKeysChannel: DeliveryChannel {
     static let kind = Delivery.Kind.standbyKeys
     private static let pollInterval = Duration.seconds(1)
@@ -22,16 +24,18 @@ struct StandbyKeysChannel: DeliveryChannel {
         var remoteRevision: UInt64
     }
 
-    /// For each key, the facts that decide where its replicas go: its aliases, and whether it and their counterparts
-    /// are usable.
-    private typealias Bindings = [KeyID: [String]]
+    /// For each key: its aliases, the standby's keys with these aliases, and whether the keys are usable.
+    private typealias KeyAliasStates = [KeyID: [String]]
 
     private struct Pass {
         let inputs: Inputs
         var unsentAliases: ArraySlice<KeyAlias>
         var sentKeys: [(id: KeyID, summary: KeySummary)] = []
         var differences: [KeyDifference] = []
-        var bindings: Bindings = [:]
+        var aliasStates: KeyAliasStates = [:]
+        var matchedKeys = DecryptDenyScanner.MatchedKeys()
+        /// Nil until all keys are compared.
+        var regionalDenies: [String]?
         /// The last resource that was checked for a changed key.
         var requeueCursor: UInt64 = 0
     }
@@ -42,7 +46,8 @@ struct StandbyKeysChannel: DeliveryChannel {
     private var remoteRevision: UInt64?
     private var pass: Pass?
     /// Nil until a pass has finished in this session.
-    private var lastPass: (inputs: Inputs, bindings: Bindings)?
+    private var lastPass: (inputs: Inputs, aliasStates: KeyAliasStates)?
+    private var denyScanner = DecryptDenyScanner()
     private var store: StateStore { localCluster.store }
 
     init(to region: String, of localCluster: LocalClusterContext) {
@@ -71,7 +76,7 @@ struct StandbyKeysChannel: DeliveryChannel {
         }
         let inputs = Inputs(rules: rules, localRevision: try store.keyRevision(for: region), remoteRevision: revision)
         guard inputs != lastPass?.inputs else { return nil }
-        let aliases = try store.accounts().flatMap { account in
+        let aliases = try store.sharedAccounts(with: region).flatMap { account in
             try store.environment.read { txn in try store.aliases(of: account, in: txn) }
         }
         pass = Pass(inputs: inputs, unsentAliases: aliases[...])
@@ -88,17 +93,26 @@ struct StandbyKeysChannel: DeliveryChannel {
 
     /// Requeues one batch of replicas. After the last, stores the report and returns the request that sends it.
     private mutating func finish(_ pass: inout Pass) async throws -> KeyComparisonRequest? {
-        let bindingsText = pass.bindings.map { "\($0.key.uuid) \($0.value)" }.sorted().joined()
+        if pass.regionalDenies == nil {
+            (denyScanner, pass.regionalDenies) = try await runBlocking {
+                [denyScanner, store, region, keys = pass.matchedKeys] in
+                var scanner = denyScanner
+                let names = try scanner.regionalDenies(in: store, standby: region, keys: keys)
+                return (scanner, Optional(names))
+            }
+        }
+        let statesText = pass.aliasStates.map { "\($0.key.uuid) \($0.value)" }.sorted().joined()
         let listed = pass.differences.prefix(KeyReport.differencesMax)
         let report = KeyReport(
             rulesDigest: KeyReport.digest(of: pass.inputs.rules),
-            bindingsDigest: SHA256.hash(bindingsText.utf8.span.bytes), differences: Array(listed),
-            omittedCount: UInt64(pass.differences.count - listed.count))
+            aliasStatesDigest: SHA256.hash(statesText.utf8.span.bytes), differences: Array(listed),
+            omittedCount: UInt64(pass.differences.count - listed.count),
+            regionalDenies: Array((pass.regionalDenies ?? []).prefix(KeyReport.differencesMax)))
         let storedReport = try store.keyReport(.outgoing, of: region)
-        if report.bindingsDigest != storedReport?.bindingsDigest {
+        if report.aliasStatesDigest != storedReport?.aliasStatesDigest {
             let (numbers, cursor) = try store.replicasWithChangedKeys(in: region, after: pass.requeueCursor) { key in
                 guard let key, let lastPass else { return true }
-                return lastPass.bindings[key] != pass.bindings[key]
+                return lastPass.aliasStates[key] != pass.aliasStates[key]
             }
             if !numbers.isEmpty {
                 try await localCluster.proposeAndWait(.requeue(region: region, resourceNumbers: numbers))
@@ -112,27 +126,34 @@ struct StandbyKeysChannel: DeliveryChannel {
         if report != storedReport {
             try await localCluster.proposeAndWait(.storeOutgoingReport(region: region, report))
         }
-        lastPass = (pass.inputs, pass.bindings)
+        lastPass = (pass.inputs, pass.aliasStates)
         return KeyComparisonRequest(report: report)
     }
 
     mutating func handleResponse(_ response: ByteBuffer) throws {
         let sentKeys = pass?.sentKeys ?? []
-        let (revision, comparisons) = try ByteReader.decode(response.readableBytesSpan) {
-            reader throws(DecodingFailure) -> (UInt64, [KeyComparison]) in
+        let (revision, matches) = try ByteReader.decode(response.readableBytesSpan) {
+            reader throws(DecodingFailure) -> (UInt64, [KeyMatch]) in
             let revision = try reader.number(UInt64.self)
             return (
                 revision,
-                try reader.list(max: sentKeys.count) { reader throws(DecodingFailure) in try reader.enumCase() }
+                try reader.list(max: sentKeys.count) { reader throws(DecodingFailure) in
+                    KeyMatch(keyID: try reader.optionalText(max: 64), comparison: try reader.enumCase())
+                }
             )
         }
-        guard comparisons.count == sentKeys.count else { throw DecodingFailure.unknownValue }
+        guard matches.count == sentKeys.count else { throw DecodingFailure.unknownValue }
         guard var pass = pass.take() else { return remoteRevision = revision }
-        for ((id, key), comparison) in zip(sentKeys, comparisons) {
-            pass.bindings[id, default: []].append("\(key.alias) \(key.isEnabled) \(comparison == .unusable)")
-            guard comparison != .matches, comparison != .unusable, pass.inputs.rules.covers(key.account) else {
+        for ((id, key), match) in zip(sentKeys, matches) {
+            let comparison = match.comparison
+            pass.aliasStates[id, default: []].append(
+                "\(key.alias) \(key.isEnabled) \(match.keyID ?? "-") \(comparison == .unusable)")
+            guard comparison != .unusable, let standbyKeyID = match.keyID, pass.inputs.rules.covers(key.account) else {
                 continue
             }
+            pass.matchedKeys.primaryAliases[id.uuid, default: []].append(key.alias)
+            pass.matchedKeys.standbyAliases[standbyKeyID, default: []].append(key.alias)
+            guard comparison != .matches else { continue }
             pass.differences.append(KeyDifference(account: key.account, alias: key.alias, comparison: comparison))
         }
         pass.sentKeys = []
@@ -150,7 +171,10 @@ struct StandbyKeysChannel: DeliveryChannel {
         }
         var response: [UInt8] = []
         response.write(try store.keyRevision(for: region))
-        response.write(list: try request.keys.map { try store.compare($0, of: region) }) { $0.write($1.rawValue) }
+        response.write(list: try request.keys.map { try store.match($0, of: region) }) {
+            $0.write(optional: $1.keyID) { $0.write($1) }
+            $0.write($1.comparison.rawValue)
+        }
         return ByteBuffer(bytes: response)
     }
 }
@@ -167,7 +191,7 @@ extension LocalClusterContext {
 }
 
 extension StateStore {
-    /// Checks one batch of resources for rule's replicas that wait for a key, and for secrets whose key has changed.
+    /// Checks one batch of resources for rule's replicas that wait for a key, or whose key has changed.
     ///
     /// - Parameter hasChanged: Receives nil for a secret whose alias was deleted.
     /// - Returns: The resources' numbers, and the cursor for the next batch, if there is one.
@@ -187,18 +211,25 @@ extension StateStore {
             for key in keys {
                 guard let number = StateKeys.number(decoding: key.span.bytes) else { continue }
                 lastNumber = number
-                guard let row = try replicationRow(at: key, in: txn),
+                guard let row = try replicationRow(of: number, in: txn),
                     let replica = row.replication.replicas.first(where: { $0.region == region && $0.isByRule })
                 else { continue }
-                if case .failed(let result) = replica.status {
-                    if result.isKeyProblem { numbers.append(number) }
-                } else if let secret = row.resource.secret, let record = try record(secret.key, in: txn),
-                    record.hasOwnKey, hasChanged(try ownKey(of: record, in: txn))
-                {
+                if case .failed(let result) = replica.status, result.isKeyProblem {
+                    numbers.append(number)
+                } else if try customerKeys(of: row.resource, in: txn).contains(where: hasChanged) {
                     numbers.append(number)
                 }
             }
             return (numbers, keys.count == StandbyKeysCommand.requeuedCountMax ? lastNumber : nil)
+        }
+    }
+
+    private func customerKeys(of resource: ReplicatedResource, in txn: borrowing ReadTransaction) throws -> [KeyID?] {
+        switch resource {
+        case .secret(let key, _):
+            guard let record = try record(key, in: txn), record.hasOwnKey else { return [] }
+            return [try ownKey(of: record, in: txn)]
+        case .parameter(let id, _): return try customerKeyVersions(of: id, in: txn).map { $0.key }
         }
     }
 }

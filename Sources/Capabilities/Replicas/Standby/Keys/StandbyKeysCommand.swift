@@ -98,12 +98,20 @@ extension Transition {
             try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
         case .requeue(let region, let numbers):
             for number in numbers {
-                guard let row = try store.replicationRow(at: StateKeys.number(number).array, in: txn),
+                guard let row = try store.replicationRow(of: number, in: txn),
                     let replica = row.replication.replicas.first(where: { $0.region == region && $0.isByRule })
                 else { continue }
                 try enqueueDelivery(replica, of: LocalResource(number: number, id: row.resource), in: &txn)
             }
         }
+    }
+
+    /// Stores an empty report if there is none, so that ``StandbyKeysChannel`` runs for a region without a rule.
+    mutating func enableKeyComparison(with region: String, in txn: inout WriteTransaction) throws {
+        let key = KeyReport.rowKey(.outgoing, of: region)
+        guard try !tables.regions.raw.contains(key.span.bytes, in: txn) else { return }
+        let report = KeyReport(rulesDigest: KeyReport.digest(of: []), aliasStatesDigest: SHA256.hash(RawSpan()))
+        try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
     }
 
     /// Makes a replica's values unreadable until its next complete delivery, or its promotion.
@@ -113,12 +121,5 @@ extension Transition {
         record.areValuesWithheld = true
         record.touch(at: mutation.at)
         try save(&record, replacing: originalSortKeys, in: &txn)
-    }
-}
-
-extension StateStore {
-    func replicationRow(at key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> ReplicationRow? {
-        guard let plaintext = try open(tables.replication, key: key.span.bytes, in: txn) else { return nil }
-        return try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
     }
 }

@@ -28,6 +28,9 @@ extension StateStore {
             let (primary, standby) = direction == .outgoing ? (scope.region, region) : (region, scope.region)
             warnings += report.differences.map { $0.text(primary: primary, standby: standby) }
             if report.omittedCount > 0 { warnings.append("More KMS keys that differ: \(report.omittedCount).") }
+            warnings += report.regionalDenies.map {
+                "In \($0) denies kms:Decrypt for a key in \(primary), but not for its match in \(standby)."
+            }
         }
         guard !rules.isEmpty else { return [] }
         let policies = try regionalPolicies(distinguishing: region, under: rules)
@@ -41,8 +44,8 @@ extension StateStore {
         let withheldCount = try standbyRecords(.incoming).isEmpty ? 0 : withheldReplicaCount(of: region)
         if withheldCount > 0 {
             warnings.append(
-                "Replicas that could not follow their KMS keys in \(region), and that a promotion makes readable under "
-                    + "their earlier keys: \(withheldCount).")
+                "Replicas that have no match for their KMS keys in \(region), and that a promotion makes readable "
+                    + "under their previous keys: \(withheldCount).")
         }
         return warnings
     }
@@ -50,20 +53,15 @@ extension StateStore {
     private func withheldReplicaCount(of region: String) throws -> Int {
         var count = 0
         try environment.read { txn in
-            try tables.secrets.raw.forEach(in: txn) { key, _ in
-                if let record = try record(row: key.withUnsafeBytes { [UInt8]($0) }, in: txn), record.areValuesWithheld,
-                    try primaryRegion(of: record, in: txn) == region
-                {
-                    count += 1
-                }
-                return .continue
+            try forEachReplication(in: txn) { row in
+                if row.replication.primaryRegion == region, try hasWithheldValues(row.resource, in: txn) { count += 1 }
             }
         }
         return count
     }
 
-    /// Names the identity policies, and the policies of covered secrets, that tell `region` from this one. Identities
-    /// of all accounts count, since they may have access across accounts.
+    /// Names the identity policies, and the policies of covered secrets, that treat the regions differently.
+    /// Identities of all accounts count, since they may have access across accounts.
     private func regionalPolicies(distinguishing region: String, under rules: [StandbyRule]) throws -> [String] {
         var names: [String] = []
         for account in try accounts() {

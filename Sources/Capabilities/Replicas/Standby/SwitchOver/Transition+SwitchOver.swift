@@ -131,7 +131,7 @@ extension Transition {
         let origin = SecretReplication.Origin(
             region: target, requestIndex: SecretReplication.Origin.demotedRequestIndex,
             promotionEpoch: switchOver.epoch,
-            otherReplicas: otherReplicas.map { ReplicaRequest.Target(region: $0.region, kmsKeyID: $0.kmsKeyID) },
+            otherReplicas: otherReplicas.map { ReplicaRequest.Target($0) },
             retainedUpToValueNumber: lastValueNumber, isByRule: replica.isByRule)
         let rotation = try store.rotation(of: resource.number, in: txn)?.replicatedRotation
         try movePrimary(resource, to: .replica(origin), in: &txn)

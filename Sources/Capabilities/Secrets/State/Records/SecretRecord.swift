@@ -31,7 +31,8 @@ package struct SecretRecord: Equatable, Sendable {
     package var kmsKeyID: String?
     /// Whether ``kmsKeyID`` named a KMS key when it was set. What was set below ``FeatureLevel/v0_6`` is a mere name, over the default key.
     package var hasOwnKey = false
-    /// Whether clients may not read the values: this is a standby replica that cannot follow its primary's KMS key. Since ``FeatureLevel/v0_10``.
+    /// Whether clients may not read the values: this standby replica has no match for its primary's KMS key.
+    /// Since ``FeatureLevel/v0_10``.
     package var areValuesWithheld = false
     /// Partner of an external secret.
     package var type: String?
