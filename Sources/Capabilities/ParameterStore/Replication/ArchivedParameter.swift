@@ -35,14 +35,14 @@ extension ArchivedParameter {
 extension Transition {
     /// Frees a parameter's name, and keeps its versions.
     ///
-    /// - Parameter isSucceeded: Whether the same command gives the name to another parameter. Watchers then see a
+    /// - Parameter isNameReused: Whether the same command gives the name to another parameter. Watchers then see a
     ///   change instead of a deletion.
-    package mutating func archiveParameter(_ id: ParameterID, isSucceeded: Bool, in txn: inout WriteTransaction) throws
+    package mutating func archiveParameter(_ id: ParameterID, isNameReused: Bool, in txn: inout WriteTransaction) throws
         -> ArchivedParameter?
     {
         guard let record = try store.parameter(id, in: txn) else { return nil }
         try writeOlderVersion(record.currentVersion, of: record, in: &txn)
-        try removeKeepingVersions(record, leavesTombstone: !isSucceeded, in: &txn)
+        try removeKeepingVersions(record, leavesTombstone: !isNameReused, in: &txn)
         return ArchivedParameter(
             id: id, number: record.parameterNumber, versionNumber: record.currentVersion.number, labels: record.labels,
             tags: record.tags)

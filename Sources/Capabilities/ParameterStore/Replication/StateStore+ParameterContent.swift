@@ -163,7 +163,7 @@ extension StateStore {
 
     /// Returns the customer's keys that a replica needs next, each with the name that a version has for it: the current
     /// version's key if the replica lacks that version, and otherwise the other keys of older versions.
-    package func keysAwaited(
+    package func missingKeys(
         byReplicaOf id: ParameterID, deliveredUpTo number: UInt64?, in txn: borrowing ReadTransaction
     )
         throws -> [KeyID: String?]

@@ -15,7 +15,7 @@ extension Transition {
         in txn: inout WriteTransaction
     ) throws {
         guard case .parameter(let id, _) = resource.id,
-            let parameter = try archiveParameter(id, isSucceeded: isNameReused, in: &txn)
+            let parameter = try archiveParameter(id, isNameReused: isNameReused, in: &txn)
         else { return }
         guard days > 0 else { return try destroy(parameter, in: &txn) }
         let replaced = ReplacedParameter(

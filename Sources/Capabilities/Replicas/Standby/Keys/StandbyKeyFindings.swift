@@ -147,7 +147,7 @@ extension StandbyKeyResolver {
         case .parameter(let id, _):
             let delivered = row.replication.replicas.first { $0.region == region }?.deliveredUpToValueNumber
             var keys: [StandbyKey] = []
-            for (keyID, name) in try store.keysAwaited(byReplicaOf: id, deliveredUpTo: delivered, in: txn) {
+            for (keyID, name) in try store.missingKeys(byReplicaOf: id, deliveredUpTo: delivered, in: txn) {
                 keys.append(try key(matching: keyID, named: name, for: id.account, in: txn))
             }
             return keys
