@@ -13,9 +13,10 @@ from typing import Any
 
 import pytest
 
+from support.audit import wait_for_records
 from support.copies import command_output, run
 from support.databases import Login, PostgreSQL, running_database
-from support.findings import findings_with_code, wait_for_finding, wait_for_no_finding
+from support.findings import findings_with_code, status, wait_for_finding, wait_for_no_finding
 from support.functions import (
     STEPS,
     Invocation,
@@ -149,21 +150,166 @@ def test_a_rotation_that_runs_in_neither_region_is_a_finding_in_both(regions: Re
 
 
 @LONG
-def test_resume_lists_rotations_without_a_function_and_spares_detached_replicas(standby: Regions) -> None:  # noqa: F811
-    home, away = standby.home, standby.away
+def test_ordinary_and_detached_replicas_do_not_become_dormant(regions: Regions) -> None:
+    home, away = regions.home, regions.away
     function = register(home, FunctionName="f")
     for name in ("promoted", "detached"):
         rotated_secret(home, name, function)
         home.client().replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY}])
-        standby.wait_for_status(name, "InSync")
+        regions.wait_for_status(name, "InSync")
     away.client().stop_replication_to_replica(SecretId="detached")
-    promote(standby, away, HOME)
+    promote(regions, away, HOME)
 
-    done = run(away, "rotation", "resume", "--strict")
-    assert done.returncode == 1 and "Still dormant: 1." in done.stdout and "no function 'f'" in done.stdout
     register(away, FunctionName="f")
-    assert resume(away, "--strict")["taken_over_count"] == 1
-    assert [rotation(away, name)["State"] for name in ("promoted", "detached")] == ["idle", "off"]
+    assert not [finding for finding in status(away)["findings"] if finding["code"].startswith("rotation-")]
+    assert resume(away, "--strict") == {"done": True}
+    for name in ("promoted", "detached"):
+        assert rotation(away, name)["State"] == "off" and "Dormant" not in rotation(away, name)
+
+
+@LONG
+def test_resume_runs_only_the_functions_that_the_primary_had_at_the_promotion(tmp_path: Path) -> None:
+    regions = Regions(tmp_path, options=("--audit", "true"))
+    try:
+        home, away = regions.home, regions.away
+        share_accounts(regions)
+        regions.region_command(home, "standby", "add", AWAY, "--prefix", "prod/")
+        role = make_role(home)
+        for name in ("frozen", "different", "uncopied", "deleted"):
+            rotated_secret(home, f"prod/{name}", register(home, FunctionName=name, Role=role))
+        functions = home.client(service="lambda")
+        functions.delete_function(FunctionName="uncopied")
+        wait_for_copies(regions)
+        for name in ("different", "uncopied"):
+            register(away, "conclave.postgresql-single-user", FunctionName=name, Role=role)
+
+        # The former primary keeps sending while the standby, which has promoted, cannot tell it so.
+        regions.cut()
+        promote(regions, away, HOME)
+        functions.update_function_configuration(FunctionName="frozen", Role=make_role(home))
+        regions.heal()
+        regions.wait_until_delivered(away)
+        assert ": 4." in wait_for_finding(away, "rotation-dormant")["text"]
+        away.client().delete_secret(SecretId="prod/deleted")
+        wait_for(lambda: ": 3." in findings_with_code(away, "rotation-dormant")[0]["text"], ARRIVES_SECONDS, "3 left")
+
+        output = resume(away)
+        assert [(function["arn"].split(":")[-1], function["role"]) for function in output["functions"]] == [
+            ("frozen", role)
+        ]
+        different, uncopied = (problem["detail"] for problem in output["dormant"])
+        assert "differs" in different and "no copy" in uncopied
+        for action in ("FunctionCopyStored", "FunctionCopyActivated"):
+            assert role in json.dumps(wait_for_records(away, action))
+        output = resume(away, "--use-own-functions", "--no-wait")
+        assert (output["taken_over_count"], output["dormant"]) == (2, [])
+        wait_for_no_finding(away, "rotation-dormant")
+        away.client().restore_secret(SecretId="prod/deleted")
+        assert "dormant" not in resume(away, "--no-wait")
+    finally:
+        regions.end()
+
+
+@LONG
+def test_a_newer_copy_replaces_an_activated_one(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    rotated_secret(home, "prod/db", register(home, FunctionName="f"))
+    wait_for_copies(regions)
+    for source, target in ((home, away), (away, home)):
+        regions.region_command(source, "switch-over", "--to", target.region)
+    variables = {"Variables": {"NEW": "1"}}
+    home.client(service="lambda").update_function_configuration(FunctionName="f", Environment=variables)
+    regions.region_command(home, "switch-over", "--to", AWAY)
+    assert away.client(service="lambda").get_function_configuration(FunctionName="f")["Environment"] == variables
+    assert rotation(away, "prod/db")["State"] == "idle"
+
+
+@LONG
+def test_activating_a_copy_respects_the_accounts_limit(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    role = make_role(home)
+    rotated_secret(home, "prod/db", register(home, FunctionName="f", Role=role))
+    wait_for_copies(regions)
+    functions = away.client(service="lambda")
+    for number in range(1000):
+        functions.create_function(
+            FunctionName=f"own-{number}", Runtime="provided.al2023", Handler="conclave.generated", Role=role, Code={}
+        )
+    promote(regions, away, HOME)
+    assert "no room" in resume(away)["dormant"][0]["detail"]
+    functions.delete_function(FunctionName="own-0")
+    assert resume(away)["dormant"] == []
+
+
+@LONG
+def test_a_superseded_secret_that_is_freed_can_resume_its_rotation(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    rotated_secret(home, "prod/db", register(home, FunctionName="f"))
+    wait_for_copies(regions)
+    promote(regions, away, HOME)
+    regions.wait_until_delivered(away)
+    assert not findings_with_code(home, "rotation-in-neither-region") and resume(home) == {"done": True}
+    away.kill()
+    home.client().stop_replication_to_replica(SecretId="prod/db")
+    wait_for_finding(home, "rotation-dormant")
+    assert resume(home)["taken_over_count"] == 1 and rotation(home, "prod/db")["State"] == "idle"
+
+
+@LONG
+def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(regions: Regions, tmp_path: Path) -> None:
+    home, away = regions.home, regions.away
+    for node in (home, away):
+        kms = node.client(service="kms")
+        kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+    names = ("prod/db", "unrelated")
+    replicated, unrelated = (
+        home.client().create_secret(Name=name, SecretString="first", KmsKeyId="alias/prod")["ARN"] for name in names
+    )
+    secrets = [option for name in (*names, "later", "team/*") for option in ("--secret", name)]
+    created = command(home, "function", "create", "f", "--kind", "generated", *secrets)
+    assert created.returncode == 0, created.stderr
+    document = home.client(service="iam").get_role_policy(RoleName=f"f@{HOME}", PolicyName="rotation")["PolicyDocument"]
+    resources = {resource for statement in document["Statement"] for resource in statement["Resource"]}
+    assert {resource for resource in resources if HOME not in resource} == {
+        "*",
+        replicated.replace(HOME, "*"),
+        unrelated.replace(HOME, "*"),
+    }
+
+    with running_runner(home, tmp_path / "home"):
+        version = home.client().rotate_secret(SecretId="prod/db", RotationLambdaARN=created.stdout.strip())["VersionId"]
+        wait_for_event(home, "prod/db", version, "succeeded")
+    wait_for_copies(regions)
+    home.kill()
+    promote(regions, away, HOME)
+    resume(away)
+    with running_runner(away, tmp_path / "away"):
+        version = away.client().rotate_secret(SecretId="prod/db")["VersionId"]
+        event = wait_for_event(away, "prod/db", version, "succeeded", "stepFailed")
+    assert event["Kind"] == "succeeded", event["Detail"]
+
+
+@LONG
+def test_a_copys_variables_follow_the_standbys_alias(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    keys = []
+    for node in (home, away):
+        kms = node.client(service="kms")
+        keys.append(kms.create_key()["KeyMetadata"]["Arn"])
+        kms.create_alias(AliasName="alias/prod", TargetKeyId=keys[-1])
+    rotated_secret(home, "prod/db", register(home, variables={"TOKEN": "t"}, FunctionName="f", KMSKeyArn=keys[0]))
+    wait_for_copies(regions)
+    kms.disable_key(KeyId=keys[1])
+    wait_for_finding(away, "standby-function-key-missing")
+    new_key = kms.create_key()["KeyMetadata"]["Arn"]
+    kms.update_alias(AliasName="alias/prod", TargetKeyId=new_key)
+    wait_for_no_finding(away, "standby-function-key-missing")
+
+    promote(regions, away, HOME)
+    kms.disable_key(KeyId=new_key)
+    assert "alias/prod" in resume(away)["dormant"][0]["detail"]
+    kms.enable_key(KeyId=new_key)
+    assert resume(away)["dormant"] == []
 
 
 @LONG
@@ -256,10 +402,14 @@ def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Pat
         assert "prod/queued" in Invocation(home, "f").event["SecretId"]
         wait_for_no_finding(home, AWAITING)
 
+        # The replicas outlive their rule, and so does the wait.
+        regions.region_command(home, "standby", "remove", AWAY, "--prefix", "prod/")
         regions.cut()
         restart()
+        done = run(home, "rotation", "resume", "--strict")
+        assert done.returncode == 1 and AWAY in done.stderr and "--without-standby" in done.stderr
         assert not receive(home, "g", wait=2)
-        resume(home)
+        assert resume(home, "--without-standby")["skipped_regions"] == [AWAY]
         assert Invocation(home, "g").event["Step"] == "createSecret"
     finally:
         regions.end()
@@ -283,6 +433,8 @@ def test_a_primary_that_returns_after_a_promotion_hands_out_no_step(regions: Reg
     regions.heal()
     wait_for_finding(home, AWAITING)
     assert not receive(home, "f") and not receive(home, "g")
+    done = run(home, "rotation", "resume", "--without-standby")
+    assert done.returncode == 1 and f"{AWAY} has answered that it has taken over" in done.stderr
 
     regions.region_command(away, "resume", HOME)
     assert "never-arrived" in Invocation(home, "g").event["SecretId"]
@@ -325,11 +477,10 @@ def test_an_application_with_a_rotating_password_moves_to_the_standby(regions: R
 
         promote(regions, away, HOME)
         with running_runner(away, tmp_path / "away", *trust):
-            assert command_output(away, "rotation", "resume", "--strict") == (
-                "Rotations are resumed.\n"
-                "Rotations taken over from another region: 1. Still dormant: 0.\n"
-                "Logins to check: 1. Refused: 0. Unchecked: 0.\n"
-            )
+            lines = command_output(away, "rotation", "resume", "--strict").splitlines()
+            assert lines[1] == "Rotations taken over from another region: 1. Still dormant: 0."
+            assert lines[3].startswith("f ") and f"f@{HOME}" in lines[3]
+            assert lines[4] == "Logins to check: 1. Refused: 0. Unchecked: 0."
             assert application_login(away) == before and database.accepts(before)
             rotate(away)
         after = application_login(away)

@@ -13,4 +13,7 @@ enum RotationAuditAction: String, AuditAction {
     case testRotationStarted = "TestRotationStarted"
     case testRotationSucceeded = "TestRotationSucceeded"
     case testRotationFailed = "TestRotationFailed"
+    case functionCopyStored = "FunctionCopyStored"
+    case functionCopyDeleted = "FunctionCopyDeleted"
+    case functionCopyActivated = "FunctionCopyActivated"
 }

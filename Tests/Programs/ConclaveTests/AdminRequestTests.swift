@@ -47,7 +47,7 @@ struct AdminRequestTests {
             #"{"seals":{"_0":{"add":{"_1":{"file":{"path":"f"}},"name":"n"}}}}"#
         ),
         (SealRequest.open(share: [1, 2]), #"{"seals":{"_0":{"open":{"share":[1,2]}}}}"#),
-        (RotationRequest.resumeRotations, #"{"resumeRotations":{}}"#),
+        (RotationRequest.resumeRotations(), #"{"resumeRotations":{}}"#),
         (RotationRequest.loginCheckProgress, #"{"loginCheckProgress":{}}"#),
         (RotationRequest.loginProblems, #"{"loginProblems":{}}"#),
         (RegionRequest.list, #"{"region":{"_0":{"list":{}}}}"#),

@@ -154,19 +154,20 @@ extension Transition {
                 origin.region, .detached(requestIndex: origin.requestIndex), of: resource,
                 in: &txn)
         }
-        try movePrimary(resource, to: .primary(replicas, former: formerPrimary), in: &txn)
+        try movePrimary(resource, to: .primary(replicas, former: formerPrimary), isPromotion: true, in: &txn)
         if !takingOver { try enroll(resource, in: &txn) }
     }
 
     /// Stores a change of the primary's region.
     mutating func movePrimary(
-        _ resource: LocalResource, to replication: SecretReplication, in txn: inout WriteTransaction
+        _ resource: LocalResource, to replication: SecretReplication, isPromotion: Bool = false,
+        in txn: inout WriteTransaction
     ) throws {
-        let rotatedSecret = try rotatedSecret(resource, takenOverAs: replication, in: txn)
+        let dormant = try secretToMarkDormant(resource, movingTo: replication, isPromotion: isPromotion, in: txn)
         for adapter in ReplicasState.adapters where adapter.kind == resource.id.kind {
             try adapter.primaryWillMove(of: resource, to: replication, in: &self, &txn)
         }
-        if let rotatedSecret { try markRotationDormant(of: rotatedSecret, in: &txn) }
+        if let dormant { try markRotationDormant(of: dormant.record, as: dormant.role, in: &txn) }
         try save(replication, of: resource, in: &txn)
     }
 

@@ -88,7 +88,7 @@ struct RotationStatus: OutputStructure {
         SecretOutput(arn).write(to: &json)
         json.member("State", report.state.rawValue)
         if report.isClusterPaused { json.member("ClusterPaused", true) }
-        if rotation.dormancy != nil { json.member("Dormant", true) }
+        if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.dueAt(secret: report.record.number) { json.member("NextTryDate", due) }
         if let run = rotation.run {

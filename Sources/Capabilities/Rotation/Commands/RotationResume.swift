@@ -3,7 +3,6 @@ internal import ArgumentParser
 internal import AuditRecords
 internal import CommandLine
 internal import Encodings
-internal import LMDB
 internal import Node
 internal import Operator
 internal import Processes
@@ -20,8 +19,7 @@ extension RotationCommands {
                 this on the machine of any node, when the restored cluster has taken the place of the original for good. Secrets, \
                 parameters and KMS keys that are overdue for deletion are listed, and get seven more days.
 
-                After 'conclave region promote', this activates the copies of the lost region's functions and starts its rotations here. \
-                On a primary that has restarted, it ends the wait for the standby region; make sure first that the standby has not taken over.
+                After 'conclave region promote', this activates the copies of the lost region's functions and starts its rotations here.
 
                 Runners then check the login of each rotated database secret, and its rotation waits until the login works. The checks continue \
                 if you interrupt the command. Run it again to repeat those that have not succeeded.
@@ -36,6 +34,10 @@ extension RotationCommands {
         var strict = false
         @Flag(help: "Do not wait for the login checks. 'conclave status' shows their results.")
         var noWait = false
+        @Flag(help: "Stop waiting for a standby region that does not answer. Make sure that it has not taken over.")
+        var withoutStandby = false
+        @Flag(help: "Resume with this region's functions, even if they differ from the former primary's.")
+        var useOwnFunctions = false
         @OptionGroup var node: LocalNodeOptions
 
         /// The output of `--format json`.
@@ -45,12 +47,17 @@ extension RotationCommands {
             var deletedAt: String?
             var loginProblems: [LoginChecks.Problem]?
             var takenOverCount: Int?
-            var dormant: [RotationRequest.DormantRotation]?
+            var functions: [DormancyReport.Function]?
+            var dormant: [DormancyReport.Problem]?
+            var awaitedRegions: [String]?
+            var skippedRegions: [String]?
         }
 
         func run() async throws {
             // A node of release 0.9.0 answers without a body.
-            let json = try node.sendRequest(RotationRequest.resumeRotations)
+            let json = try node.sendRequest(
+                RotationRequest.resumeRotations(
+                    withoutStandby: withoutStandby ? true : nil, useOwnFunctions: useOwnFunctions ? true : nil))
             let resumed = try? JSONText.value(RotationRequest.ResumeResponse.self, from: json)
             var output = Output()
             if let resumed, resumed.deletedAt != nil {
@@ -59,7 +66,18 @@ extension RotationCommands {
             }
             output.takenOverCount = resumed?.takenOverCount
             output.dormant = resumed?.dormant
-            if node.format == .text { FileHandles.print(Self.resumedText(output) + Self.dormancyText(output)) }
+            output.functions = resumed?.functions
+            if withoutStandby {
+                output.skippedRegions = resumed?.unconfirmedRegions
+            } else {
+                output.awaitedRegions = resumed?.unconfirmedRegions
+            }
+            if node.format == .text {
+                FileHandles.print(Self.resumedText(output) + Self.dormancyText(output))
+                for region in output.skippedRegions ?? [] {
+                    FileHandles.print("Rotations no longer wait for the standby region \(region).\n")
+                }
+            }
             if let count = resumed?.loginCheckCount, count > 0 {
                 if !noWait { try await waitForChecks(total: count) }
                 let problems = try query([LoginChecks.Problem].self, .loginProblems)
@@ -67,6 +85,11 @@ extension RotationCommands {
                 if node.format == .text { FileHandles.print(Self.loginText(problems, total: count)) }
             }
             if node.format == .json { FileHandles.print(JSONText.line(output)) }
+            if let regions = output.awaitedRegions?.joined(separator: ", ") {
+                try warn(
+                    "secrets with a standby in \(regions) are not rotated until it confirms that it has not taken over; restore the link, or pass --without-standby if you know that it has not"
+                )
+            }
             if resumed?.loginCheckCount == nil {
                 try warn(
                     "no login was checked, because the cluster's upgrade is not finished; run 'conclave rotation check SECRET' for each rotated secret"
@@ -117,7 +140,12 @@ extension RotationCommands {
 
         private static func dormancyText(_ output: Output) -> String {
             guard let count = output.takenOverCount, let dormant = output.dormant else { return "" }
-            let summary = "Rotations taken over from another region: \(count). Still dormant: \(dormant.count).\n"
+            var summary = "Rotations taken over from another region: \(count). Still dormant: \(dormant.count).\n"
+            if let functions = output.functions, !functions.isEmpty {
+                summary += TextTable.text(
+                    ["FUNCTION", "ROLE", "HANDLER", "CODE SHA-256"],
+                    functions.map { [FunctionKey.name(in: $0.arn), $0.role, $0.handler, $0.codeSha256] })
+            }
             guard !dormant.isEmpty else { return summary }
             return summary + TextTable.text(["SECRET", "CAUSE"], dormant.map { [$0.arn, $0.detail] })
         }
@@ -136,7 +164,8 @@ extension RotationCommands {
 
 /// The requests that `conclave rotation resume` sends to a running node.
 enum RotationRequest: AdminRequest {
-    case resumeRotations
+    /// Nil stands for false, so that a request without options is that of release 0.9.0.
+    case resumeRotations(withoutStandby: Bool? = nil, useOwnFunctions: Bool? = nil)
     case loginCheckProgress
     case loginProblems
 
@@ -147,27 +176,29 @@ enum RotationRequest: AdminRequest {
         let deletedAt: String?
         /// How many login checks were requested; nil if the cluster's level does not allow them.
         let loginCheckCount: Int?
-        /// How many dormant rotations were started. This and ``dormant`` are nil if there was none to start.
+        /// How many dormant rotations were started. This and the next two are nil if there was none to start.
         let takenOverCount: Int?
-        let dormant: [DormantRotation]?
-    }
-
-    /// A dormant rotation that could not be started.
-    struct DormantRotation: Codable {
-        let arn: String
-        let detail: String
+        let functions: [DormancyReport.Function]?
+        let dormant: [DormancyReport.Problem]?
+        /// The standby regions that had not confirmed that they have not taken over; nil if there were none.
+        let unconfirmedRegions: [String]?
     }
 
     static var jsonWrapperKey: String? { nil }
     var timeoutSeconds: Int { 60 }
     var auditFields: AuditFields? {
-        self == .resumeRotations ? AuditFields(.write, RotationAuditAction.resumeRotations) : nil
+        guard case .resumeRotations(let withoutStandby, let useOwnFunctions) = self else { return nil }
+        return AuditFields(
+            .write, RotationAuditAction.resumeRotations,
+            ["withoutStandby": withoutStandby?.description, "useOwnFunctions": useOwnFunctions?.description])
     }
 
     func answer(on node: NodeContext, gate: (any RotationGate)?) async throws -> AdminHandler.Response {
         let store = node.store
         switch self {
-        case .resumeRotations: return try await resume(on: node, gate: gate)
+        case .resumeRotations(let withoutStandby, let useOwnFunctions):
+            return try await resume(
+                on: node, gate: gate, withoutStandby: withoutStandby == true, useOwnFunctions: useOwnFunctions == true)
         case .loginCheckProgress:
             return AdminHandler.Response(json: try await runBlocking { try store.loginCheckProgress() })
         case .loginProblems:
@@ -191,20 +222,9 @@ enum RotationRequest: AdminRequest {
         return secrets.count
     }
 
-    private func remainingDormantRotations(in store: StateStore) throws -> [DormantRotation] {
-        let rotations = try store.dormantRotations()
-        return try store.environment.read { txn in
-            var remaining: [DormantRotation] = []
-            for (arn, function) in rotations {
-                let obstacle = try store.resumeObstacle(for: function, in: txn)
-                remaining.append(
-                    DormantRotation(arn: "\(arn)", detail: obstacle ?? "The secret could not be changed just now."))
-            }
-            return remaining.sorted { $0.arn < $1.arn }
-        }
-    }
-
-    private func resume(on node: NodeContext, gate: (any RotationGate)?) async throws -> AdminHandler.Response {
+    private func resume(on node: NodeContext, gate: (any RotationGate)?, withoutStandby: Bool, useOwnFunctions: Bool)
+        async throws -> AdminHandler.Response
+    {
         let store = node.store
         let member = node.member
         try await member.catchUp()
@@ -214,16 +234,12 @@ enum RotationRequest: AdminRequest {
             throw OperatorError(
                 "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
+        let unconfirmedRegions = try await gate?.unconfirmedRegions() ?? []
+        if withoutStandby { try await gate?.open() }
         // Requests the checks before the pause ends, so that no rotation starts ahead of its check.
         var loginCheckCount = try await requestLoginChecks(on: node)
-        guard let dormantCount = try await member.stateHandle.resumeDormantRotations(checkingLogins: true) else {
-            throw OperatorError(
-                "the cluster did not resume every rotation; see 'conclave status', and run this command again")
-        }
-        let dormant = dormantCount == 0 ? nil : try await runBlocking { try remainingDormantRotations(in: store) }
-        let takenOverCount = dormant.map { max(0, dormantCount - $0.count) }
-        loginCheckCount? += takenOverCount ?? 0
-        try await gate?.open()
+        let report = try await member.stateHandle.resumeDormantRotations(prefersOwnFunctions: useOwnFunctions)
+        loginCheckCount? += report?.resumedCount ?? 0
         let outcome = try await member.proposeAndWait(.function(.resumeAllRotations))
         guard outcome == .done else { return AdminHandler.Response(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
@@ -235,6 +251,7 @@ enum RotationRequest: AdminRequest {
         return AdminHandler.Response(
             json: ResumeResponse(
                 overdue: overdue, deletedAt: deletionTime.map { String($0) }, loginCheckCount: loginCheckCount,
-                takenOverCount: takenOverCount, dormant: dormant))
+                takenOverCount: report?.resumedCount, functions: report?.functions, dormant: report?.problems,
+                unconfirmedRegions: unconfirmedRegions.isEmpty ? nil : unconfirmedRegions))
     }
 }

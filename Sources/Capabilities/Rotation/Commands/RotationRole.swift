@@ -5,6 +5,8 @@ internal import JSON
 /// The role that `conclave function create` creates for a function. Its IAM path distinguishes it from roles created by
 /// others.
 struct RotationRole {
+    private typealias Grant = (service: String, actions: [String], resources: [String])
+
     private static let path = "/conclave-functions/"
     private static let policyName = "rotation"
     private static let trustPolicy = """
@@ -32,24 +34,22 @@ struct RotationRole {
         }
         try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trustPolicy])
         let fields = arn.split(separator: ":")
-        // Names every region, so that the function's copy in a standby region works after a promotion.
-        let service = "arn:\(fields[1]):secretsmanager:"
+        let prefix = "arn:\(fields[1]):secretsmanager:\(client.settings.region):\(fields[3]):secret:"
+        var replicaPatterns: [String: String] = [:]
+        for name in Set(rotating + reading) { replicaPatterns[name] = try await replicaPattern(of: name) }
         func resources(_ names: [String]) -> [String] {
-            names.map {
-                $0.hasPrefix("arn:")
-                    ? $0.replacing("\(service)\(client.settings.region):", with: "\(service)*:")
-                    : "\(service)*:\(fields[3]):secret:\($0)-??????"
-            }
+            names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" } + names.compactMap { replicaPatterns[$0] }
         }
-        let policy = policy([
-            ("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources(rotating + reading)),
-            (
-                "secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"],
-                resources(rotating)
-            ),
-            ("secretsmanager", ["GetRandomPassword"], ["*"]),
-            ("kms", ["Decrypt", "GenerateDataKey"], ["*"]),
-        ])
+        let policy = policy(
+            [
+                ("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources(rotating + reading)),
+                (
+                    "secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"],
+                    resources(rotating)
+                ),
+                ("secretsmanager", ["GetRandomPassword"], ["*"]),
+                ("kms", ["Decrypt", "GenerateDataKey"], ["*"]),
+            ], replicaPatterns: (rotating + reading).compactMap { replicaPatterns[$0] })
         try await client.iam(
             "PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy])
         return arn
@@ -62,6 +62,20 @@ struct RotationRole {
         try await client.iam("DeleteRole", ["RoleName": name])
     }
 
+    /// Returns the secret's ARN with `*` for its region. Only its replicas share the random suffix, so the function's
+    /// copy works after a promotion, and cannot reach another region's secret of the same name.
+    ///
+    /// - Returns: Nil for a pattern, and for a secret that does not exist or that the caller may not describe.
+    private func replicaPattern(of secret: String) async throws -> String? {
+        guard !secret.contains("*"), !secret.contains("?") else { return nil }
+        let answer = try await client.call("DescribeSecret") { $0.member("SecretId", secret) }
+        if answer.status >= 500 { try answer.successBody() }
+        guard let arn = answer.json?["ARN"]?.text, secret == arn || secret == answer.json?["Name"]?.text else {
+            return nil
+        }
+        return arn.replacing(":secretsmanager:\(client.settings.region):", with: ":secretsmanager:*:")
+    }
+
     /// Returns the role's ARN, or nil unless the role exists and was created by this command.
     private func arn() async throws -> String? {
         let roleARN = try await client.iam("GetRole", ["RoleName": name], ignoring: "NoSuchEntity").text("Arn")
@@ -70,17 +84,25 @@ struct RotationRole {
 
     /// Builds the role's policy. KMS keys are allowed only through Secrets Manager, and so only for the secrets that
     /// the role may use.
-    private func policy(_ grants: [(service: String, actions: [String], resources: [String])]) -> String {
-        JSONWriter.text { json in
+    private func policy(_ grants: [Grant], replicaPatterns: [String]) -> String {
+        let replicaGrants = replicaPatterns.isEmpty ? [] : grants.filter { $0.service == "kms" }
+        let statements = grants.map { ($0, false) } + replicaGrants.map { ($0, true) }
+        return JSONWriter.text { json in
             json.member("Version", "2012-10-17")
-            json.array("Statement", grants) { json, grant in
+            json.array("Statement", statements) { json, statement in
+                let (grant, isForReplicas) = statement
                 json.object { json in
                     json.member("Effect", "Allow")
                     json.array("Action", grant.actions) { $0.string(grant.service + ":" + $1) }
                     json.array("Resource", grant.resources) { $0.string($1) }
                     guard grant.service == "kms" else { return }
-                    json.object("Condition") {
-                        $0.member("StringLike", ["kms:ViaService": "secretsmanager.*.amazonaws.com"])
+                    json.object("Condition") { json in
+                        let region = isForReplicas ? "*" : client.settings.region
+                        json.object(isForReplicas ? "StringLike" : "StringEquals") { json in
+                            json.member("kms:ViaService", "secretsmanager.\(region).amazonaws.com")
+                            guard isForReplicas else { return }
+                            json.array("kms:EncryptionContext:SecretARN", replicaPatterns) { $0.string($1) }
+                        }
                     }
                 }
             }

@@ -95,6 +95,9 @@ struct EnvironmentKey: Codable, Sendable {
         return try JSONDecoder().decode([String: String].self, from: plaintext.withUnsafeBytes { Data($0) })
     }
 
+    /// The last field of the ARN: `alias/NAME` or `key/ID`.
+    var resourceName: String { String(arn.split(separator: ":").last ?? "") }
+
     /// Nil if there are no variables.
     var keyGeneration: KeyGeneration? {
         ciphertext.flatMap { KeyMaterial.reference(in: [UInt8]($0)) }.flatMap { KeyGeneration(reference: $0) }

@@ -7,8 +7,8 @@ struct FunctionCode: InputStructure {
     /// AWS's size limit for a zip file.
     static let byteCountMax = 50 << 20
     /// Limits the code per account, since every node and every snapshot holds all code.
-    private static let accountByteCountMax = 1 << 30
-    private static let functionsMax = 1_000
+    static let accountByteCountMax = 1 << 30
+    static let functionsMax = 1_000
     /// The number of parts proposed together. Other writes can run between two batches.
     private static let partsPerBatch = 8
 

@@ -22,6 +22,8 @@ package struct LambdaFunction: Sendable {
         var environmentKey: EnvironmentKey?
         /// Set only in a standby's copy whose variables are missing, because this KMS key is not usable.
         var missingKeyName: String?
+        /// The region that this function was copied from; nil if it was created here.
+        var sourceRegion: String?
         var inertSettings: InertSettings?
         var tags: [String: String] = [:]
         var permissions: [FunctionPermission] = []

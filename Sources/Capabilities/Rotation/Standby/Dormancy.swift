@@ -1,35 +1,49 @@
 package import LMDB
+internal import API
 internal import Processes
 package import Secrets
 package import State
 
 /// Marks a rotation that was enabled at the former primary when another region took the secret over. The rotation is
 /// disabled, and keeps the ARN of the former primary's function, until it is resumed. Since level `.v0_10`.
-struct Dormancy: Equatable, Sendable {
+package struct Dormancy: Equatable, Sendable {
+    package enum Role: UInt8, Sendable {
+        /// The secret's primary is here, so the rotation can be resumed.
+        case primary = 0
+        /// The secret is a replica, which mirrors its primary's dormancy.
+        case replica = 1
+        /// Another region has taken the secret over. Records that it was rotated, in case its primary returns here.
+        case superseded = 2
+    }
+
     var account: AccountID
     /// Names the secret, since a dormant rotation has neither an alarm nor an invocation.
     var secret: SecretReference
-    /// Whether the secret is a replica, which only mirrors its primary's dormancy.
-    var isReplica: Bool
+    var role: Role
     var since: Timestamp
 }
 
 extension Dormancy {
-    init(of record: SecretRecord, isReplica: Bool, since: Timestamp) {
-        self.init(account: record.account, secret: record.reference, isReplica: isReplica, since: since)
+    init(of record: SecretRecord, role: Role, since: Timestamp) {
+        self.init(account: record.account, secret: record.reference, role: role, since: since)
     }
 }
 
 extension SecretRotation {
     package var isEnabledOrDormant: Bool { settings?.isEnabled == true || dormancy != nil }
+
+    /// False for a superseded secret, since its successor may have resumed the rotation.
+    var isDormant: Bool { dormancy != nil && dormancy?.role != .superseded }
 }
 
 extension Transition {
-    /// Marks the stopped rotation of a secret that this region has just taken over.
-    package mutating func markRotationDormant(of record: SecretRecord, in txn: inout WriteTransaction) throws {
+    /// Marks the stopped rotation of a secret whose primary has just moved.
+    package mutating func markRotationDormant(
+        of record: SecretRecord, as role: Dormancy.Role, in txn: inout WriteTransaction
+    ) throws {
         let originalRotation = try store.rotation(of: record, in: txn)
         var rotation = originalRotation
-        rotation.dormancy = Dormancy(of: record, isReplica: false, since: mutation.at)
+        rotation.dormancy = Dormancy(of: record, role: role, since: mutation.at)
         try save(rotation, of: record, replacing: originalRotation, in: &txn)
     }
 
@@ -39,17 +53,19 @@ extension Transition {
         let originalRotation = try store.rotation(of: record, in: txn)
         var rotation = originalRotation
         var record = record
-        try resumeDormant(&rotation, of: &record, checksLogin: false, in: &txn)
+        rotation.dormancy = Dormancy(of: record, role: .primary, since: mutation.at)
+        try resumeDormant(&rotation, of: &record, checksLogin: false, prefersOwnFunction: false, in: &txn)
         try save(rotation, of: record, replacing: originalRotation, in: &txn)
     }
 
-    /// Applies ``RotationCommand/resumeDormant(checksLogin:)``.
+    /// Applies ``RotationCommand/resumeDormant(checksLogin:prefersOwnFunction:)``.
     mutating func resumeDormant(
-        _ rotation: inout SecretRotation, of record: inout SecretRecord, checksLogin: Bool,
+        _ rotation: inout SecretRotation, of record: inout SecretRecord, checksLogin: Bool, prefersOwnFunction: Bool,
         in txn: inout WriteTransaction
     ) throws {
-        guard rotation.dormancy?.isReplica == false, let source = rotation.functionSource,
-            source.key.account == record.account, try activateFunction(source, in: &txn)
+        guard rotation.dormancy?.role == .primary, let source = rotation.functionSource,
+            source.key.account == record.account,
+            try activateFunction(source, prefersOwnFunction: prefersOwnFunction, in: &txn)
         else { return }
         let function = FunctionARN(source.key, in: store.scope).description
         rotation.dormancy = nil
@@ -70,45 +86,85 @@ extension Transition {
 }
 
 extension StateStore {
-    /// Returns the dormant rotations of the secrets whose primary is here.
-    func dormantRotations() throws -> [(arn: SecretARN, function: FunctionSource?)] {
-        try withIndex(RotationGroup.self) { index, txn in
-            var rotations: [(arn: SecretARN, function: FunctionSource?)] = []
-            for (group, entries) in index.entries where group.kind == .dormant {
+    /// Returns the rotations of a kind of ``RotationGroup``, except those of secrets that are scheduled for deletion.
+    func dormantRotations(_ kind: RotationGroup.Kind = .dormant) throws -> [(arn: SecretARN, rotation: SecretRotation)]
+    {
+        // Copies the entries, so that the scan does not hold the lock of the table's indexes.
+        let groups = try withIndex(RotationGroup.self) { index, _ in index.entries.filter { $0.key.kind == kind } }
+        return try environment.read { txn in
+            var rotations: [(arn: SecretARN, rotation: SecretRotation)] = []
+            for (group, entries) in groups {
                 for entry in entries {
-                    if let (rotation, arn) = try rotationWithARN(row: entry.key, of: group.account, in: txn) {
-                        rotations.append((arn, rotation.functionSource))
-                    }
+                    guard let (rotation, arn) = try rotationWithARN(row: entry.key, of: group.account, in: txn),
+                        try record(SecretKey(account: arn.account, name: arn.reference.name), in: txn)?.deletion == nil
+                    else { continue }
+                    rotations.append((arn, rotation))
                 }
             }
             return rotations
         }
     }
+}
 
-    /// Says why a dormant rotation cannot be resumed; nil if it can.
-    func resumeObstacle(for source: FunctionSource?, in txn: borrowing ReadTransaction) throws -> String? {
-        guard let source else { return "Its function's ARN is not valid." }
-        guard try function(source.key, in: txn) == nil else { return nil }
-        guard let copy = try functionCopy(source, in: txn) else {
-            return "This region has no function '\(source.key.name)', and no copy of it. Create the function."
-        }
-        return copy.content.missingKeyName.map {
-            "The copy of the function '\(source.key.name)' lacks its variables, which need the KMS key \($0). Create the function."
-        }
+/// The result of ``StateHandle/resumeDormantRotations(prefersOwnFunctions:)``.
+struct DormancyReport {
+    /// A rotation that is still dormant.
+    struct Problem: Codable {
+        let arn: String
+        let detail: String
     }
+
+    /// A function that resumed rotations run.
+    struct Function: Codable {
+        let arn: String
+        let role: String
+        let handler: String
+        let codeSha256: String
+    }
+
+    var resumedCount = 0
+    var functions: [Function] = []
+    var problems: [Problem] = []
 }
 
 extension StateHandle {
-    /// Enables every dormant rotation whose function, or a copy of it, is in this region. Safe to repeat.
+    /// Enables every dormant rotation that has a function here, and requests a check of its login. Safe to repeat.
     ///
-    /// - Parameter checkingLogins: Whether each rotation waits until its login is known to work.
-    /// - Returns: The number of dormant rotations that were found, or nil if the cluster did not accept every command.
-    @discardableResult
-    package func resumeDormantRotations(checkingLogins: Bool) async throws -> Int? {
-        try await catchUp()
-        let secrets = try await runBlocking { [store] in try store.dormantRotations().map(\.arn) }
-        guard await propose(.resumeDormant(checksLogin: checkingLogins), for: secrets) else { return nil }
+    /// - Returns: Nil if no rotation was dormant.
+    func resumeDormantRotations(prefersOwnFunctions: Bool) async throws -> DormancyReport? {
+        let (rotations, reasons) = try await runBlocking { [store] in
+            let rotations = try store.dormantRotations()
+            var reasons: [RegionalFunctionKey?: String] = [nil: "Its function's ARN is not valid."]
+            for source in Set(rotations.compactMap(\.rotation.functionSource)) {
+                reasons[source] = try store.reasonCannotResume(with: source, prefersOwnFunction: prefersOwnFunctions)
+            }
+            return (rotations, reasons)
+        }
+        guard !rotations.isEmpty else { return nil }
+        let resumable = rotations.filter { reasons[$0.rotation.functionSource] == nil }
+        let command = RotationCommand.resumeDormant(checksLogin: true, prefersOwnFunction: prefersOwnFunctions)
+        guard await propose(command, for: resumable.map(\.arn)) else {
+            throw OperatorError(
+                "the cluster did not resume every rotation; see 'conclave status', and run this command again")
+        }
         await waitUntilVisible()
-        return secrets.count
+        return try await runBlocking { [store] in
+            var report = DormancyReport()
+            report.problems = try store.dormantRotations().map {
+                let reason = reasons[$0.rotation.functionSource] ?? "The secret or its function has just changed."
+                return .init(arn: "\($0.arn)", detail: reason)
+            }.sorted { $0.arn < $1.arn }
+            let remaining = Set(report.problems.map(\.arn))
+            let resumed = resumable.filter { !remaining.contains("\($0.arn)") }
+            report.resumedCount = resumed.count
+            for key in Set(resumed.compactMap(\.rotation.functionSource?.key)).sorted() {
+                guard let function = try store.function(FunctionARN(key, in: store.scope)) else { continue }
+                report.functions.append(
+                    .init(
+                        arn: function.arn.description, role: function.content.role, handler: function.content.handler,
+                        codeSha256: function.content.codeHash))
+            }
+            return report
+        }
     }
 }

@@ -1,4 +1,6 @@
+internal import AuditRecords
 internal import ByteCodec
+internal import KMS
 internal import Keyring
 package import LMDB
 package import Operator
@@ -7,7 +9,7 @@ package import State
 
 /// Queries for the copies that a standby holds of another region's functions.
 extension StateStore {
-    func functionCopy(_ source: FunctionSource, in txn: borrowing some Transaction & ~Copyable) throws
+    func functionCopy(_ source: RegionalFunctionKey, in txn: borrowing some Transaction & ~Copyable) throws
         -> LambdaFunction?
     {
         try open(tables.functions, key: source.copyRowKey.span.bytes, in: txn).map {
@@ -19,7 +21,7 @@ extension StateStore {
         -> [FunctionKey]
     {
         var keys: [FunctionKey] = []
-        let prefix = FunctionSource.copyPrefix(of: region)
+        let prefix = RegionalFunctionKey.copyPrefix(of: region)
         try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, _ in
             keys.append(
                 try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) { reader throws(DecodingFailure) in
@@ -30,16 +32,40 @@ extension StateStore {
         return keys
     }
 
-    /// Whether the copy has this version, and does not wait for a key that has become usable.
-    package func isFunctionCopyCurrent(_ source: FunctionSource, version: VersionID) throws -> Bool {
+    /// Whether the copy has this version, and its variables are under the key that their alias names now.
+    package func isFunctionCopyCurrent(_ source: RegionalFunctionKey, version: VersionID) throws -> Bool {
         guard let copy = try environment.read({ txn in try functionCopy(source, in: txn) }), copy.revision == version
         else { return false }
-        return try copy.content.missingKeyName.flatMap { try usableMaterial(ofAlias: $0, in: source.key.account) }
-            == nil
+        if let alias = try unusableKeyName(of: copy) {
+            // Keeps variables whose key is disabled, since it may be enabled again after the primary is lost.
+            return try usableMaterial(ofAlias: alias, in: source.key.account) == nil
+        }
+        guard let key = copy.content.environmentKey, let generation = key.keyGeneration else { return true }
+        let material = try usableMaterial(ofAlias: key.resourceName, in: source.key.account)
+        return material.flatMap { KeyGeneration(reference: $0.reference) }?.key == generation.key
     }
 
-    /// The functions that dormant rotations name. Their copies must stay, even if their region no longer lists them.
-    package func functionsOfDormantRotations() throws -> Set<FunctionSource> {
+    /// Returns the alias of the KMS key for lack of which the copy's variables cannot be read.
+    func unusableKeyName(of copy: LambdaFunction) throws -> String? {
+        guard let key = copy.content.environmentKey else { return copy.content.missingKeyName }
+        return try key.variables(of: copy.arn, in: self) == nil ? key.resourceName : nil
+    }
+
+    /// Whether the copies from one region stay within the limits of an account's functions.
+    package func hasRoom(
+        forCopy source: RegionalFunctionKey, partCount: UInt16, in txn: borrowing some Transaction & ~Copyable
+    )
+        throws -> Bool
+    {
+        var prefix = RegionalFunctionKey.copyPrefix(of: source.region)
+        prefix.write(source.key.account)
+        return try hasRoom(
+            at: source.copyRowKey, among: prefix, codeByteCount: Int(partCount) * StateLimits.functionPayloadBytesMax,
+            in: txn)
+    }
+
+    /// The functions that dormant rotations name. Their region can neither replace nor delete their copies.
+    package func functionsOfDormantRotations() throws -> Set<RegionalFunctionKey> {
         try withIndex(RotationFunctionGroup.self) { index, _ in
             Set(index.entries.keys.filter(\.isDormant).map(\.source))
         }
@@ -49,37 +75,35 @@ extension StateStore {
     package func functionCopyFindings(from region: String) throws -> [Finding] {
         let keys = try environment.read { txn in try functionCopyKeys(from: region, in: txn) }
         return try keys.compactMap { key in
-            let source = FunctionSource(region: region, key: key)
+            let source = RegionalFunctionKey(region: region, key: key)
             guard let copy = try environment.read({ txn in try functionCopy(source, in: txn) }) else { return nil }
             let subject = "\(copy.arn) from \(region)"
-            if let ownFunction = try function(copy.arn) {
-                guard try !behavesAlike(ownFunction, copy) else { return nil }
+            if let ownFunction = try function(copy.arn), !ownFunction.isUnchangedCopy(from: region) {
+                guard try !hasSameCodeAndSettings(ownFunction, copy) else { return nil }
                 return Finding(
                     "standby-function-conflict", .warning, subject: subject, owner: .account(key.account),
                     text:
-                        "This region's own function differs from the one of that name in \(region). After a promotion, rotations would use this region's.",
+                        "This region's own function differs from the one of that name in \(region). After a promotion, its rotations would stay dormant.",
                     advice: "Make the two functions equal, or delete this region's: "
                         + AWSCommand.text("lambda", "delete-function", "--function-name", copy.arn.description))
             }
-            return copy.content.missingKeyName.map { keyName in
+            return try unusableKeyName(of: copy).map { keyName in
                 Finding(
                     "standby-function-key-missing", .warning, subject: subject, owner: .account(key.account),
                     text:
-                        "The copy of the function lacks its variables, which need the KMS key \(keyName). Its rotations could not resume after a promotion.",
+                        "The copy of the function cannot use its variables, which need the KMS key \(keyName). Its rotations could not resume after a promotion.",
                     advice: "Give an enabled KMS key the same alias in both regions.", gracePeriod: .seconds(8))
             }
         }
     }
 
     /// Compares what a rotation runs. Roles are not compared, since each region may have its own.
-    private func behavesAlike(_ a: LambdaFunction, _ b: LambdaFunction) throws -> Bool {
+    func hasSameCodeAndSettings(_ a: LambdaFunction, _ b: LambdaFunction) throws -> Bool {
         func variables(of function: LambdaFunction) throws -> [String: String]? {
             guard let key = function.content.environmentKey else { return function.content.environment }
             return try key.variables(of: function.arn, in: self)
         }
-        guard a.content.handler == b.content.handler, a.content.runtime == b.content.runtime,
-            a.content.codeHash == b.content.codeHash
-        else { return false }
+        guard a.hasSameCode(as: b) else { return false }
         return try b.content.missingKeyName != nil || variables(of: a) == variables(of: b)
     }
 }
@@ -98,7 +122,7 @@ extension Transition {
 
     /// - Parameter copy: Nil deletes the copy.
     package mutating func putFunctionCopy(
-        _ copy: StoredFunction?, of source: FunctionSource, in txn: inout WriteTransaction
+        _ copy: StoredFunction?, of source: RegionalFunctionKey, in txn: inout WriteTransaction
     ) throws {
         let existingCopy = try storedCopy(source, in: txn)
         // New code must be a pending upload, so that a copy never shares the code of a function.
@@ -108,7 +132,27 @@ extension Transition {
                 throw StoreFailure.rotation(.codeIncomplete)
             }
         }
+        guard try copy == nil || store.hasRoom(forCopy: source, partCount: copy?.code?.partCount ?? 0, in: txn),
+            let audited = copy ?? existingCopy
+        else { return }
+        let function = try LambdaFunction(audited, of: source.key.account, in: store.scope)
         try replace(existingCopy, with: copy, at: source.copyRowKey, in: &txn)
+        audit(copy == nil ? .functionCopyDeleted : .functionCopyStored, function, from: source.region)
+    }
+
+    /// Whether a rotation that waits to be resumed here names the function. Scans all rotations, since `apply` must
+    /// not use an index.
+    package func hasDormantRotation(naming source: RegionalFunctionKey, in txn: borrowing WriteTransaction) throws
+        -> Bool
+    {
+        var isFound = false
+        try tables.rotations.raw.forEach(in: txn) { key, sealed in
+            let rotation = try store.decodeRotation(
+                in: try store.keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+            isFound = rotation.dormancy?.role == .primary && rotation.functionSource == source
+            return isFound ? .stop : .continue
+        }
+        return isFound
     }
 
     /// Deletes the copies from a region that is no longer paired, except those that a promotion may still need.
@@ -123,24 +167,43 @@ extension Transition {
             }
             return unused.isEmpty ? .stop : .continue
         }
-        for key in unused.sorted() { try putFunctionCopy(nil, of: FunctionSource(region: region, key: key), in: &txn) }
+        for key in unused.sorted() {
+            try putFunctionCopy(nil, of: RegionalFunctionKey(region: region, key: key), in: &txn)
+        }
     }
 
-    /// Turns the copy into a function of this region, unless there is one of that name.
+    /// Turns the copy into a function of this region, if ``FunctionChoice`` selects it.
     ///
-    /// - Returns: Whether this region now has the function.
-    mutating func activateFunction(_ source: FunctionSource, in txn: inout WriteTransaction) throws -> Bool {
-        guard try store.function(source.key, in: txn) == nil else { return true }
-        guard var copy = try storedCopy(source, in: txn),
-            try LambdaFunction(copy, of: source.key.account, in: store.scope).content.missingKeyName == nil
-        else { return false }
-        copy.revision = VersionID("activated-\(index)")
-        try delete(tables.functions, key: source.copyRowKey.span.bytes, in: &txn)
-        try seal(tables.functions, key: source.key.rowKey.span.bytes, in: &txn) { [copy] in $0.write(copy) }
-        return true
+    /// - Returns: Whether this region now has a function that the rotation may use.
+    mutating func activateFunction(
+        _ source: RegionalFunctionKey, prefersOwnFunction: Bool, in txn: inout WriteTransaction
+    )
+        throws -> Bool
+    {
+        switch try store.functionChoice(for: source, prefersOwnFunction: prefersOwnFunction, in: txn) {
+        case .own: return true
+        case .refused: return false
+        case .copy(let function):
+            guard var copy = try storedCopy(source, in: txn) else { return false }
+            copy.revision = VersionID(LambdaFunction.activatedRevisionPrefix + "\(index)")
+            try replace(try store.function(source.key, in: txn), with: nil, at: source.key.rowKey, in: &txn)
+            try delete(tables.functions, key: source.copyRowKey.span.bytes, in: &txn)
+            try seal(tables.functions, key: source.key.rowKey.span.bytes, in: &txn) { [copy] in $0.write(copy) }
+            audit(.functionCopyActivated, function, from: source.region)
+            return true
+        }
     }
 
-    private func storedCopy(_ source: FunctionSource, in txn: borrowing WriteTransaction) throws -> StoredFunction? {
+    private mutating func audit(_ action: RotationAuditAction, _ copy: LambdaFunction, from region: String) {
+        let content = copy.content
+        recordSystemEvent(
+            action, of: "conclave",
+            ["region": region, "role": content.role, "handler": content.handler, "codeSha256": content.codeHash]
+        ) { $0.add(.resource, copy.arn.description) }
+    }
+
+    private func storedCopy(_ source: RegionalFunctionKey, in txn: borrowing WriteTransaction) throws -> StoredFunction?
+    {
         try store.open(tables.functions, key: source.copyRowKey.span.bytes, in: txn).map(store.decodeFunction(in:))
     }
 }

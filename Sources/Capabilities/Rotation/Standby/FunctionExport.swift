@@ -83,17 +83,18 @@ extension StateStore {
         guard function.arn.key == export.key, (0..<Int64(FunctionCode.byteCountMax)).contains(byteCount) else {
             throw DecodingFailure.unknownValue
         }
-        func localized(_ text: String) -> String {
+        func withLocalRegion(_ text: String) -> String {
             let prefix = "arn:\(scope.partition):secretsmanager:"
             return text.replacing("\(prefix)\(region):", with: "\(prefix)\(scope.region):")
         }
-        function.content.environment = function.content.environment.mapValues(localized)
+        function.content.environment = function.content.environment.mapValues(withLocalRegion)
         for (index, permission) in function.content.permissions.enumerated() {
-            function.content.permissions[index].sourceARN = permission.sourceARN.map(localized)
+            function.content.permissions[index].sourceARN = permission.sourceARN.map(withLocalRegion)
         }
+        function.content.sourceRegion = region
         if let keyName = export.keyName { try encryptVariables(of: &function, underKeyNamed: keyName) }
         let existingCopy = try environment.read { txn in
-            try functionCopy(FunctionSource(region: region, key: export.key), in: txn)
+            try functionCopy(RegionalFunctionKey(region: region, key: export.key), in: txn)
         }
         if existingCopy?.content.codeHash == function.content.codeHash { function.code = existingCopy?.code }
         let partCount = (Int(byteCount) + StateLimits.functionPayloadBytesMax - 1) / StateLimits.functionPayloadBytesMax

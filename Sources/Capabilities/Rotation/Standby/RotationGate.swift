@@ -12,7 +12,10 @@ package protocol RotationGate: Component {
     /// Whether `apply` would refuse to start the secret's rotation, because a switch-over is moving the secret.
     func isSwitchingOver(_ secret: SecretKey, in txn: borrowing ReadTransaction) throws -> Bool
 
-    /// Stops waiting, on all running nodes.
+    /// The regions for which any node waits.
+    func unconfirmedRegions() async throws -> [String]
+
+    /// Stops waiting, on all running nodes. Throws if a region has answered that it has taken over.
     func open() async throws
 }
 
@@ -47,7 +50,7 @@ extension Call {
         throw APIError(
             .serviceUnavailable,
             "This node has not heard from the standby region \(region) since it started, and that region may have taken "
-                + "the secret over. Try again; if it has not taken over, the operator can run 'conclave rotation resume'."
+                + "the secret over. Try again; if it has not taken over, the operator can run 'conclave rotation resume --without-standby'."
         )
     }
 }

@@ -12,7 +12,7 @@ package struct ReplicatedRotation: Equatable, Sendable {
 
 extension SecretRotation {
     package var replicatedRotation: ReplicatedRotation? {
-        settings.map { ReplicatedRotation(settings: $0, lastRotatedAt: lastRotatedAt, isDormant: dormancy != nil) }
+        settings.map { ReplicatedRotation(settings: $0, lastRotatedAt: lastRotatedAt, isDormant: isDormant) }
     }
 }
 
@@ -26,7 +26,7 @@ extension Transition {
         updatedRotation.lastRotatedAt = replicated?.lastRotatedAt
         updatedRotation.dormancy =
             replicated?.isDormant == true
-            ? originalRotation.dormancy ?? Dormancy(of: record, isReplica: true, since: mutation.at) : nil
+            ? Dormancy(of: record, role: .replica, since: originalRotation.dormancy?.since ?? mutation.at) : nil
         try save(updatedRotation, of: record, replacing: originalRotation, in: &txn)
     }
 

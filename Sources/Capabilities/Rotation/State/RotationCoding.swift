@@ -45,9 +45,10 @@ extension ByteWriter {
             write(function)
             write(version)
         case .checkLogin: write(UInt8(8))
-        case .resumeDormant(let checksLogin):
+        case .resumeDormant(let checksLogin, let prefersOwnFunction):
             write(UInt8(9))
             write(checksLogin)
+            write(prefersOwnFunction)
         }
     }
 
@@ -86,7 +87,7 @@ extension ByteWriter {
         if let dormancy = rotation.dormancy {
             write(dormancy.account)
             write(dormancy.secret)
-            write(dormancy.isReplica)
+            write(dormancy.role.rawValue)
             write(dormancy.since)
         }
     }
@@ -156,7 +157,7 @@ extension ByteReader {
         case 6: .startIfDue(token: try versionID())
         case 7: .beginCheck(function: try functionNameOrARN(), version: try versionID())
         case 8: .checkLogin
-        case 9: .resumeDormant(checksLogin: try flag())
+        case 9: .resumeDormant(checksLogin: try flag(), prefersOwnFunction: try flag())
         default: throw .unknownValue
         }
     }
@@ -188,7 +189,7 @@ extension ByteReader {
         }
         if format == rowFormatDormant {
             rotation.dormancy = Dormancy(
-                account: try account(), secret: try reference(), isReplica: try flag(), since: try timestamp())
+                account: try account(), secret: try reference(), role: try enumCase(), since: try timestamp())
         }
         return rotation
     }

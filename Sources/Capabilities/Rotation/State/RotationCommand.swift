@@ -21,8 +21,8 @@ package enum RotationCommand: Equatable, Sendable {
     case beginCheck(function: String, version: VersionID)
     /// Holds the rotation until a check shows that the current value logs in. See ``LoginStatus``.
     case checkLogin
-    /// Enables a dormant rotation with this region's function. Does nothing if there is no such function or copy.
-    case resumeDormant(checksLogin: Bool)
+    /// Enables a dormant rotation with the function that ``FunctionChoice`` selects. Does nothing if there is none.
+    case resumeDormant(checksLogin: Bool, prefersOwnFunction: Bool)
 
     package enum Start: Equatable, Sendable {
         case now(token: VersionID)

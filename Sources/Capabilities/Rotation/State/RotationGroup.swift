@@ -39,7 +39,8 @@ struct RotationGroup: RowGroup {
         let rotation = try store.decodeRotation(
             in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
         if let dormancy = rotation.dormancy {
-            let kind: Kind = dormancy.isReplica ? .dormantAtPrimary : .dormant
+            guard rotation.isDormant else { return [:] }
+            let kind: Kind = dormancy.role == .replica ? .dormantAtPrimary : .dormant
             return [Self(kind: kind, account: dormancy.account): dormancy.since]
         }
         // Skips disabled rotations, and also replica secrets, whose function ARN names another region.

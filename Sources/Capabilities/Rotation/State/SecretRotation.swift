@@ -114,7 +114,7 @@ package final class RotationSummary: SecretAnnex {
         lastRotatedAt = rotation.lastRotatedAt
         nextRotationAt = rotation.window?.upperBound
         isTestInProgress = rotation.run?.isTest == true
-        isDormant = rotation.dormancy != nil
+        isDormant = rotation.isDormant
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }
             return SecretVersion(

@@ -32,8 +32,10 @@ extension Transition {
             try cancelLoginCheck(&update.rotation, in: &txn)
             try update.rotation.beginCheck(of: checkedVersion, by: function, at: mutation.at)
         case .checkLogin: try requestLoginCheck(&update.rotation, of: record, in: txn)
-        case .resumeDormant(let checksLogin):
-            try resumeDormant(&update.rotation, of: &update.record, checksLogin: checksLogin, in: &txn)
+        case .resumeDormant(let checksLogin, let prefersOwnFunction):
+            try resumeDormant(
+                &update.rotation, of: &update.record, checksLogin: checksLogin, prefersOwnFunction: prefersOwnFunction,
+                in: &txn)
         case .cancel: update.rotation.disable(at: mutation.at)
         case .retry:
             guard responseVersion != nil else { throw StoreFailure.rotation(.notInProgress) }

@@ -33,8 +33,8 @@ final class RotationFindings: Sendable {
     func findings(at now: Timestamp, _ instant: ContinuousClock.Instant, hold: (any RotationHold)? = nil) throws
         -> [Finding]
     {
-        // While the cluster is paused no rotation can proceed, so other findings are irrelevant.
-        guard try !store.areRotationsPaused() else { return [Self.pausedFinding] }
+        // While the cluster is paused no rotation can proceed, so findings about single rotations are irrelevant.
+        guard try !store.areRotationsPaused() else { return try [Self.pausedFinding] + awaitedStandbyFindings(hold) }
         let rotatingAccounts = try store.withIndex(RotationGroup.self) { index, _ in
             Set(index.entries.keys.filter { $0.kind != .scheduled && $0.kind != .unscheduled }.map(\.account))
         }
@@ -88,11 +88,10 @@ final class RotationFindings: Sendable {
     // MARK: Regions
 
     private func dormancyFindings() throws -> [Finding] {
-        try store.withIndex(RotationGroup.self) { index, _ in
-            index.entries.compactMap { group, entries in
-                guard group.kind == .dormant || group.kind == .dormantAtPrimary else { return nil }
+        try [RotationGroup.Kind.dormant, .dormantAtPrimary].flatMap { kind in
+            Dictionary(grouping: try store.dormantRotations(kind), by: \.arn.account).map { account, entries in
                 let (code, text, advice) =
-                    group.kind == .dormant
+                    kind == .dormant
                     ? (
                         "rotation-dormant", "Secrets that are not rotated since this region took them over",
                         "Stop the former primary's runners, start one here, and run: conclave rotation resume --data-dir DIRECTORY"
@@ -103,9 +102,9 @@ final class RotationFindings: Sendable {
                         "In the primary's region, run: conclave rotation resume --data-dir ITS_DIRECTORY"
                     )
                 return Finding(
-                    code, .warning, subject: "account \(group.account)", owner: .account(group.account),
+                    code, .warning, subject: "account \(account)", owner: .account(account),
                     text: "\(text): \(entries.count). 'conclave rotation list' shows them as dormant.", advice: advice,
-                    since: entries.first?.time)
+                    since: entries.compactMap(\.rotation.dormancy?.since).min())
             }
         }
     }
@@ -121,7 +120,7 @@ final class RotationFindings: Sendable {
                 text:
                     "A node has started, and does not rotate the secrets that have a replica in \(region) until that region confirms that it has not taken over.",
                 advice:
-                    "Restore the link. If you know that the region has not taken over: conclave rotation resume --data-dir DIRECTORY",
+                    "Restore the link. If you know that the region has not taken over: conclave rotation resume --without-standby --data-dir DIRECTORY",
                 gracePeriod: .seconds(10))
         }
     }

@@ -23,9 +23,10 @@ struct StandbyRotationFormatTests {
     @Test func `commands keep their tags, and decode to themselves`() throws {
         let copy = StoredFunction(revision: VersionID("v"), code: code, content: [1])
         let commands: [StandbyRotationCommand] = [
-            .requestContact, .confirmContact(region: "r", upToIndex: 7),
+            .requestTakeoverCheck, .confirmNoTakeover(region: "r", upToIndex: 7),
             .putCode(region: "r", session: 7, code, part: 1, [9]),
             .putFunctionCopy(region: "r", session: 7, try key(), copy),
+            .recordTakeover(region: "r"), .beginUpload(region: "r", session: 7, code),
         ]
         for (index, command) in commands.enumerated() {
             let encoded = bytes { command.write(to: &$0) }
@@ -54,7 +55,7 @@ struct StandbyRotationFormatTests {
         let replicated = try #require(rotation.replicatedRotation)
         #expect(bytes { $0.write(replicated) } == [1, 102, 0, 0, 0])
         rotation.dormancy = Dormancy(
-            account: try key().account, secret: .of("s"), isReplica: true, since: Timestamp(millisecondsSince1970: 1))
+            account: try key().account, secret: .of("s"), role: .replica, since: Timestamp(millisecondsSince1970: 1))
         let dormant = try #require(rotation.replicatedRotation)
         #expect(bytes { $0.write(dormant) } == [1, 102, 0, 2, 0])
         let row = bytes { $0.write(rotation) }

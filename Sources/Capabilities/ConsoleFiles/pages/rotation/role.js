@@ -1,7 +1,7 @@
 // Manages a function's role, exactly as `conclave function create` does. The role's path distinguishes it from roles
 // created by others.
 
-import { iam, unless } from "../api/services.js";
+import { iam, secrets, unless } from "../api/services.js";
 import { ownARN, session } from "../api/session.js";
 
 const PATH = "/conclave-functions/";
@@ -19,10 +19,25 @@ export const hasOwnRole = (fn) => fn.Role === roleARN(fn.FunctionName);
 
 const allow = (service, actions, Resource) => ({ Effect: "Allow", Action: actions.map((action) => `${service}:${action}`), Resource });
 
-function secretGrants(rotating, reading) {
-  // Names every region, so that the function's copy in a standby region works after a promotion.
+const keyGrant = (Condition) => ({ ...allow("kms", ["Decrypt", "GenerateDataKey"], ["*"]), Condition });
+const SECRET_CONTEXT = "kms:EncryptionContext:SecretARN";
+const replicaKeyGrant = (patterns) => keyGrant({ StringLike: { "kms:ViaService": "secretsmanager.*.amazonaws.com", [SECRET_CONTEXT]: patterns } });
+
+/** Maps each existing secret to its ARN with `*` for the region. Only its replicas share the random suffix. */
+async function replicaPatterns(names) {
+  const patterns = new Map();
+  for (const name of names.filter((name) => !/[*?]/.test(name))) {
+    const found = await secrets("DescribeSecret", { SecretId: name }).catch((error) => {
+      if (!/AccessDenied|ResourceNotFound|Validation|InvalidParameter/.test(error.code)) throw error;
+    });
+    if ([found?.ARN, found?.Name].includes(name)) patterns.set(name, found.ARN.replace(`:secretsmanager:${session.region}:`, ":secretsmanager:*:"));
+  }
+  return patterns;
+}
+
+function secretGrants(rotating, reading, patterns) {
   const resource = (name) => (name.startsWith("arn:") ? name : arnOf("secretsmanager", `secret:${name}-??????`));
-  const resources = (names) => names.map((name) => resource(name).replace(`:secretsmanager:${session.region}:`, ":secretsmanager:*:"));
+  const resources = (names) => [...names.map(resource), ...names.flatMap((name) => patterns.get(name) ?? [])];
   return [
     allow("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources([...rotating, ...reading])),
     allow("secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"], resources(rotating)),
@@ -41,9 +56,13 @@ export async function makeRole(functionName, rotating, reading) {
   await unless("EntityAlreadyExists", iam("CreateRole", { RoleName, Path: PATH, AssumeRolePolicyDocument: TRUST }));
   if (!(await exists(functionName))) throw new Error(`Another role is called ${RoleName}. Choose another name for the function.`);
   await iam("UpdateAssumeRolePolicy", { RoleName, PolicyDocument: TRUST });
-  const Condition = { StringLike: { "kms:ViaService": "secretsmanager.*.amazonaws.com" } };
-  const common = [allow("secretsmanager", ["GetRandomPassword"], ["*"]), { ...allow("kms", ["Decrypt", "GenerateDataKey"], ["*"]), Condition }];
-  await iam("PutRolePolicy", { RoleName, PolicyName, PolicyDocument: policy([...secretGrants(rotating, reading), ...common]) });
+  const patterns = await replicaPatterns([...rotating, ...reading]);
+  const common = [
+    allow("secretsmanager", ["GetRandomPassword"], ["*"]),
+    keyGrant({ StringEquals: { "kms:ViaService": `secretsmanager.${session.region}.amazonaws.com` } }),
+    ...(patterns.size ? [replicaKeyGrant([...patterns.values()])] : []),
+  ];
+  await iam("PutRolePolicy", { RoleName, PolicyName, PolicyDocument: policy([...secretGrants(rotating, reading, patterns), ...common]) });
   return roleARN(functionName);
 }
 
@@ -53,11 +72,16 @@ export async function extendRole(functionName, secretName) {
   const old = JSON.parse(decodeURIComponent((await iam("GetRolePolicy", { RoleName, PolicyName })).PolicyDocument));
   const statements = [old.Statement].flat();
   const shape = (statement) => JSON.stringify({ ...statement, Resource: Array.isArray(statement.Resource) });
-  for (const grant of secretGrants([secretName], [])) {
+  const patterns = await replicaPatterns([secretName]);
+  for (const grant of secretGrants([secretName], [], patterns)) {
     const same = statements.find((statement) => shape(statement) === shape(grant));
     if (same) same.Resource = [...new Set([...same.Resource, ...grant.Resource])];
     else statements.push(grant);
   }
+  const listed = (statement) => statement.Condition?.StringLike?.[SECRET_CONTEXT];
+  const replicaGrant = statements.find((statement) => Array.isArray(listed(statement)) && shape(statement) === shape(replicaKeyGrant(listed(statement))));
+  if (replicaGrant) replicaGrant.Condition.StringLike[SECRET_CONTEXT] = [...new Set([...listed(replicaGrant), ...patterns.values()])];
+  else if (patterns.size) statements.push(replicaKeyGrant([...patterns.values()]));
   await iam("PutRolePolicy", { RoleName, PolicyName, PolicyDocument: JSON.stringify({ ...old, Statement: statements }) });
 }
 

@@ -29,7 +29,7 @@ extension Outbox {
     static let channelTypes: [any DeliveryChannel.Type] = [
         StandbyRulesChannel.self,
         ParameterChannel.self,
-        ContactChannel.self,
+        TakeoverCheckChannel.self,
         FunctionChannel.self,
         StandbyKeysChannel.self,
         SwitchOverChannel.self,

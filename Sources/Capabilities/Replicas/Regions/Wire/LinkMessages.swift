@@ -133,7 +133,7 @@ struct Delivery {
         case standbyRules = 5
         /// See ``ParameterChannel``.
         case parameters = 6
-        case contact = 7
+        case takeoverCheck = 7
         case functions = 8
         /// See ``ReadinessChannel``.
         case readiness = 10

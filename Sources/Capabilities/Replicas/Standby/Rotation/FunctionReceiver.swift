@@ -1,5 +1,6 @@
 internal import LMDB
 internal import Logging
+internal import Processes
 internal import Requests
 internal import Rotation
 internal import State
@@ -17,19 +18,30 @@ struct FunctionReceiver {
         case .list(let entries, let start, let isLast):
             try await localCluster.handle.catchUp()
             guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
-            try await deleteCopies(after: start, missingFrom: entries.map(\.key), isLast: isLast)
+            let frozen = try await runBlocking { try store.functionsOfDormantRotations() }
+            try await deleteCopies(after: start, missingFrom: entries.map(\.key), isLast: isLast, except: frozen)
             let outdated = try entries.filter { entry in
-                try store.environment.read { txn in try store.isAccount(entry.key.account, sharedWith: region, in: txn)
+                let source = RegionalFunctionKey(region: region, key: entry.key)
+                let isShared = try store.environment.read { txn in
+                    try store.isAccount(entry.key.account, sharedWith: region, in: txn)
                 }
-                    && !store.isFunctionCopyCurrent(
-                        FunctionSource(region: region, key: entry.key), version: entry.version)
+                return try isShared && !frozen.contains(source)
+                    && !store.isFunctionCopyCurrent(source, version: entry.version)
             }
             return .needsFunctions(outdated.map(\.key))
         case .put(let export, let upload):
             var (copy, missingPartCount) = try store.importFunction(export, from: region)
+            let source = RegionalFunctionKey(region: region, key: export.key)
+            let partCount = copy.code?.partCount ?? missingPartCount
+            guard
+                try store.environment.read({ txn in try store.hasRoom(forCopy: source, partCount: partCount, in: txn) })
+            else { return failure("the account has reached its limit of functions or code") }
             if missingPartCount > 0 {
                 guard let upload else {
-                    return .needsCode(CodeID(partCount: missingPartCount, at: localCluster.clock()))
+                    let id = CodeID(partCount: missingPartCount, at: localCluster.clock())
+                    let response = try await propose(
+                        .beginUpload(region: region, session: session, id), in: export.key.account)
+                    return response == .done ? .needsCode(id) : response
                 }
                 copy.code = upload
             }
@@ -40,16 +52,16 @@ struct FunctionReceiver {
         }
     }
 
-    /// Keeps the copies that dormant rotations need, since a superseded primary no longer lists their functions.
-    private func deleteCopies(after start: FunctionKey?, missingFrom page: [FunctionKey], isLast: Bool) async throws {
+    private func deleteCopies(
+        after start: FunctionKey?, missingFrom page: [FunctionKey], isLast: Bool,
+        except frozen: Set<RegionalFunctionKey>
+    ) async throws {
         let listed = Set(page)
         let unlisted = try store.environment.read { txn in try store.functionCopyKeys(from: region, in: txn) }.filter {
             key in
             !listed.contains(key) && start.map { $0 < key } != false && (isLast || page.last.map { key < $0 } == true)
         }
-        guard !unlisted.isEmpty else { return }
-        let needed = try store.functionsOfDormantRotations()
-        for key in unlisted where !needed.contains(FunctionSource(region: region, key: key)) {
+        for key in unlisted where !frozen.contains(RegionalFunctionKey(region: region, key: key)) {
             _ = try await propose(.putFunctionCopy(region: region, session: session, key, nil), in: key.account)
         }
     }
@@ -65,6 +77,10 @@ struct FunctionReceiver {
         } catch ProposalFailure.diskFull {
             reason = "a disk is low"
         }
+        return failure(reason)
+    }
+
+    private func failure(_ reason: String) -> FunctionResponse {
         localCluster.logger.warning(
             "cannot store the copy of a function; retrying", metadata: ["region": "\(region)", "reason": "\(reason)"])
         return .failed

@@ -7,7 +7,7 @@ internal import State
 internal import Synchronization
 
 /// Holds this node's rotations from the start of the process until each standby region has confirmed, through the
-/// ``ContactChannel``, that it has not taken over. A rule that is added later holds nothing. Thread-safe.
+/// ``TakeoverCheckChannel``, that it has not taken over. Rules added after startup do not block rotation. Thread-safe.
 final class StandbyGate: RotationGate {
     private struct Progress {
         /// For each awaited region, the log index of this process's request; nil until the request is made.
@@ -20,9 +20,16 @@ final class StandbyGate: RotationGate {
         let awaitedRegions: [String]
 
         func awaitedRegion(for secret: SecretKey, in txn: borrowing ReadTransaction) throws -> String? {
-            guard let number = try store.record(secret, in: txn)?.number else { return nil }
-            return try store.replication(of: number, in: txn)?.replicas.map(\.region).first(
-                where: awaitedRegions.contains)
+            guard let record = try store.record(secret, in: txn) else { return nil }
+            for replica in try store.replication(of: record.number, in: txn)?.replicas ?? []
+            where awaitedRegions.contains(replica.region) {
+                if try replica.isByRule
+                    || store.standbyRecord(.outgoing, of: replica.region, in: txn).covers(record.localResource.id)
+                {
+                    return replica.region
+                }
+            }
+            return nil
         }
     }
 
@@ -42,7 +49,7 @@ final class StandbyGate: RotationGate {
         }
         guard isDue else { return }
         Task {
-            try? await requestContact()
+            try? await requestTakeoverCheck()
             progress.withLock { $0.isRequesting = false }
         }
     }
@@ -50,9 +57,9 @@ final class StandbyGate: RotationGate {
     func currentHold() throws -> (any RotationHold)? {
         let requestIndices = progress.withLock { $0.requestIndices }
         guard requestIndices?.isEmpty != true else { return nil }
-        let awaitedRegions = try store.standbyRecords(.outgoing).map(\.region).filter { region in
+        let awaitedRegions = try standbyRegions().filter { region in
             guard let requestIndices else { return true }
-            return try store.standbyContact(with: region).confirmedIndex < requestIndices[region] ?? 0
+            return try store.takeoverCheck(with: region).confirmedIndex < requestIndices[region] ?? 0
         }
         guard awaitedRegions.isEmpty else { return Hold(store: store, awaitedRegions: awaitedRegions) }
         if requestIndices != nil { progress.withLock { $0.requestIndices = [:] } }
@@ -68,25 +75,42 @@ final class StandbyGate: RotationGate {
             && !store.hasActiveRotation(ofSecret: number, in: txn)
     }
 
-    func open() async throws {
-        if progress.withLock({ $0.requestIndices == nil }) { try await requestContact() }
-        for region in try store.standbyRecords(.outgoing).map(\.region) {
-            let index = try store.standbyContact(with: region).requestedIndex
-            try await propose(.confirmContact(region: region, upToIndex: index))
+    func unconfirmedRegions() async throws -> [String] {
+        if progress.withLock({ $0.requestIndices == nil }) { try await requestTakeoverCheck() }
+        return try standbyRegions().filter { region in
+            let check = try store.takeoverCheck(with: region)
+            return check.confirmedIndex < check.requestedIndex
         }
     }
 
-    private func requestContact() async throws {
+    func open() async throws {
+        let regions = try await unconfirmedRegions()
+        if let region = try regions.first(where: { try store.takeoverCheck(with: $0).hasTakenOver }) {
+            throw OperatorError(
+                "region \(region) has answered that it has taken over, so both regions would change the same passwords; "
+                    + "let it deliver its changes and rejoin it, or unpair it if it is lost for good")
+        }
+        for region in regions {
+            let index = try store.takeoverCheck(with: region).requestedIndex
+            try await propose(.confirmNoTakeover(region: region, upToIndex: index))
+        }
+    }
+
+    private func standbyRegions() throws -> [String] {
+        try store.environment.read { txn in try store.regionsWithRuleReplicas(in: txn) }
+    }
+
+    private func requestTakeoverCheck() async throws {
         try await handle.catchUp()
-        let regions = try store.standbyRecords(.outgoing).map(\.region)
-        if !regions.isEmpty { try await propose(.requestContact) }
-        let indices = try regions.map { ($0, try store.standbyContact(with: $0).requestedIndex) }
+        let regions = try standbyRegions()
+        if !regions.isEmpty { try await propose(.requestTakeoverCheck) }
+        let indices = try regions.map { ($0, try store.takeoverCheck(with: $0).requestedIndex) }
         progress.withLock { $0.requestIndices = $0.requestIndices ?? Dictionary(indices) { first, _ in first } }
     }
 
     private func propose(_ command: StandbyRotationCommand) async throws {
         guard try await handle.proposeAndWait(Command(command)) == .done else {
-            throw OperatorError("the cluster did not record the contact with a standby region; try again")
+            throw OperatorError("the cluster did not record the check of a standby region; try again")
         }
     }
 }

@@ -8,23 +8,29 @@ internal import State
 /// Commands that let rotation follow a promotion.
 enum StandbyRotationCommand: Equatable, Sendable {
     /// Proposed by a node that has started: asks every standby region whether it has taken over.
-    case requestContact
-    /// Answers the requests up to that log index, for the standby or on the operator's word.
-    case confirmContact(region: String, upToIndex: UInt64)
+    case requestTakeoverCheck
+    /// Answers the requests up to that log index, for the standby or at the operator's request.
+    case confirmNoTakeover(region: String, upToIndex: UInt64)
     /// Stores a part of the code of a function's copy in the mutation's account.
     case putCode(region: String, session: UInt64, CodeID, part: UInt16, [UInt8])
     /// Stores the copy of a function of `region`, or deletes it if the copy is nil.
     case putFunctionCopy(region: String, session: UInt64, FunctionKey, StoredFunction?)
+    /// Records the standby's answer that it has taken over.
+    case recordTakeover(region: String)
+    /// Admits one upload of code in the mutation's account, and drops the region's previous one.
+    case beginUpload(region: String, session: UInt64, CodeID)
 }
 
 /// Encoded as `39 | case | members`.
 extension StandbyRotationCommand: StateCommand {
     /// Numbers are never reused.
     private enum Case: UInt8 {
-        case requestContact = 1
-        case confirmContact = 2
+        case requestTakeoverCheck = 1
+        case confirmNoTakeover = 2
         case putCode = 3
         case putFunctionCopy = 4
+        case recordTakeover = 5
+        case beginUpload = 6
     }
 
     static let tags = [39]
@@ -32,8 +38,8 @@ extension StandbyRotationCommand: StateCommand {
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         self =
             switch try reader.enumCase() as Case {
-            case .requestContact: .requestContact
-            case .confirmContact: .confirmContact(region: try reader.regionName(), upToIndex: try reader.number())
+            case .requestTakeoverCheck: .requestTakeoverCheck
+            case .confirmNoTakeover: .confirmNoTakeover(region: try reader.regionName(), upToIndex: try reader.number())
             case .putCode:
                 .putCode(
                     region: try reader.regionName(), session: try reader.number(), try reader.codeID(),
@@ -42,15 +48,18 @@ extension StandbyRotationCommand: StateCommand {
                 .putFunctionCopy(
                     region: try reader.regionName(), session: try reader.number(), try reader.functionKey(),
                     try reader.flag() ? try reader.function() : nil)
+            case .recordTakeover: .recordTakeover(region: try reader.regionName())
+            case .beginUpload:
+                .beginUpload(region: try reader.regionName(), session: try reader.number(), try reader.codeID())
             }
     }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))
         switch self {
-        case .requestContact: bytes.write(Case.requestContact.rawValue)
-        case .confirmContact(let region, let index):
-            bytes.write(Case.confirmContact.rawValue)
+        case .requestTakeoverCheck: bytes.write(Case.requestTakeoverCheck.rawValue)
+        case .confirmNoTakeover(let region, let index):
+            bytes.write(Case.confirmNoTakeover.rawValue)
             bytes.write(region)
             bytes.write(index)
         case .putCode(let region, let session, let id, let part, let code):
@@ -66,6 +75,14 @@ extension StandbyRotationCommand: StateCommand {
             bytes.write(session)
             bytes.write(key)
             bytes.write(optional: copy) { $0.write($1) }
+        case .recordTakeover(let region):
+            bytes.write(Case.recordTakeover.rawValue)
+            bytes.write(region)
+        case .beginUpload(let region, let session, let id):
+            bytes.write(Case.beginUpload.rawValue)
+            bytes.write(region)
+            bytes.write(session)
+            bytes.write(id)
         }
     }
 
@@ -74,8 +91,8 @@ extension StandbyRotationCommand: StateCommand {
 
     var lowDiskExemption: Revocation? {
         switch self {
-        case .requestContact, .confirmContact, .putFunctionCopy(_, _, _, nil): .pairedLink
-        case .putCode, .putFunctionCopy: nil
+        case .requestTakeoverCheck, .confirmNoTakeover, .recordTakeover, .putFunctionCopy(_, _, _, nil): .pairedLink
+        case .beginUpload, .putCode, .putFunctionCopy: nil
         }
     }
 

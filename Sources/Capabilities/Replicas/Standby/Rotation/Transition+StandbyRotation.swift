@@ -8,43 +8,75 @@ internal import State
 extension Transition {
     mutating func execute(_ command: StandbyRotationCommand, in txn: inout WriteTransaction) throws {
         switch command {
-        case .requestContact:
-            for region in try store.standbyRecords(.outgoing, in: txn).map(\.region) {
-                var contact = try store.standbyContact(with: region, in: txn)
-                contact.requestedIndex = index
-                try save(contact, with: region, in: &txn)
+        case .requestTakeoverCheck:
+            for region in try store.regionsWithRuleReplicas(in: txn) {
+                var check = try store.takeoverCheck(with: region, in: txn)
+                check.requestedIndex = index
+                try save(check, with: region, in: &txn)
             }
-        case .confirmContact(let region, let confirmedIndex):
-            var contact = try store.standbyContact(with: region, in: txn)
-            guard confirmedIndex > contact.confirmedIndex, confirmedIndex <= contact.requestedIndex else { return }
-            contact.confirmedIndex = confirmedIndex
-            try save(contact, with: region, in: &txn)
+        case .confirmNoTakeover(let region, let confirmedIndex):
+            var check = try store.takeoverCheck(with: region, in: txn)
+            guard confirmedIndex > check.confirmedIndex, confirmedIndex <= check.requestedIndex else { return }
+            check.confirmedIndex = confirmedIndex
+            check.hasTakenOver = false
+            try save(check, with: region, in: &txn)
+        case .recordTakeover(let region):
+            _ = try requireRegion(region, in: txn)
+            var check = try store.takeoverCheck(with: region, in: txn)
+            check.hasTakenOver = true
+            try save(check, with: region, in: &txn)
+        case .beginUpload(let region, let session, let id):
+            try requireCurrentSession(session: session, of: region, in: txn)
+            try requireSharedAccount(mutation.account, with: region, in: txn)
+            if let previous = try store.functionUpload(from: region, in: txn) {
+                try dropUpload(previous.id, of: previous.account, in: &txn)
+            }
+            let upload = FunctionUpload(account: mutation.account, id: id)
+            try seal(tables.regions, key: FunctionUpload.key(of: region).span.bytes, in: &txn) {
+                upload.encode(to: &$0)
+            }
         case .putCode(let region, let session, let id, let part, let bytes):
             try requireCurrentSession(session: session, of: region, in: txn)
             try requireSharedAccount(mutation.account, with: region, in: txn)
+            guard try store.functionUpload(from: region, in: txn) == FunctionUpload(account: mutation.account, id: id)
+            else { return }
             try putCopiedCode(id, part: part, bytes, in: &txn)
         case .putFunctionCopy(let region, let session, let key, let copy):
             try requireCurrentSession(session: session, of: region, in: txn)
             if copy != nil { try requireSharedAccount(key.account, with: region, in: txn) }
-            try putFunctionCopy(copy, of: FunctionSource(region: region, key: key), in: &txn)
+            let source = RegionalFunctionKey(region: region, key: key)
+            // A former primary must not choose the code and role that resumed rotations run.
+            if try store.region(region, in: txn)?.lastPromotion != nil, try hasDormantRotation(naming: source, in: txn)
+            {
+                return
+            }
+            try putFunctionCopy(copy, of: source, in: &txn)
         }
     }
 
     mutating func removeRotationRows(of region: String, in txn: inout WriteTransaction) throws {
-        try deleteRegionRows(StandbyContact.key(of: region), in: &txn)
+        try deleteRegionRows(TakeoverCheck.key(of: region), in: &txn)
         try removeUnusedFunctionCopies(from: region, in: &txn)
     }
 
-    /// Returns the secret if its rotation must become dormant. Only a takeover qualifies: after
-    /// StopReplicationToReplica, the original goes on rotating.
-    func rotatedSecret(
-        _ resource: LocalResource, takenOverAs replication: SecretReplication, in txn: borrowing WriteTransaction
-    ) throws -> SecretRecord? {
-        guard mutation.level >= .v0_10, replication.primaryRegion == nil, replication.promotionEpoch > 0,
-            let key = resource.id.secret?.key,
+    /// Returns the secret if its rotation must become dormant, which applies only to secrets under a rule. A replica
+    /// qualifies only by a takeover: after StopReplicationToReplica, the original goes on rotating.
+    func secretToMarkDormant(
+        _ resource: LocalResource, movingTo replication: SecretReplication, isPromotion: Bool,
+        in txn: borrowing WriteTransaction
+    ) throws -> (record: SecretRecord, role: Dormancy.Role)? {
+        guard mutation.level >= .v0_10, let key = resource.id.secret?.key,
             try store.rotation(of: resource.number, in: txn)?.isEnabledOrDormant == true
         else { return nil }
-        return try store.record(key, in: txn)
+        let previous = try store.replication(of: resource.number, in: txn)
+        let isSuperseded = replication.successor != nil
+        guard isSuperseded || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
+            let follower = isSuperseded ? replication : previous, let region = follower.primaryRegion,
+            try follower.isRuleReplica || store.standbyRecord(.incoming, of: region, in: txn).covers(resource.id)
+                || store.standbyRecord(.outgoing, of: region, in: txn).covers(resource.id),
+            let record = try store.record(key, in: txn)
+        else { return nil }
+        return (record, isSuperseded ? .superseded : .primary)
     }
 
     private func requireSharedAccount(_ account: AccountID, with region: String, in txn: borrowing WriteTransaction)
@@ -55,7 +87,7 @@ extension Transition {
         }
     }
 
-    private mutating func save(_ contact: StandbyContact, with region: String, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: StandbyContact.key(of: region).span.bytes, in: &txn) { contact.encode(to: &$0) }
+    private mutating func save(_ check: TakeoverCheck, with region: String, in txn: inout WriteTransaction) throws {
+        try seal(tables.regions, key: TakeoverCheck.key(of: region).span.bytes, in: &txn) { check.encode(to: &$0) }
     }
 }

@@ -92,7 +92,7 @@ extension StateStore {
                 ofAccounts: Array(followingAccounts.dropFirst(state.accounts.count)))
         }
         for function in functions where state.report.refusalReason == nil {
-            let copy = FunctionSource(region: source.region.name, key: function.key)
+            let copy = RegionalFunctionKey(region: source.region.name, key: function.key)
             if try !isFunctionCopyCurrent(copy, version: function.version) {
                 state.report.refusalReason = .functionBehind(function.key)
             }

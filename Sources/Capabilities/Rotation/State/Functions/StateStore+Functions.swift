@@ -34,24 +34,34 @@ extension StateStore {
     package func hasRoom(for key: FunctionKey, codeByteCount: Int, functionsMax: Int, codeByteCountMax: Int) throws
         -> Bool
     {
-        try environment.read { txn -> Bool in
-            let prefix = StateKeys.account(key.account)
-            let targetRowKey = key.rowKey.array
-            let partCountMax = (codeByteCountMax - codeByteCount) / StateLimits.functionPayloadBytesMax
-            let mustCountCode = try tables.code.raw.count(in: txn) > partCountMax
-            var count = 0
-            var partCount = 0
-            try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
-                guard !row.withUnsafeBytes({ $0.elementsEqual(targetRowKey) }) else { return .continue }
-                count += 1
-                guard mustCountCode else { return .continue }
-                partCount += Int(
-                    try decodeFunction(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?
-                        .partCount ?? 0)
-                return .continue
-            }
-            return count < functionsMax && partCount <= partCountMax
+        try environment.read { txn in
+            try hasRoom(
+                at: key.rowKey, among: StateKeys.account(key.account), codeByteCount: codeByteCount,
+                functionsMax: functionsMax, codeByteCountMax: codeByteCountMax, in: txn)
         }
+    }
+
+    /// Applies the limits to the rows that start with `prefix`.
+    func hasRoom(
+        at rowKey: ShortBytes, among prefix: ShortBytes, codeByteCount: Int,
+        functionsMax: Int = FunctionCode.functionsMax,
+        codeByteCountMax: Int = FunctionCode.accountByteCountMax, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        let targetRowKey = rowKey.array
+        let partCountMax = (codeByteCountMax - codeByteCount) / StateLimits.functionPayloadBytesMax
+        let mustCountCode = try tables.code.raw.count(in: txn) > partCountMax
+        var count = 0
+        var partCount = 0
+        try tables.functions.raw.forEach(prefix: prefix.span.bytes, in: txn) { row, sealed in
+            guard !row.withUnsafeBytes({ $0.elementsEqual(targetRowKey) }) else { return .continue }
+            count += 1
+            guard mustCountCode else { return .continue }
+            partCount += Int(
+                try decodeFunction(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?
+                    .partCount ?? 0)
+            return .continue
+        }
+        return count < functionsMax && partCount <= partCountMax
     }
 
     package func code(_ id: CodeID, part: UInt16) throws -> [UInt8]? {

@@ -1,7 +1,7 @@
 import ByteCodec
-import LMDB
+package import LMDB
 import Secrets
-import State
+package import State
 
 /// Applies commands on functions, their code and their invocations.
 extension Transition {
@@ -10,9 +10,7 @@ extension Transition {
         case .putCode(let id, let part, let bytes):
             try seal(tables.code, key: id.rowKey(part: part).span.bytes, plaintext: bytes.span.bytes, in: &txn)
             try moveAlarm(.upload(id, of: mutation.account), from: nil, to: id.deadline, in: &txn)
-        case .dropUpload(let id):
-            let alarm = Alarm.upload(id, of: mutation.account).key(at: id.deadline)
-            if try tables.alarms.raw.contains(alarm.span.bytes, in: txn) { try removeCode(id, in: &txn) }
+        case .dropUpload(let id): try dropUpload(id, of: mutation.account, in: &txn)
         case .putFunction(let name, let expectedRevision, let function):
             try put(function, as: FunctionKey(account: mutation.account, name: name), expectedRevision, in: &txn)
         case .invoke(let function, let number, let payload, let isSynchronous):
@@ -68,14 +66,20 @@ extension Transition {
             }
             try moveAlarm(.upload(id, of: mutation.account), from: id.deadline, to: nil, in: &txn)
         }
-        if let id = existingFunction?.code, id != function?.code { try removeCode(id, in: &txn) }
+        if let id = existingFunction?.code, id != function?.code { try removeCode(id, of: mutation.account, in: &txn) }
         guard let function else { return try delete(tables.functions, key: rowKey.span.bytes, in: &txn) }
         try seal(tables.functions, key: rowKey.span.bytes, in: &txn) { $0.write(function) }
     }
 
-    private mutating func removeCode(_ id: CodeID, in txn: inout WriteTransaction) throws {
+    /// Deletes uploaded code, unless a function references it.
+    package mutating func dropUpload(_ id: CodeID, of account: AccountID, in txn: inout WriteTransaction) throws {
+        let alarm = Alarm.upload(id, of: account).key(at: id.deadline)
+        if try tables.alarms.raw.contains(alarm.span.bytes, in: txn) { try removeCode(id, of: account, in: &txn) }
+    }
+
+    private mutating func removeCode(_ id: CodeID, of account: AccountID, in txn: inout WriteTransaction) throws {
         for part in 0..<id.partCount { try delete(tables.code, key: id.rowKey(part: part).span.bytes, in: &txn) }
-        try moveAlarm(.upload(id, of: mutation.account), from: id.deadline, to: nil, in: &txn)
+        try moveAlarm(.upload(id, of: account), from: id.deadline, to: nil, in: &txn)
     }
 
     // MARK: Invocations

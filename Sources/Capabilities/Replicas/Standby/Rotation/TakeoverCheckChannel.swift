@@ -6,18 +6,18 @@ internal import NIOCore
 internal import Processes
 internal import State
 
-/// Asks a standby region, after a node of this one has started, whether it has taken over secrets that this region
-/// still believes to be its own. The request is empty, and the response is one flag.
+/// Asks a standby region, after a node of this one has started, whether it has taken over secrets for which this
+/// region is still the primary. The request is empty, and the response is one flag.
 ///
 /// After a "yes", the standby's deliveries supersede those secrets, which ends their rotation here. It then answers
 /// "no", and the other secrets rotate again.
-struct ContactChannel: DeliveryChannel {
-    static let kind = Delivery.Kind.contact
+struct TakeoverCheckChannel: DeliveryChannel {
+    static let kind = Delivery.Kind.takeoverCheck
     private static let retryInterval = Duration.seconds(1)
 
     private let region: String
     private let localCluster: LocalClusterContext
-    /// The latest request for contact when the question was sent.
+    /// The latest request for a check when the question was sent.
     private var requestedIndex: UInt64 = 0
     private var retryAt = ContinuousClock.now
 
@@ -27,9 +27,9 @@ struct ContactChannel: DeliveryChannel {
     }
 
     mutating func nextRequest() throws -> SecretBytes? {
-        let contact = try localCluster.store.standbyContact(with: region)
-        guard contact.confirmedIndex < contact.requestedIndex, .now >= retryAt else { return nil }
-        requestedIndex = contact.requestedIndex
+        let check = try localCluster.store.takeoverCheck(with: region)
+        guard check.confirmedIndex < check.requestedIndex, .now >= retryAt else { return nil }
+        requestedIndex = check.requestedIndex
         return SecretBytes(count: 0) { _ in }
     }
 
@@ -38,8 +38,10 @@ struct ContactChannel: DeliveryChannel {
             try reader.flag()
         }
         retryAt = .now + Self.retryInterval
-        guard !hasTakenOver else { return }
-        let command = StandbyRotationCommand.confirmContact(region: region, upToIndex: requestedIndex)
+        if hasTakenOver, try localCluster.store.takeoverCheck(with: region).hasTakenOver { return }
+        let command: StandbyRotationCommand =
+            hasTakenOver
+            ? .recordTakeover(region: region) : .confirmNoTakeover(region: region, upToIndex: requestedIndex)
         _ = try await localCluster.handle.proposeAndWait(Command(command))
     }
 

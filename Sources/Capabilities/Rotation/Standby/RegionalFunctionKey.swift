@@ -6,7 +6,7 @@ internal import Secrets
 internal import State
 
 /// Identifies a function of any region.
-package struct FunctionSource: Hashable, Sendable {
+package struct RegionalFunctionKey: Hashable, Sendable {
     package let region: String
     package let key: FunctionKey
 
@@ -33,17 +33,19 @@ package struct FunctionSource: Hashable, Sendable {
 
 extension SecretRotation {
     /// The function that the settings name. For a replica or a dormant rotation, it is in another region.
-    var functionSource: FunctionSource? {
+    var functionSource: RegionalFunctionKey? {
         guard let fields = settings?.function.split(separator: ":"), fields.count >= 7,
             let account = AccountID(String(fields[4]))
         else { return nil }
-        return FunctionSource(region: String(fields[3]), key: FunctionKey(account: account, name: String(fields[6])))
+        return RegionalFunctionKey(
+            region: String(fields[3]), key: FunctionKey(account: account, name: String(fields[6])))
     }
 }
 
 /// Indexes rotations by the function that they name. Entries have no meaningful timestamp.
 struct RotationFunctionGroup: RowGroup {
-    let source: FunctionSource
+    let source: RegionalFunctionKey
+    /// Whether the rotation waits to be resumed in this region.
     let isDormant: Bool
 
     static var table: TableDescription { .rotations }
@@ -54,7 +56,9 @@ struct RotationFunctionGroup: RowGroup {
         let rotation = try store.decodeRotation(
             in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
         guard let source = rotation.functionSource else { return [:] }
-        return [Self(source: source, isDormant: rotation.dormancy != nil): Timestamp(millisecondsSince1970: 0)]
+        return [
+            Self(source: source, isDormant: rotation.dormancy?.role == .primary): Timestamp(millisecondsSince1970: 0)
+        ]
     }
 }
 
