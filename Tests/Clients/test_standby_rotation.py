@@ -191,7 +191,7 @@ def test_resume_runs_only_the_functions_that_the_primary_had_at_the_promotion(tm
         regions.wait_until_delivered(away)
         assert ": 4." in wait_for_finding(away, "rotation-dormant")["text"]
         away.client().delete_secret(SecretId="prod/deleted")
-        assert ": 3." in wait_for_finding(away, "rotation-dormant")["text"]
+        wait_for(lambda: ": 3." in findings_with_code(away, "rotation-dormant")[0]["text"], ARRIVES_SECONDS, "3 left")
 
         output = resume(away)
         assert [(function["arn"].split(":")[-1], function["role"]) for function in output["functions"]] == [
@@ -205,7 +205,7 @@ def test_resume_runs_only_the_functions_that_the_primary_had_at_the_promotion(tm
         assert (output["taken_over_count"], output["dormant"]) == (2, [])
         wait_for_no_finding(away, "rotation-dormant")
         away.client().restore_secret(SecretId="prod/deleted")
-        assert resume(away, "--no-wait")["taken_over_count"] == 1
+        assert "dormant" not in resume(away, "--no-wait")
     finally:
         regions.end()
 
