@@ -49,7 +49,7 @@ READ_ONLY_PREFIXES = (
     "ReEncrypt",
     "Generate",
 )
-READ_ONLY_PREFIXES += ("Search", "Verify", "Explain", "Watch")
+READ_ONLY_PREFIXES += ("Check", "Search", "Verify", "Explain", "Watch")
 
 
 @pytest.fixture(scope="module")

@@ -96,7 +96,7 @@ EXPECTED_ERRORS = {
     "RetryRotation": "InvalidRequestException",
     "GetFunctionCode": "ResourceNotFoundException",
     "StopReplicationToReplica": "InvalidParameterException",
-    **dict.fromkeys(("DescribeBackups", "ListSeals", "ListSnapshots"), "AccessDeniedException"),
+    **dict.fromkeys(("CheckStandby", "DescribeBackups", "ListSeals", "ListSnapshots"), "AccessDeniedException"),
     "EndConsoleSession": "AccessDeniedException",
     "RenewConsoleSession": "AccessDeniedException",
 }

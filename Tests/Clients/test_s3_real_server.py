@@ -61,7 +61,7 @@ def test_new_leader_continues_backups_and_a_store_outage_raises_a_finding(seawee
     bucket = seaweed.new_bucket()
 
     def object_keys() -> list[str]:
-        return seaweed.keys(bucket)
+        return seaweed.keys(bucket, "conclave-")
 
     cluster = Cluster(tmp_path, options=[*WATCHED, "--snapshot-url", f"s3://{bucket}", *direct_flags(seaweed)])
     try:

@@ -51,7 +51,7 @@ def test_web_identity_works_without_an_access_key(
         "--s3-web-identity-token-file",
         token,
     ]
-    assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket)
+    assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket, "conclave-")
     proxy.responder = only_for("STS", lambda _: error(400, "InvalidIdentityToken"))
     assert f"STS at {proxy.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
 
@@ -73,7 +73,8 @@ def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], 
         lambda: (status := schedule(node)).keys() & {"proved_at", "save_failure"} and status, 30, "the result"
     )
     node.stop()
-    assert len(store.keys(bucket, "snapshots/")) == 1 and store.keys(bucket, "trail/")
+    assert len(store.keys(bucket, "snapshots/conclave-")) == 1
+    assert store.keys(bucket, "snapshots/changes/") and store.keys(bucket, "trail/")
 
 
 @pytest.mark.parametrize(
@@ -180,7 +181,7 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, proxy: S3
         store.client.put_object(Bucket=bucket, Key=f"copied/conclave-aaaaaaaa-{name}.snapshot", Body=b"no snapshot")
     restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *proxy.flags]
     for arguments, reason in [
-        (["list", "/mnt/backups", *proxy.flags], "is not an address like s3://"),
+        (["list", "/mnt/backups", *proxy.flags], "is neither a directory nor an address like s3://"),
         (["list", f"s3://{bucket}/a/../b", *proxy.flags], "'..'"),
         (["list", "s3://no-such-bucket", *proxy.flags], "NoSuchBucket"),
         (["list", f"s3://{bucket}", *proxy.endpoint_flags], "no credentials for S3"),
