@@ -22,7 +22,7 @@ from support.node import Node, executable
 from support.operator import refusal
 from support.release import previous_executable
 from support.s3 import Reply, Request, S3Proxy, Store, error
-from support.s3_backups import call_many, proxy, store  # noqa: F401 - fixtures
+from support.s3_backups import proxy, store  # noqa: F401 - fixtures
 from support.snapshots import drill, schedule, wait_until_shipped
 from support.waiting import wait_for
 
@@ -137,7 +137,8 @@ def test_a_store_that_is_away_is_a_finding_and_a_gap_starts_a_snapshot(tmp_path:
         for _ in range(3_500):
             client.create_secret(Name="large", SecretBinary=os.urandom(65_536))
             client.delete_secret(SecretId="large", ForceDeleteWithoutRecovery=True)
-        call_many(node, "UpdateSecret", 12_000, lambda number: {"SecretId": "a", "Description": str(number)})
+        for number in range(12_000):
+            client.update_secret(SecretId="a", Description=str(number))
         assert sum(file.stat().st_size for file in (node.data / "log").iterdir()) <= 5 * (64 << 20)
         away.rename(backup.place)
         wait_until_shipped(node)

@@ -33,6 +33,11 @@ READ = document("secretsmanager:GetSecretValue", Resource="*")
 LISTS = ("reactivated_access_keys", "lost_access_keys", "rights", "kms", "rotations")
 
 
+def ranges_of(node: Node) -> list[dict]:
+    listing = json.loads(command_output(node, "operator", "snapshot", "list", "--format", "json"))
+    return list(listing["ranges"])
+
+
 def shipped_moment(node: Node) -> str:
     """Returns a time that is after every change so far, and within the backup once another change is shipped."""
     wait_until_shipped(node)
@@ -236,7 +241,7 @@ def test_key_rotation_changes_nothing_and_a_removed_seal_ends_the_list(backup: B
         newest = backup.snapshots()[-1]
         command_output(node, "operator", "rotate-keys")
         wait_for(lambda: backup.snapshots()[-1] != newest, 90, "a snapshot under the new keys", every=0.2)
-        wait_until_shipped(node)
+        wait_for(lambda: len(ranges_of(node)) == 1, 30, "the changes up to that snapshot", every=0.2)
 
     rotate_keys()
     assert "No access key, identity, policy, KMS key, secret or parameter changed" in backup.restore(moment).stdout

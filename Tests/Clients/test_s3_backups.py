@@ -79,7 +79,9 @@ def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Sav
     node_listing = snapshot("list", "--data-dir", saver.node.data)
     assert node_listing == snapshot("list", saver.url, *saver.proxy.flags)
     assert (node_listing["directory"], node_listing["snapshots"][0]["bytes"]) == (saver.url, len(content))
-    assert json.loads(drill(saver.node).stdout) == {"file": f"{saver.url}/{new[-1]}", "secrets": 131, "values": 131}
+    report = json.loads(drill(saver.node).stdout)
+    assert report.pop("entries") > 0
+    assert report == {"file": f"{saver.url}/{new[-1]}", "secrets": 131, "values": 131}
 
 
 def test_a_new_cluster_needs_only_the_store_and_the_seal_key(saver: Saver, tmp_path: Path) -> None:

@@ -79,8 +79,11 @@ def test_deletions_after_a_promotion_reach_the_former_primary(regions: Regions) 
     regions.wait_until_delivered(away)
     delete(away, "late")
     wait_for_values(home, "late", None)
-    (finding,) = wait_for_findings(home, "region-rejoin-needed", 1)
-    assert "taken over 1 secret and 1 parameter." in finding["text"]
+    wait_for(
+        lambda: "taken over 1 secret and 1 parameter." in wait_for_findings(home, "region-rejoin-needed", 1)[0]["text"],
+        40,
+        "the finding to count only what is left",
+    )
     regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     regions.region_command(away, "standby", "add", HOME)
     wait_for_values(home, "recreated", "2")

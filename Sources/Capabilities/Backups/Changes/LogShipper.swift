@@ -136,9 +136,9 @@ struct LogShipper: LeaderTask {
             $0.chain = cursor.chainStart...cursor.lastIndex
             if appliedIndex <= cursor.lastIndex { $0.failure = nil }
         }
-        guard appliedIndex > cursor.lastIndex,
-            .now >= cursor.nextSegmentAt || appliedIndex - cursor.lastIndex >= Self.pendingEntriesMax
-        else { return cursor }
+        guard appliedIndex > cursor.lastIndex, try isSegmentDue(cursor, appliedIndex: appliedIndex) else {
+            return cursor
+        }
         cursor.nextSegmentAt = .now + Self.segmentInterval
         let time = member.node.clock.trustedNow
         try await state.catchUpUnlessStalled()
@@ -157,6 +157,13 @@ struct LogShipper: LeaderTask {
             status.update(cursor.schedule) { ($0.chain, $0.failure) = (cursor.chainStart...cursor.lastIndex, nil) }
         }
         return cursor
+    }
+
+    private func isSegmentDue(_ cursor: Cursor, appliedIndex: UInt64) throws -> Bool {
+        // A key rotation may take less than the interval, and would then destroy keys that a new seal never got.
+        try .now >= cursor.nextSegmentAt || appliedIndex - cursor.lastIndex >= Self.pendingEntriesMax
+            || status.current.newestBase?.index ?? 0 > cursor.lastIndex
+            || snapshots.keyringVersion() != cursor.lastKeyring
     }
 
     private func shipKeyringIfChanged(_ cursor: inout Cursor, at index: UInt64) async throws {
