@@ -157,6 +157,7 @@ struct AccessRaceTests {
         let second = try put("new", in: service)
         let entry = DispatchSemaphore(value: 0)
         let middle = DispatchSemaphore(value: 0)
+        let secondApplied = service.eventLoop.makePromise(of: Void.self)
         // Blocks the applier so that the three changes form one batch, which pauses after the first change is applied
         // but not yet visible.
         await withCheckedContinuation { entered in
@@ -171,7 +172,7 @@ struct AccessRaceTests {
                 middle.wait()
             }
             service.log.propose(revocation) { _ in }
-            service.log.propose(second) { _ in }
+            service.log.propose(second) { _ in secondApplied.succeed() }
             entry.signal()
         }
         let read = service.begin("GetSecretValue", json: #"{"SecretId":"s"}"#, as: user)
@@ -182,6 +183,7 @@ struct AccessRaceTests {
                 == .denied(
                     Self.caller, "secretsmanager:GetSecretValue", on: "s",
                     "because no identity-based policy allows the secretsmanager:GetSecretValue action"))
+        try await secondApplied.futureResult.get()
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "new")
     }
 
