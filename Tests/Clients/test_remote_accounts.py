@@ -143,10 +143,10 @@ def test_only_the_cluster_account_sees_other_accounts(deployment):
         assert (deployment.shared / listed["file"]).stat().st_size == listed["bytes"]
         assert listed["saved_at"].replace("-", "").replace(":", "") in listed["file"]
         backups = call(node, deployment.auditor, "DescribeBackups", {}).json
-        assert (
-            backups == json_lines(run_local(node, "operator", "snapshot", "schedule", "--format", "json"))[0]
-            and backups["saved_at"]
-        )
+        [local] = json_lines(run_local(node, "operator", "snapshot", "schedule", "--format", "json"))
+        # The lag and the drill's time may change between two answers.
+        for member in ("interval_seconds", "kept_count", "continuous", "saved_at"):
+            assert backups[member] == local[member] and backups[member]
         seals = call(node, deployment.auditor, "ListSeals", {}).json["seals"]
         assert [(seal["node"], seal["kind"]) for seal in seals] == [("1", "file"), ("2", "file"), ("3", "file")]
         assert "no account 000000000009" in refusal(run_local(node, "cluster", "account", "set", "000000000009"))

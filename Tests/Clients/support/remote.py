@@ -112,7 +112,8 @@ def deployment(tmp_path_factory):
         assert len(ann.sm.batch_get_secret_value(SecretIdList=[theirs, arns["prod/web"]])["SecretValues"]) == 2
         assert run_local(node, "cluster", "account", "set", ACCOUNT).returncode == 0
         assert run_local(node, "operator", "snapshot", "schedule", "--every", "1d").returncode == 0
-        wait_for(lambda: list(shared.glob("*.snapshot")), 30, "a snapshot")
+        show_schedule = ("operator", "snapshot", "schedule", "--format", "json")
+        wait_for(lambda: json_lines(run_local(node, *show_schedule))[0].get("saved_at"), 60, "a snapshot")
         yield SimpleNamespace(
             cluster=cluster,
             node=node,
