@@ -171,14 +171,16 @@ def test_full_directory_keeps_the_last_complete_snapshot(make_node: Callable[...
     with small_file_system(tmp_path / "disk", 1) as disk:
         node = start_with_directory(make_node(), disk)
         schedule(node, "--every", "1s", "--keep", "1")
-        wait_for(lambda: len(snapshots(disk)) == 1, 30, "a snapshot")
+        wait_for(lambda: snapshots(disk), 30, "a snapshot")
         for number in range(20):
             node.client().create_secret(Name=f"large/{number}", SecretBinary=bytes(65_000))
         assert "No space left" in wait_for_save_failure(node)
-        (last,) = set(disk.iterdir()) - {disk / "changes"}
+        # Each retry has a partial file for a moment.
+        wait_for(lambda: len(set(disk.iterdir()) - {disk / "changes"}) == 1, 30, "the partial file to be deleted")
+        node.stop()
+        last = snapshots(disk)[-1]
         done = conclave("operator", "snapshot", "inspect", last, "--seal-key-file", node.data / "seal.key")
         assert done.returncode == 0, done.stderr
-        node.stop()
 
 
 @LONG

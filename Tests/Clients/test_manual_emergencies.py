@@ -15,9 +15,9 @@ from botocore.config import Config
 from botocore.exceptions import ClientError, ConnectionError, HTTPClientError, SSLError
 
 from harness.sessions import new_client
-from support.continuous import now
 from support.manual import blocks
 from support.packaged import PRODUCTION, Machine, Site
+from support.undo import moment
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "replicas", "iam")
@@ -183,7 +183,7 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
     wait_for_rejoin_plan(us.wait_until("ok"), rejoin)
     us.confirm(rejoin, "eu-west-1")
     wait_until_both_serve("during the outage")
-    eu.run(switch_over)
+    eu.wait_until_succeeds(switch_over)
     client_for(us).put_secret_value(SecretId="shop/token", SecretString="at home again")
     wait_until_both_serve("at home again")
 
@@ -207,7 +207,7 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
     assert leaked == read_token(client_for(node))
 
     client_for(node).create_secret(Name="shop/url", SecretString="good")
-    since = now()
+    since = moment()
     thief.put_secret_value(SecretId="shop/url", SecretString="bad")
     search, undo = blocks(PAGE, "A script has damaged secrets")
     assert "user/shop" in node.run(search)

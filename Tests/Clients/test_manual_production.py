@@ -44,7 +44,7 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
     first.run(schedule)
     for node in nodes:
         node.wait_until_succeeds(drill)
-    (snapshot,) = site.shared.glob("*.snapshot")
+    snapshot = max(site.shared.glob("*.snapshot"))
     nodes[2].run(f"conclave operator snapshot inspect /mnt/conclave/{snapshot.name} --seal-key-file seal.key.copy")
 
     (settings,) = blocks(PRODUCTION, "6. Set up alerts")

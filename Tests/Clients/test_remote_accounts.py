@@ -137,16 +137,16 @@ def test_only_the_cluster_account_sees_other_accounts(deployment):
 
     try:
         assert sees_all() == [True] * 4
-        [listed] = json_lines(run_remote(node, deployment.auditor, "operator", "snapshot", "list", "--format", "json"))[
-            0
-        ]["snapshots"]
+        [listing] = json_lines(run_remote(node, deployment.auditor, "operator", "snapshot", "list", "--format", "json"))
+        listed = listing["snapshots"][0]
         assert (deployment.shared / listed["file"]).stat().st_size == listed["bytes"]
         assert listed["saved_at"].replace("-", "").replace(":", "") in listed["file"]
         backups = call(node, deployment.auditor, "DescribeBackups", {}).json
         [local] = json_lines(run_local(node, "operator", "snapshot", "schedule", "--format", "json"))
-        # The lag and the drill's time may change between two answers.
-        for member in ("interval_seconds", "kept_count", "continuous", "saved_at"):
+        # The lag and the times may change between two answers.
+        for member in ("interval_seconds", "kept_count", "continuous"):
             assert backups[member] == local[member] and backups[member]
+        assert backups["saved_at"] and local["saved_at"]
         seals = call(node, deployment.auditor, "ListSeals", {}).json["seals"]
         assert [(seal["node"], seal["kind"]) for seal in seals] == [("1", "file"), ("2", "file"), ("3", "file")]
         assert "no account 000000000009" in refusal(run_local(node, "cluster", "account", "set", "000000000009"))

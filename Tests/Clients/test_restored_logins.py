@@ -91,7 +91,12 @@ def test_refused_login_is_a_finding_until_a_new_value_passes_or_rotation_is_canc
         check = Invocation(copy, function)
         check.end(None if check.event["SecretId"] == good else WRONG_PASSWORD)
     assert WRONG_PASSWORD in wait_for_finding(copy, REFUSED, replaced)["text"]
-    assert [finding["subject"] for finding in findings_with_code(copy, UNCHECKED)] == [custom]
+    wait_for(
+        lambda: [finding["subject"] for finding in findings_with_code(copy, UNCHECKED)] == [custom],
+        30,
+        "only the custom function's login to be unchecked",
+        every=0.25,
+    )
     assert "Login" not in rotation(copy, good) and "NextTryDate" not in rotation(copy, replaced)
 
     client = copy.client()

@@ -242,6 +242,11 @@ def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
     filters = [[], *filters, ["--request-id", exported[-1]["requestID"], "--since", "1h"]]
     tables = [admin_output(node, "audit", "search", *options) for options in filters]
     node.stop()
+    if len(archived_records(archive.store, archive.bucket)) < len(exported):
+        # A stopping node waits only five seconds for a busy store, and uploads the rest when it starts.
+        node.start(options=archive.node_options)
+        wait_for(lambda: len(archived_records(archive.store, archive.bucket)) >= len(exported), 60, "the rest", every=1)
+        node.stop()
 
     def rows(table: str) -> list[list[str]]:
         """Omits the records that the node has written since the export."""

@@ -49,9 +49,8 @@ def shared_saver(store: Store, tmp_path_factory: pytest.TempPathFactory) -> Iter
 def saver(shared_saver: Saver) -> Iterator[Saver]:
     yield shared_saver
     shared_saver.clear_faults()
-    assert not list((shared_saver.node.data / "snapshots").iterdir()), (
-        "a snapshot on its way was left on the node's disk"
-    )
+    # A drill may still be running.
+    wait_for(lambda: not any((shared_saver.node.data / "snapshots").iterdir()), 30, "no snapshot on the node's disk")
 
 
 # ---------------------------------------------------------------- normal operation

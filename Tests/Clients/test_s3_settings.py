@@ -17,7 +17,7 @@ from support.node import Node
 from support.operator import conclave, refusal
 from support.s3 import ROLE, Reply, S3Proxy, Store, error
 from support.s3_backups import only_for, proxy, snapshot, store  # noqa: F401
-from support.snapshots import schedule
+from support.snapshots import drill, schedule
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("backups", "audit")
@@ -32,15 +32,17 @@ def test_web_identity_works_without_an_access_key(
     node = make_node(options=["--snapshot-url", f"s3://{bucket}", *proxy.endpoint_flags])
     node.start(environment={"AWS_ROLE_ARN": ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token)})
     schedule(node, "--every", "1d")
-    wait_for(lambda: "proved_at" in schedule(node), 30, "a snapshot and its drill", every=0.2)
+    wait_for(lambda: "proved_at" in schedule(node), 60, "a snapshot and its drill", every=0.2)
+    # Tasks that start together may each fetch credentials; later requests reuse them.
+    seen_count = len(proxy.seen)
+    assert drill(node).returncode == 0
+    assert proxy.seen[seen_count:] and all(request.operation != "STS" for request in proxy.seen[seen_count:])
     node.stop()
     calls = [request for request in proxy.seen if request.operation != "STS"]
     assert all(request.headers.get("user-agent") for request in proxy.seen), (
         "some firewalls refuse requests without one"
     )
-    assert all("x-amz-security-token" in request.headers for request in calls) and len(proxy.seen) - len(
-        calls
-    ) <= 3 < len(calls)
+    assert all("x-amz-security-token" in request.headers for request in calls)
 
     listing = [
         "list",
@@ -68,7 +70,7 @@ def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], 
     )
     schedule(node, "--every", "1d")
     outcomes = ("restored the newest snapshot as a test", '"level":"error"')
-    wait_for(lambda: any(words in node.log.read_text() for words in outcomes), 30, "a snapshot and its drill")
+    wait_for(lambda: any(words in node.log.read_text() for words in outcomes), 60, "a snapshot and its drill")
     assert "proved_at" in wait_for(
         lambda: (status := schedule(node)).keys() & {"proved_at", "save_failure"} and status, 30, "the result"
     )

@@ -114,7 +114,7 @@ def test_a_deny_on_the_primary_holds_on_every_read_path(standby: Regions) -> Non
     )
     for name in ("denied", "denied-gone", "open"):
         home.create_secret(Name=name, SecretString="1")
-    wait_for_value(away, "open", "1")
+        wait_for_value(away, name, "1")
     home.delete_secret(SecretId="denied-gone", ForceDeleteWithoutRecovery=True)
     wait_for_value(away, "denied-gone", None)
 

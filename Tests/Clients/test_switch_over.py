@@ -84,6 +84,7 @@ def test_a_switch_over_moves_the_primaries_and_the_home(standby: Regions) -> Non
     parameter = {"Name": "/prod/flag", "Value": "on", "Type": "String", "Overwrite": True}
     home.client(service="ssm").put_parameter(**parameter)
     add_rule(standby, "prod/db")
+    wait_for(lambda: away.client(service="ssm").describe_parameters()["Parameters"], ARRIVES_SECONDS, "the parameter")
     done = switch_over(home, away)
     assert done.returncode == 0, done.stderr
     assert f"Region {AWAY} is now the primary of 1 secret and 1 parameter, and the home" in done.stdout

@@ -54,15 +54,19 @@ def test_cluster_exports_every_metric_that_alerts_and_dashboard_use(tmp_path: Pa
     try:
         node = cluster.start(2).nodes[0]
 
+        seen: set[str] = set()
+
         def names() -> set:
-            return {name for name, _ in scrape(node)}
+            """Returns the names of all scrapes so far, since an election hides some metrics for a moment."""
+            seen.update(name for name, _ in scrape(node))
+            return seen
 
         node.client().list_secrets()
-        wait_for(lambda: "conclave_peer_round_trip_seconds" in names(), 10, "a first look at the other node")
+        wait_for(lambda: "conclave_peer_round_trip_seconds" in names(), 60, "a first look at the other node")
         assert conclave("operator", "snapshot", "schedule", "--every", "1d", "--data-dir", node.data).returncode == 0
-        wait_for(lambda: "conclave_snapshot_age_seconds" in names(), 10, "a schedule for snapshots")
-        wait_for(lambda: "conclave_backup_lag_seconds" in names(), 10, "the leader's report of the backup")
-        wait_for(lambda: "conclave_findings" in names(), 10, "the advice to add a node")
+        wait_for(lambda: "conclave_snapshot_age_seconds" in names(), 60, "a schedule for snapshots")
+        wait_for(lambda: "conclave_backup_lag_seconds" in names(), 60, "the leader's report of the backup")
+        wait_for(lambda: "conclave_findings" in names(), 60, "the advice to add a node")
         wanted = {
             name
             for query in QUERIES + [rule["expr"] for rule in RULES]

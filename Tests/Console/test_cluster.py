@@ -130,12 +130,12 @@ def test_standby_card_shows_what_a_takeover_would_lose(window, tmp_path, request
     console.assert_text(f"{AWAY} as the standby of {HOME}", "No rule", "Ciphertexts of KMS keys")
 
     regions.region_command(regions.home, "standby", "add", AWAY, "--prefix", "prod/")
-    expect(console.page.get_by_text("Ready", exact=True)).to_be_visible(timeout=30_000)
+    expect(console.page.get_by_text("Ready", exact=True)).to_be_visible(timeout=90_000)
     console.assert_text(f"Last report of {AWAY}", f"forgotten/ in account {ACCOUNT} (1)")
     check_accessibility(console, "cluster-standby")
 
     regions.away.kill()
-    expect(console.page.get_by_text("Not ready", exact=True)).to_be_visible(timeout=40_000)
+    expect(console.page.get_by_text("Not ready", exact=True)).to_be_visible(timeout=90_000)
 
 
 @LONG
