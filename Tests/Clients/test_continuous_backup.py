@@ -10,12 +10,13 @@ from pathlib import Path
 import pytest
 
 from support import seals
-from support.continuous import Backup, contents, now, start_shipping
+from support.continuous import Backup, contents, start_shipping
 from support.copies import command_output, replace_seal
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
-from support.operator import refusal
+from support.operator import conclave, refusal
 from support.snapshots import drill, schedule, wait_until_shipped
+from support.undo import moment, undo_arguments
 from support.waiting import wait_for
 from test_ops import scrape
 
@@ -51,17 +52,17 @@ def test_restores_the_latest_state_and_an_earlier_moment(backup: Backup) -> None
     node = backup.original
     client = node.client()
     client.create_secret(Name="db", SecretString="first password")
-    moment = now()
+    earlier = moment()
     client.put_secret_value(SecretId="db", SecretString="second password")
     client.create_secret(Name="later", SecretString="x")
     wait_until_shipped(node)
-    assert "The backup" in command_output(node, "status")
-    assert ("conclave_backup_lag_seconds", "") in scrape(node)
+    assert "The backup" in conclave("status", "--data-dir", node.data).stdout
+    wait_for(lambda: ("conclave_backup_lag_seconds", "") in scrape(node), 30, "the lag's metric")
     node.kill()
 
     assert not any(b"password" in file.read_bytes() for file in backup.files("log"))
     assert backup.restored_contents("latest") == {"db": "second password", "later": "x"}
-    assert backup.restored_contents(moment) == {"db": "first password"}
+    assert backup.restored_contents(earlier) == {"db": "first password"}
 
     [span] = backup.listing()["ranges"]
     for outside in ("2020-01-01T00:00:00Z", "2999-01-01T01:00:00+01:00", "52w"):
@@ -91,6 +92,47 @@ def test_a_restore_warns_of_the_lost_schedule_and_the_copy_gets_its_own_timeline
     assert all(file.read_bytes() == content for file, content in original_files.items())
     assert len({span["timeline"] for span in backup.listing()["ranges"]}) == 2
     assert backup.restored_contents("latest") == {"before": "before", "after": "after"}
+
+
+@LONG
+def test_every_listed_time_can_be_restored(backup: Backup) -> None:
+    write_and_ship(backup, "a")
+    backup.original.kill()
+    listing = backup.listing()
+    [span] = listing["ranges"]
+    saved_at = listing["snapshots"][-1]["saved_at"]
+    assert span["from"] in seals.stdout_of(backup.try_restore("--at", saved_at))
+    assert [backup.restored_contents(time) for time in (saved_at, span["from"], span["to"])] == [{}, {}, {"a": "a"}]
+    assert "is outside the backup" in refusal(backup.try_restore("--at", "1h30m"))
+
+    shutil.rmtree(Path(backup.place, "changes"))
+    assert backup.restored_contents(saved_at) == {}
+
+
+@LONG
+def test_a_time_before_a_restore_is_served_or_names_the_command_that_works(backup: Backup) -> None:
+    write_and_ship(backup, "db")
+    before_damage = moment()
+    backup.original.client().put_secret_value(SecretId="db", SecretString="bad")
+    wait_until_shipped(backup.original)
+    backup.original.kill()
+    after_loss = moment()
+    seals.stdout_of(backup.try_restore("--at", "latest"))
+    copy = backup.copies[-1].start(options=["--snapshot-directory", backup.place])
+    schedule(copy, "--every", "1d")
+    wait_until_shipped(copy)
+    old, new = backup.listing()["ranges"]
+
+    restore = ("operator", "snapshot", "restore-secret", "db", "--data-dir", copy.data)
+    message = conclave(*undo_arguments(copy, before_damage, "--yes")).stderr
+    assert "cannot cross timelines" in message and f"--since {new['from']}" in message
+    seals.stdout_of(conclave(*undo_arguments(copy, new["from"], "--yes")))
+    seals.stdout_of(conclave(*restore, "--as", "then", "--at", message.split("NAME --at ")[1].split("'")[0]))
+    message = refusal(conclave(*restore, "--as", "last", "--at", after_loss))
+    assert "between two timelines" in message and message.split()[-1] == old["to"]
+    seals.stdout_of(conclave(*restore, "--as", "last", "--at", old["to"]))
+    seals.stdout_of(conclave(*undo_arguments(copy, before_damage, "--yes", "--versions-only")))
+    assert contents(copy) == {"db": "db", "then": "db", "last": "bad"}
 
 
 @LONG
@@ -171,13 +213,13 @@ def test_a_restore_to_before_a_change_of_shares_keeps_the_new_shares(backup: Bac
     node = backup.original
     seals.add_shares(node, "old")
     write_and_ship(backup, "a")
-    moment = backup.listing()["ranges"][-1]["to"]
+    before_change = backup.listing()["ranges"][-1]["to"]
     shares = seals.add_shares(node, "new")
     command_output(node, "operator", "seal", "remove", "old")
     write_and_ship(backup, "b")
     node.kill()
 
-    seals.stdout_of(backup.try_restore("--at", moment, shares=shares[:2]))
+    seals.stdout_of(backup.try_restore("--at", before_change, shares=shares[:2]))
     copy = backup.copies[-1]
     for _ in range(2):
         copy.start(options=seals.WATCHED, wait=False)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Callable
@@ -134,8 +135,42 @@ def test_a_secret_that_a_client_changes_while_it_is_recreated_keeps_its_key(back
         )
         sm.tag_resource(SecretId="s1", Tags=TAGS)
         output = process.stdout.read() + process.stderr.read()
-    assert output.count("changed while it was restored") == 2 and "Restored 2 of 4." in output, output
+    assert output.count("partial  secret") == 2 and "Restored 2 of 4." in output, output
     assert [sm.describe_secret(SecretId=name)["KmsKeyId"] for name in names] == [key] * 4
+
+
+@LONG
+def test_a_policy_that_a_client_sets_during_the_recreation_is_kept(backed_up: Node) -> None:  # noqa: F811
+    sm = backed_up.client()
+    names = [f"s{number:02}" for number in range(48)]
+    for name in names:
+        sm.create_secret(Name=name, SecretString="good")
+        sm.put_resource_policy(SecretId=name, ResourcePolicy=POLICY)
+    since = moment()
+    destroy(sm, *names)
+    newer = POLICY.replace("RotateSecret", "RestoreSecret")
+
+    def set_policy(name: str) -> None:
+        request = backed_up.sign("PutResourcePolicy", {"SecretId": name, "ResourcePolicy": newer}).render()
+        with backed_up.connect(timeout=60) as connection:
+
+            def is_accepted() -> bool:
+                connection.send(request)
+                return connection.read_answer().status == 200
+
+            wait_for(is_accepted, 60, f"the policy of {name}", every=0)
+
+    # Only some writes fall between a creation and its policy. The results below hold for every order.
+    with undo_at_prompt(backed_up, since) as (process, confirm), ThreadPoolExecutor(8) as pool:
+        writes = pool.map(set_policy, names[::6])
+        confirm()
+        output = process.stdout.read()
+        assert len(list(writes)) == 8 and process.wait() == ("partial" in output), output
+    assert "failed" not in output and "conflict" not in output
+    undo(backed_up, since)
+    for name in names:
+        assert sm.get_resource_policy(SecretId=name)["ResourcePolicy"] == (newer if name in names[::6] else POLICY)
+        assert secret_value(backed_up, name) == "good"
 
 
 @LONG

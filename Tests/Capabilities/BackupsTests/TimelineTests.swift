@@ -54,6 +54,21 @@ struct TimelineTests {
         #expect(throws: CommandFailure.self) { try catalog.snapshot(for: .time(Self.time(36)), named: snapshot(1)) }
     }
 
+    @Test func theTimeInASnapshotsNameSelectsIt() throws {
+        let first = BaseName(index: 5, time: Self.time(2), savedAt: Self.time(1).adding(milliseconds: 400), keys: keys)
+        let second = BaseName(index: 7, time: Self.time(6), savedAt: Self.time(5), keys: keys)
+        let catalog = catalog(
+            [snapshot(30), snapshot(5), snapshot(1)],
+            [first.text(in: schedule), second.text(in: schedule), segment(6...9, at: 10)])
+        #expect(try catalog.snapshot(for: .time(Self.time(1))) == snapshot(1))
+        #expect(try catalog.snapshot(for: .time(Self.time(5))) == snapshot(1))
+        #expect(try catalog.snapshot(for: .time(Self.time(5)), named: snapshot(5)) == snapshot(5))
+        #expect(try catalog.snapshot(for: .time(Self.time(30))) == snapshot(30))
+        #expect(throws: CommandFailure.self) { try catalog.snapshot(for: .time(Self.time(0))) }
+        // An undo would miss the changes between that time and the snapshot.
+        #expect(throws: CommandFailure.self) { try catalog.requireHistory(since: Self.time(1), in: schedule) }
+    }
+
     @Test func aBaseWithoutItsSnapshotStartsNoRange() {
         #expect(catalog([snapshot(9)], [base(5, at: 1), segment(6...9, at: 10)]).ranges.isEmpty)
     }
@@ -88,7 +103,8 @@ struct TimelineTests {
     }
 
     @Test(arguments: [
-        ("10m", -600_000), ("1h ago", -3_600_000), ("2026-02-02T02:41 UTC", 60_000),
+        ("10m", -600_000), ("1h30m", -5_400_000), ("1h0m0s", -3_600_000), ("1w 1d 1s", -691_201_000),
+        ("1h ago", -3_600_000), ("2026-02-02T02:41 UTC", 60_000),
         ("2026-02-02T02:40:00,5+00:00", 500), ("2026-02-02T02:40:00.25Z", 250), ("2026-02-02 03:40:01+01:00", 1_000),
         ("2026-02-02t02:40:00.123456z", 123),
     ])
@@ -97,7 +113,10 @@ struct TimelineTests {
         #expect(try RestorePoint(text, option: "--at", now: now) == .time(now.adding(milliseconds: milliseconds)))
     }
 
-    @Test(arguments: ["", "yesterday", "2026-02-02", "2026-02-30T00:00:00Z", "2026-02-02T02:40:00", "-5m"])
+    @Test(arguments: [
+        "", "yesterday", "2026-02-02", "2026-02-30T00:00:00Z", "2026-02-02T02:40:00", "-5m", "0m", "1h30", "30m1h",
+        "1m1m", "1h-5m", "5ms",
+    ])
     func otherTimesAreRefused(text: String) {
         #expect(throws: CommandFailure.self) { try RestorePoint(text, option: "--at") }
     }

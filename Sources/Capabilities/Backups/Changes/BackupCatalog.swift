@@ -53,6 +53,9 @@ struct BackupCatalog: Sendable {
 
     /// Returns the name of the snapshot from which `point` is reached soonest.
     ///
+    /// The time in a snapshot's name selects that snapshot if no range leads there. That time is rounded down, so it
+    /// lies just before the range that starts with the snapshot.
+    ///
     /// - Parameter requiredSnapshot: The snapshot that the operator has named, if any.
     func snapshot(for point: RestorePoint, named requiredSnapshot: String? = nil) throws(CommandFailure) -> String {
         guard let newest = snapshots.first else {
@@ -67,7 +70,13 @@ struct BackupCatalog: Sendable {
             requiredSnapshot == nil || $0.schedule == requiredSnapshot.flatMap(SnapshotName.init)
         }
         let matches = ranges.filter { $0.range.start <= time && time <= $0.range.end }
-        guard let (schedule, range) = matches.last else { throw outOfRange(time, ranges.map(\.range)) }
+        let savedThen = snapshots.filter { SnapshotName.savedAt($0) == time }
+        if let requiredSnapshot, savedThen.contains(requiredSnapshot) { return requiredSnapshot }
+        if requiredSnapshot == nil, matches.isEmpty, let name = savedThen.first {
+            guard savedThen.count == 1 else { throw ambiguity }
+            return name
+        }
+        guard let (schedule, range) = matches.last else { throw outOfRange(time, ranges) }
         guard matches.allSatisfy({ $0.schedule == schedule }) else { throw ambiguity }
         let candidates = range.bases.filter { $0.time <= time }.map { schedule.fileName(at: $0.savedAt) }
         guard let name = candidates.last(where: { requiredSnapshot == nil || $0 == requiredSnapshot }) else {
@@ -77,6 +86,22 @@ struct BackupCatalog: Sendable {
                     + "'\(reader.address(of: candidates.last ?? ""))' instead")
         }
         return name
+    }
+
+    /// Checks that the changes of `schedule` lead on from `time`, as an undo needs.
+    ///
+    /// An earlier timeline cannot serve an undo: the backup does not record which of its changes the cluster kept.
+    func requireHistory(since time: Timestamp, in schedule: SnapshotName) throws(CommandFailure) {
+        let ranges = ranges
+        let ownRanges = ranges.filter { $0.schedule == schedule }
+        if ownRanges.contains(where: { $0.range.start <= time && time <= $0.range.end }) { return }
+        guard let start = ownRanges.first?.range.start, time < start,
+            let earlier = ranges.last(where: { $0.schedule.start < schedule.start && $0.range.start <= time })
+        else { throw outOfRange(time, ownRanges) }
+        throw CommandFailure(
+            description: "\(time.rfc3339) is before the timeline that a restore, a recovery or a new schedule started, "
+                + "and an undo cannot cross timelines; give --since \(start.rfc3339), or restore single items with "
+                + "'conclave operator snapshot restore-secret NAME --at \(min(time, earlier.range.end).rfc3339)'")
     }
 
     /// False if another timeline may have newer changes: that of the original beside a restored copy, or one that has
@@ -101,15 +126,26 @@ struct BackupCatalog: Sendable {
                 + "name the snapshot to start from, which 'conclave operator snapshot list' shows for this address")
     }
 
-    private func outOfRange(_ time: Timestamp, _ ranges: [Timeline.Range]) -> CommandFailure {
-        guard let end = ranges.map(\.end).max() else {
+    private func outOfRange(_ time: Timestamp, _ ranges: [(schedule: SnapshotName, range: Timeline.Range)])
+        -> CommandFailure
+    {
+        guard let end = ranges.map(\.range.end).max() else {
             return CommandFailure(
                 description: "'\(reader.address)' has snapshots but no shipped changes; name a snapshot, without a time"
             )
         }
-        let spans = ranges.map { "from \($0.start.rfc3339) to \($0.end.rfc3339)" }.joined(separator: ", and ")
+        let spans = ranges.map { "from \($0.range.start.rfc3339) to \($0.range.end.rfc3339)" }
+        var remedy = "give a time in there" + (time > end ? ", or 'latest'" : "")
+        if let before = ranges.last(where: { $0.range.end < time }),
+            let after = ranges.first(where: { $0.range.start > time }), before.schedule != after.schedule,
+            before.schedule.cluster == after.schedule.cluster
+        {
+            remedy =
+                "it lies between two timelines, since a restore, a recovery or a new schedule starts a new one; "
+                + "for the last state before it, give --at \(before.range.end.rfc3339)"
+        }
         return CommandFailure(
-            description: "\(time.rfc3339) is outside the backup, which reaches \(spans); give a time in there"
-                + (time > end ? ", or 'latest'" : ""))
+            description:
+                "\(time.rfc3339) is outside the backup, which reaches \(spans.joined(separator: ", and ")); \(remedy)")
     }
 }

@@ -30,7 +30,7 @@ enum RestorePoint: Equatable, Sendable {
         if let time = Timestamp(rfc3339: timeText) { return time }
         let cause =
             Timestamp(rfc3339: timeText + "Z") == nil
-            ? "is not a time like 2026-01-31T12:00:00Z, or a duration like 10m or 90m"
+            ? "is not a time like 2026-01-31T12:00:00Z, or a duration like 10m or 1h30m"
             : "has no time zone; add Z for UTC, or an offset like +01:00"
         throw CommandFailure(description: "'\(text)' (\(option)) \(cause)")
     }

@@ -61,6 +61,12 @@ struct NodeBackupReader: BackupReader {
         var reachablePoint = point
         if case .time(let time) = point, let end = catalog.ranges.last?.range.end {
             reachablePoint = .time(min(time, end))
+            if mustReachPresent {
+                // Only the message for a time before this timeline needs the other timelines.
+                let isEarlier = catalog.ranges.allSatisfy { time < $0.range.start }
+                try (isEarlier ? await BackupCatalog(self, cluster: schedule.cluster) : catalog)
+                    .requireHistory(since: min(time, end), in: schedule)
+            }
         }
         return (catalog, try catalog.snapshot(for: reachablePoint), catalog.timeline(of: schedule))
     }

@@ -112,6 +112,10 @@ extension SnapshotCommands {
                 return RestoreResult(
                     name: target.rawValue, arn: arn.description, versions: count, lost: lostCount,
                     notes: notes + saved.restoreNotes)
+            } catch let change as SecretRestoration.ConcurrentChange {
+                throw CommandFailure(
+                    description: "'\(target.rawValue)' is only partly restored: \(change); "
+                        + "use --as to restore it under another name")
             } catch let failure as StoreFailure {
                 let alternative = "use --as to restore it under another name"
                 let reason =

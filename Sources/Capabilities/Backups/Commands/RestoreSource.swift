@@ -78,9 +78,16 @@ struct RestoreSource {
     ) async throws {
         let (catalog, name, timeline) = try await arguments.source.findSnapshot(
             for: point, into: Self.downloadDirectory(beside: target))
+        var point = point
+        // The time in a snapshot's name lies just before the state that the snapshot holds.
+        if case .time(let time) = point,
+            let base = timeline.bases.last(where: { timeline.schedule.fileName(at: $0.savedAt) == name })
+        {
+            point = .time(max(time, base.time))
+        }
         if timeline.segments.isEmpty, timeline.bases.isEmpty {
             FileHandles.printToStandardError(
-                "Warning: '\(catalog.reader.address)' has no shipped changes, so only its newest snapshot is restored. "
+                "Warning: '\(catalog.reader.address)' has no shipped changes, so only a snapshot is restored. "
                     + "A copy of a backup needs the folder 'changes' too.")
         }
         var sealedKeyrings: [SealedKeyring] = []

@@ -24,6 +24,8 @@ final class SecretRestoration {
     var omittedVersions: Set<VersionID> = []
     /// Whether the secret currently names the key of an old version instead of its own.
     private var hasTemporaryKey = false
+    /// Whether a client set a policy before the restore could.
+    private var hasClientPolicy = false
     private let writes: ConditionalSecretWriter
     private var secretReference: SecretReference { writes.secret }
 
@@ -43,7 +45,8 @@ final class SecretRestoration {
             to: SecretReference(name: name, suffix: suffix), in: secret.record.account, writer)
     }
 
-    /// - Throws: `StoreFailure` if the cluster refuses a write.
+    /// - Throws: `StoreFailure` if the cluster refuses a write and nothing is left behind; otherwise
+    ///   ``ConcurrentChange`` or ``PartialRestore``.
     func run() throws -> (arn: SecretARN, versionCount: Int) {
         let record = secret.record
         try writes.submit(
@@ -56,7 +59,11 @@ final class SecretRestoration {
             if let policy = secret.policy { try putInitialPolicy(policy) }
             return (arn, try complete(nil))
         } catch {
-            do { try writes.submit(.deleteSecret(secretReference, .immediately)) } catch let rollbackError {
+            do { try writes.submit(.deleteSecret(secretReference, .immediately)) } catch StoreFailure.accessChanged {
+                throw ConcurrentChange(hasClientPolicy: hasClientPolicy)
+            } catch StoreFailure.refusal(SecretFailure.secretNotFound) {
+                throw error
+            } catch let rollbackError {
                 throw PartialRestore(name: secretReference.name, cause: error, rollbackError: rollbackError)
             }
             throw error
@@ -66,10 +73,24 @@ final class SecretRestoration {
     /// Finishes a restore that was interrupted.
     func resume(_ partial: WholeSecret) throws {
         writes.changedAt = partial.record.changedAt
-        if partial.record.versions.isEmpty, partial.policy == nil, let policy = secret.policy {
-            try writes.submit(.putResourcePolicy(secretReference, policy: policy))
+        do {
+            if partial.record.versions.isEmpty, partial.policy == nil, let policy = secret.policy {
+                try putInitialPolicy(policy)
+            }
+            _ = try complete(partial.record)
+        } catch StoreFailure.accessChanged {
+            throw ConcurrentChange(hasClientPolicy: hasClientPolicy)
         }
-        _ = try complete(partial.record)
+    }
+
+    /// A client changed the secret before it was complete. The secret stays, since it holds that client's write.
+    struct ConcurrentChange: Error, CustomStringConvertible {
+        let hasClientPolicy: Bool
+
+        var description: String {
+            "a client changed it while it was restored, so it may lack versions"
+                + (hasClientPolicy ? "; it keeps the policy that the client set" : "")
+        }
     }
 
     struct PartialRestore: Error, CustomStringConvertible {
@@ -101,12 +122,12 @@ final class SecretRestoration {
         }
     }
 
-    /// Sets the policy even if a client has written to the secret since its creation a moment ago, and only then
-    /// reports that conflict.
+    /// Sets the policy even if a client has written to the secret since its creation, and only then reports that
+    /// conflict. The cluster refuses to replace a policy that the client has set.
     private func putInitialPolicy(_ policy: String) throws {
         let command = Command.putResourcePolicy(secretReference, policy: policy)
         do { try writes.submit(command) } catch StoreFailure.accessChanged {
-            try writes.submitUnconditionally(command)
+            do { try writes.submitUnconditionally(command) } catch StoreFailure.accessChanged { hasClientPolicy = true }
             throw StoreFailure.accessChanged
         }
     }

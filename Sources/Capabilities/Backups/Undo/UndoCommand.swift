@@ -104,6 +104,12 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
                     "the cluster refused \(failureCount) of the items; remove the cause, and run this again with --since \(report.since)"
             )
         }
+        let partialCount = report.count(of: .partial)
+        guard partialCount == 0 else {
+            throw CommandFailure(
+                description: "clients changed \(partialCount) of the secrets while they were restored; "
+                    + "for a new plan, run this again with --since \(report.since)")
+        }
     }
 
     // MARK: Planning
@@ -229,10 +235,9 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         case let failure as StoreFailure where failure.isParameterNameTaken:
             (.conflict, "its name was used again after the plan")
         case let failure as StoreFailure: (.failed, failure.parameterRefusalText ?? "\(failure)")
+        case is SecretRestoration.ConcurrentChange: (.partial, "\(error)")
         case let partial as SecretRestoration.PartialRestore:
-            classify(partial.cause).map { _ in
-                (.failed, "it changed while it was restored; check its versions, policy and KMS key")
-            }
+            classify(partial.cause).map { _ in (.failed, "\(partial)") }
         case is SecretRestoration.MissingKey, is ParameterRestoration.Refusal: (.failed, "\(error)")
         default: nil
         }

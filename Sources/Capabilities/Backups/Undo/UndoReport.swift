@@ -7,6 +7,8 @@ struct UndoReport: Encodable {
         case done
         /// The item changed after the plan was made, and was left alone.
         case conflict
+        /// The secret was recreated, and a client changed it before it had all its versions.
+        case partial
         case failed
     }
 

@@ -105,12 +105,10 @@ extension SignInCommands {
                 settings.asksUserinfo = userinfo
                 settings.mfaAmr = mfaAmr
                 settings.mfaAcr = mfaAcr
-                guard let unit = ["s": 1, "m": 60, "h": 3_600][sessionLimit.suffix(1)],
-                    let number = UInt32(sessionLimit.dropLast())
-                else {
+                guard let seconds = try? DurationText.seconds(sessionLimit) else {
                     throw CommandFailure(description: "--session-limit must be a duration like 8h or 90m")
                 }
-                settings.sessionSeconds = Int(number) * unit
+                settings.sessionSeconds = Int(seconds)
                 return settings
             }
         }

@@ -234,7 +234,7 @@ extension LocalNodeOptions {
     }
 }
 
-/// Parses and formats command-line durations, such as `30m` or `2d`.
+/// Parses and formats command-line durations, such as `30m`, `2d` or `1h30m`.
 package enum DurationText {
     private static let units: [(letter: Character, seconds: Int64)] = [
         ("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1),
@@ -245,13 +245,21 @@ package enum DurationText {
         units.first { seconds % $0.seconds == 0 }.map { "\(seconds / $0.seconds)\($0.letter)" } ?? ""
     }
 
+    /// Parses one or more numbers with units, from the largest unit to the smallest.
     package static func seconds(_ text: String) throws(CommandFailure) -> Int64 {
-        let normalizedText = text.trimmed.lowercased()
+        var rest = Substring(text.trimmed.lowercased())
+        var total: Int64 = 0
         // Weeks are accepted as input, but formatted as days.
-        let unit = normalizedText.last == "w" ? 7 * 86_400 : units.first { $0.letter == normalizedText.last }?.seconds
-        guard let unit, let number = Int64(normalizedText.dropLast()), (1...100_000_000).contains(number) else {
-            throw CommandFailure(description: "'\(text)' is not a length of time like 30m, 1h or 2d")
+        for (letter, unit) in [("w", 7 * 86_400)] + units {
+            guard let end = rest.firstIndex(of: letter), let number = Int64(rest[..<end]),
+                (0...100_000_000).contains(number)
+            else { continue }
+            total += number * unit
+            rest = rest[end...].dropFirst().drop { $0 == " " }
         }
-        return number * unit
+        guard rest.isEmpty, total > 0 else {
+            throw CommandFailure(description: "'\(text)' is not a length of time like 30m, 1h30m or 2d")
+        }
+        return total
     }
 }

@@ -44,7 +44,13 @@ extension Transition {
     // MARK: Resource policy
 
     mutating func putResourcePolicy(_ policy: String, on secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
-        let record = try requireLiveSecret(secret, in: txn)
+        // A restore sets the policy of a secret that it has created. It does so even if a client has scheduled the
+        // deletion meanwhile, but never replaces a client's policy.
+        let record = try mutation.isRestoration ? requireSecret(secret, in: txn) : requireLiveSecret(secret, in: txn)
+        if mutation.isRestoration {
+            let key = StateKeys.number(record.number)
+            if try tables.policies.raw.contains(key.span.bytes, in: txn) { throw StoreFailure.accessChanged }
+        }
         try seal(tables.policies, key: StateKeys.number(record.number).span.bytes, plaintext: policy.utf8.span.bytes, in: &txn)
         try resourcePolicyOrTagsChanged(in: &txn)
         return try touch(record, in: &txn)
