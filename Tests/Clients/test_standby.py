@@ -106,6 +106,18 @@ def test_a_rule_needs_shared_accounts(standby: Regions) -> None:  # noqa: F811
 
 
 @LONG
+def test_a_new_rule_warns_until_the_standby_follows_the_accounts(standby: Regions) -> None:  # noqa: F811
+    standby.region_command(standby.away, "accounts", "leave")
+
+    def add_rule() -> str:
+        return standby.region_command(standby.home, "standby", "add", AWAY)
+
+    assert f"conclave region accounts follow {HOME}" in add_rule()
+    standby.region_command(standby.away, "accounts", "follow", HOME)
+    wait_for(lambda: "accounts follow" not in add_rule(), ARRIVES_SECONDS, "the warning to end")
+
+
+@LONG
 @pytest.mark.parametrize("is_key_disabled", [False, True])
 def test_a_scheduled_deletion_follows(standby: Regions, is_key_disabled: bool) -> None:  # noqa: F811
     home = standby.home.client()

@@ -137,15 +137,20 @@ def test_a_history_larger_than_a_batch_arrives(regions: Regions) -> None:
         for number in numbers:
             put(regions.home, "/large", f"{number:08192}", Tier="Advanced")
 
+    def wait_for_history(newest: int) -> None:
+        # Gives each batch its own timeout, since a debug build on a busy machine needs seconds for one.
+        for version in range(newest, newest - 100, -11):
+            wait_for_value(regions.away, f"/large:{version}", f"{version - 1:08192}")
+        regions.wait_until_delivered(regions.home)
+        assert history(regions.away, "/large") == history(regions.home, "/large")
+
     write(range(105))
     add_rule(regions)
-    wait_for_value(regions.away, "/large:6", f"{5:08192}")
-    assert history(regions.away, "/large") == history(regions.home, "/large")
+    wait_for_history(105)
     regions.region_command(regions.home, "pause", AWAY)
     write(range(105, 210))
     regions.region_command(regions.home, "resume", AWAY)
-    regions.wait_until_delivered(regions.home)
-    assert history(regions.away, "/large") == history(regions.home, "/large")
+    wait_for_history(210)
     assert replaced(regions, regions.away) == []
 
 
@@ -164,7 +169,7 @@ def test_more_parameters_than_a_batch_are_replicated_and_promoted(regions: Regio
     )
     regions.home.kill()
     assert "300 parameters" in regions.region_command(regions.away, *promote, "--accept-data-loss")
-    assert "Nothing here follows" in regions.region_command(regions.away, *promote, "--accept-data-loss")
+    assert "Promotion 1 already took over" in regions.region_command(regions.away, *promote, "--accept-data-loss")
 
 
 @LONG
@@ -234,10 +239,13 @@ def test_promotion_and_rejoin(regions: Regions, discards_history: bool) -> None:
     if discards_history:
         return
     refused = conclave("region", "replaced", "restore", rows[0]["arn"], "--data-dir", home.data)
-    assert "standby detach" in refused.stderr
+    assert f"'conclave region pause {HOME}' in {AWAY}, run 'conclave region standby detach'" in refused.stderr
+    regions.region_command(away, "pause", HOME)
     regions.region_command(home, "standby", "detach", "/diverged", "--account", account_of(home))
     ssm(home).delete_parameter(Name="/diverged")
     regions.region_command(home, "replaced", "restore", rows[0]["arn"])
+    regions.region_command(away, "resume", HOME)
+    regions.wait_until_delivered(away)
     assert values(home, "/diverged") == ["1", "lost"]
 
 

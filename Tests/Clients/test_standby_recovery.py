@@ -84,6 +84,10 @@ def test_deletions_after_a_promotion_reach_the_former_primary(regions: Regions) 
         40,
         "the finding to count only what is left",
     )
+    deleted = [row["arn"] for row in regions.region_json(home, "rejoin", AWAY)["deleted"]]
+    assert len(deleted) == 6 and not any(":secret:kept" in arn or arn.endswith("/kept") for arn in deleted)
+    plan = regions.region_command(home, "rejoin", AWAY)
+    assert all(arn in plan for arn in deleted)
     regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     regions.region_command(away, "standby", "add", HOME)
     wait_for_values(home, "recreated", "2")
@@ -202,3 +206,88 @@ def test_retries_of_a_failed_parameter_are_not_audited(regions: Regions) -> None
 
     wait_for(lambda: "parameter/last" in received(), 60, "the last record", every=0.3)
     assert "taken" not in received()
+
+
+@pytest.mark.parametrize("blocked", ["current version", "older version"])
+def test_retries_of_an_existing_parameter_replica_are_audited_only_if_they_change_it(
+    regions: Regions, blocked: str
+) -> None:
+    home = regions.home
+    away = regions.away
+    ssm = home.client(service="ssm")
+    assert conclave("audit", "enable", "--data-dir", away.data).returncode == 0
+    create(home, "db", "1")
+    wait_for_values(away, "db", "1")
+    kms = home.client(service="kms")
+    kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+    regions.region_command(home, "pause", AWAY)
+    ssm.put_parameter(Name="db", Value="2", Type="SecureString", KeyId="alias/prod", Overwrite=True)
+    if blocked == "older version":
+        ssm.put_parameter(Name="db", Value="3", Type="SecureString", KeyId="alias/aws/ssm", Overwrite=True)
+    ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId="db", Tags=[{"Key": "team", "Value": "shop"}])
+    regions.region_command(home, "resume", AWAY)
+    regions.wait_until_delivered(home)
+    for _ in range(2):
+        regions.region_command(home, "standby", "add", AWAY)
+        wait_for(
+            lambda: regions.region_json(home, "standby", "list")["progress"][0].get("checked") is None,
+            ARRIVES_SECONDS,
+            "the retry to be queued",
+            every=0.3,
+        )
+        regions.wait_until_delivered(home)
+    create(home, "last", "1")
+
+    def received() -> str:
+        return json.dumps(records(away, "--action", "ReplicationReceived"))
+
+    wait_for(lambda: "parameter/last" in received(), 60, "the last record", every=0.3)
+    assert received().count("parameter/db") == 2
+
+
+def refusal(node: Node, *arguments: str) -> str:
+    done = conclave("region", *arguments, "--data-dir", node.data)
+    assert done.returncode != 0, done.stdout
+    return done.stderr
+
+
+def test_commands_in_the_wrong_region_name_the_right_one(regions: Regions) -> None:
+    away = regions.away
+    wait_for(lambda: regions.region_json(away, "standby", "list")["rules"], ARRIVES_SECONDS, "the rule")
+    for command in (("standby", "add"), ("standby", "remove"), ("rejoin",)):
+        assert f"own region; run this command on a node of {HOME}" in refusal(away, *command, AWAY)
+    assert f"'conclave region standby remove {AWAY}' there" in refusal(away, "standby", "remove", HOME)
+    assert "no such rule" in refusal(away, "standby", "remove", HOME, "--prefix", "other/")
+    regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    assert f"on a node there: conclave region rejoin {AWAY}" in regions.region_command(away, "rejoin", HOME)
+
+
+def test_advice_follows_the_steps_of_a_failover(regions: Regions) -> None:
+    home = regions.home
+    away = regions.away
+    create(home, "db", "1")
+    wait_for_values(away, "db", "1")
+    switch_over = f"conclave region switch-over --to {AWAY}"
+    wait_for(lambda: switch_over in promotion_plan(regions), ARRIVES_SECONDS, "the suggestion", every=0.3)
+    regions.region_command(home, "pause", AWAY)
+    home.kill()
+    assert switch_over not in promotion_plan(regions)
+    assert "region promote" in wait_for_findings(away, "region-unreachable", 1)[0]["text"]
+    regions.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    assert f"Promotion 1 already took over from region {HOME}" in promotion_plan(regions)
+    wait_for(
+        lambda: f"region rejoin {AWAY}" in wait_for_findings(away, "region-unreachable", 1)[0]["text"],
+        ARRIVES_SECONDS,
+        "the advice to change",
+    )
+
+    away.client().put_secret_value(SecretId="db", SecretString="2")
+    regions.start(home)
+    regions.wait_until_delivered(away)
+    resume = f"conclave region resume {AWAY}"
+    assert resume in regions.region_command(home, "rejoin", AWAY)
+    for _ in range(2):
+        assert resume in regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    assert resume in wait_for_findings(away, "region-not-rejoined", 1)[0]["text"]
+    regions.region_command(home, "resume", AWAY)
+    wait_for(lambda: secret_value(home, "db") == "2", ARRIVES_SECONDS, "the former primary to follow")

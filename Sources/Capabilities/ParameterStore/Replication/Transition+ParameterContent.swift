@@ -82,6 +82,11 @@ extension Transition {
         return number
     }
 
+    /// Whether the command that is being applied has changed the parameter.
+    package func hasChangedParameter(_ id: ParameterID, in txn: borrowing WriteTransaction) throws -> Bool {
+        try store.parameter(id, in: txn)?.changeIndex == index
+    }
+
     package mutating func setReplicaTags(_ tags: [Tag], of id: ParameterID, in txn: inout WriteTransaction) throws {
         guard var record = try store.parameter(id, in: txn), record.tags != tags else { return }
         record.tags = tags

@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import LMDB
 internal import ParameterStore
 internal import Secrets
 internal import State
@@ -31,8 +32,17 @@ struct RegionRejoin: RegionPlan, Sendable {
     var keepsHistory: Bool?
     var isDone: Bool
     var plan: String?
+    /// What the other region has deleted or replaced here, and is still recoverable. Not part of the plan's ID, since it
+    /// has already happened. Nodes of release 0.9.0 omit this field and the following ones.
+    var deleted: [ReplacedSecrets.Row]?
+    /// Whether this region has paused the other, and so cannot ask it for its values.
+    var isPaused: Bool?
+    var localRegion: String?
+    /// This region's last takeover from the other one.
+    var lastPromotion: RegionList.Row.Takeover?
 
-    init(_ rejoin: RejoinPlan, region: String, isDone: Bool) {
+    /// Reads every replaced secret and parameter, so it blocks the calling thread.
+    init(_ rejoin: RejoinPlan, region: String, isDone: Bool, in store: StateStore) throws {
         self.region = region
         secrets = rejoin.secrets.map {
             Secret(
@@ -48,9 +58,38 @@ struct RegionRejoin: RegionPlan, Sendable {
         keepsHistory = rejoin.keepsHistory
         self.isDone = isDone
         plan = RegionHandler.id(ofPlan: rejoin.digest)
+        deleted = try store.deletionsAfterTakeover(by: region)
+        let record = try store.region(region)
+        isPaused = record?.isPaused
+        localRegion = store.scope.region
+        lastPromotion = record?.lastPromotion.map { .init($0) }
     }
 
     var text: String {
+        let isEmpty = secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty
+        return (isEmpty ? emptyPlanText : planText) + deletedText + pausedText
+    }
+
+    private var emptyPlanText: String {
+        let text = "Nothing here waits to rejoin region \(region).\n"
+        guard let lastPromotion, let localRegion else { return text }
+        return text + "This region took over from \(region) at \(lastPromotion.at). "
+            + "If \(region) has not rejoined since, run this on a node there: conclave region rejoin \(localRegion)\n"
+    }
+
+    private var deletedText: String {
+        guard let deleted, !deleted.isEmpty else { return "" }
+        return "\n" + TextTable.text(["DELETED", "KEPT UNTIL"], deleted.map { [$0.arn, $0.deletionDate] })
+            + "Region \(region) has deleted or replaced these. To recover one: conclave region replaced restore ARN\n"
+    }
+
+    private var pausedText: String {
+        guard isPaused == true else { return "" }
+        return "Warning: Region \(region) is paused here, so no rejoin can finish until you run: "
+            + "conclave region resume \(region)\n"
+    }
+
+    private var planText: String {
         let secretCountText = resourceCountText(secrets: secrets.count, parameters: parameters?.count ?? 0)
         let accountsText = accounts.map {
             "The users, roles and policies of the account \($0) will be as region \(region) has them.\n"
@@ -97,5 +136,22 @@ struct RegionRejoin: RegionPlan, Sendable {
             return [secret.account, secret.name, list(secret.lostVersions), "\(secret.keptVersionCount ?? 0)", removed]
         }
         return TextTable.text(["ACCOUNT", "SECRET", "NEVER ARRIVED", "KEPT", "REMOVED"], rows)
+    }
+}
+
+extension StateStore {
+    /// Omits the ordinary deletions of a rule's replicas, which have a shorter recovery window.
+    fileprivate func deletionsAfterTakeover(by region: String) throws -> [ReplacedSecrets.Row] {
+        var rows = try replacedSecrets().filter {
+            $0.region == region && $0.deletionDate >= $0.replacedAt.adding(days: ReplacedSecret.recoveryWindowDays)
+        }.map { ReplacedSecrets.Row(arn(of: $0.record), $0) }
+        try forEachReplacedParameter { replaced in
+            let fullWindowEnd = replaced.replacedAt.adding(days: ReplacedParameter.divergedRecoveryWindowDays)
+            if replaced.region == region, replaced.deletionDate >= fullWindowEnd {
+                rows.append(ReplacedSecrets.Row(replaced, in: scope))
+            }
+            return .continue
+        }
+        return rows
     }
 }

@@ -4,6 +4,7 @@ internal import Crypto
 internal import Encodings
 internal import Node
 internal import Operator
+internal import Processes
 internal import State
 
 extension RegionRequest {
@@ -46,7 +47,10 @@ extension RegionRequest {
                     plan: RegionHandler.id(ofPlan: plan.digest),
                     endsSwitchOver: plan.endsSwitchOver)
                 promotion.leavesRotationsDormant = try node.store.level() >= .v0_10
-                if !acceptsLoss { await promotion.addReadiness(on: node) }
+                if promotion.isEmpty {
+                    promotion.lastPromotion = try node.store.region(region)?.lastPromotion.map { .init($0) }
+                }
+                if !acceptsLoss { await promotion.addReadiness(on: node, handler: handler) }
                 return AdminHandler.Response(json: promotion)
             case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
                 let keepsHistory = discardsHistory != true
@@ -54,7 +58,9 @@ extension RegionRequest {
                     acceptsLoss
                     ? try await handler.rejoin(region, keepingHistory: keepsHistory, plan: approvedPlanID)
                     : try await handler.rejoinPlan(region, keepingHistory: keepsHistory)
-                let answer = RegionRejoin(plan, region: region, isDone: acceptsLoss)
+                let answer = try await runBlocking { [store = node.store] in
+                    try RegionRejoin(plan, region: region, isDone: acceptsLoss, in: store)
+                }
                 return AdminHandler.Response(json: answer)
             case .replacedSecrets(let prefix):
                 return AdminHandler.Response(json: try await handler.replacedSecrets(namePrefix: prefix ?? ""))

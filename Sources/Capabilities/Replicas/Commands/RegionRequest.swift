@@ -95,6 +95,12 @@ struct RegionPromotion: RegionPlan, Sendable {
     var plan: String?
     /// Whether the promotion ends an unfinished switch-over. Nodes of release 0.9.0 omit this field.
     var endsSwitchOver: Bool?
+    /// This region's last takeover from the lost region, if nothing is left to take over.
+    var lastPromotion: RegionList.Row.Takeover?
+    /// This region's name, if it is the standby of a region that still answers.
+    var switchOverTarget: String?
+
+    var isEmpty: Bool { replicas == 0 && parameters ?? 0 == 0 && !movesHome }
 
     struct Rule: Codable, Equatable {
         /// Nil for all accounts.
@@ -109,8 +115,10 @@ struct RegionPromotion: RegionPlan, Sendable {
     }
 
     private var takeoverText: String {
-        guard replicas > 0 || parameters ?? 0 > 0 || movesHome else {
-            return "Nothing here follows region \(region).\n"
+        guard !isEmpty else {
+            guard let lastPromotion else { return "Nothing here follows region \(region).\n" }
+            return "Promotion \(lastPromotion.number) already took over from region \(region) at \(lastPromotion.at). "
+                + "Nothing is left to take over.\n"
         }
         let secrets = resourceCountText(secrets: replicas, parameters: parameters ?? 0)
         var lines = [
@@ -154,6 +162,11 @@ struct RegionPromotion: RegionPlan, Sendable {
             )
         }
         lines += (warnings ?? []).map { "Warning: \($0.asOneLine)" }
+        if let switchOverTarget {
+            lines.append(
+                "Region \(region) still answers. If it can take writes, a switch-over loses nothing. "
+                    + "Run this there instead: conclave region switch-over --to \(switchOverTarget)")
+        }
         return (readiness.map { "What this region lacks:\n\($0.details.plainText)\n" } ?? "")
             + lines.map { $0 + "\n" }.joined()
     }
@@ -212,6 +225,11 @@ struct RegionList: Codable, Sendable {
             /// The promotion's epoch, which rises with every takeover.
             var number: UInt32
             var at: String
+
+            init(_ promotion: Promotion) {
+                number = promotion.epoch
+                at = UTCTime(millisecondsSince1970: promotion.at.millisecondsSince1970).text
+            }
         }
 
         init(_ overview: RegionHandler.PairedRegionStatus) {
@@ -227,9 +245,7 @@ struct RegionList: Codable, Sendable {
             pendingAccounts = overview.lag.accountCount
             lagSeconds = overview.lag.seconds
             endpoints = record.region.endpoints.map(\.description)
-            promotion = record.lastPromotion.map {
-                Takeover(number: $0.epoch, at: UTCTime(millisecondsSince1970: $0.at.millisecondsSince1970).text)
-            }
+            promotion = record.lastPromotion.map(Takeover.init)
         }
 
         var colour: ColouredText.Colour {

@@ -127,11 +127,22 @@ extension ParameterReplicaCommand: StateCommand {
     func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         guard case .deliver(let region, _, let copies) = self, case .deliveries(let results)? = outcome.regionAnswer
         else { return }
-        for (copy, result) in zip(copies, results) where result.isAuditedByReceiver {
+        for (copy, result) in zip(copies, results) where copy.isAlwaysAudited(with: result) {
             transition.auditEvent(
                 .replicationReceived, on: copy.resource, region: region, error: result == .done ? nil : "\(result)")
         }
     }
 
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}
+
+extension ParameterCopy {
+    /// False for the deliveries that a rule may retry indefinitely, including a successful one whose older versions are
+    /// blocked. The sender audits a failure once, and `apply` audits such a delivery only if it changes the replica.
+    fileprivate func isAlwaysAudited(with result: DeliveryResult) -> Bool {
+        switch change {
+        case .stored, .blocked: result != .done && !result.isRetryable && result.isAuditedByReceiver
+        case .removed, .primaryDeleted, .detached, .resendRequested: true
+        }
+    }
 }

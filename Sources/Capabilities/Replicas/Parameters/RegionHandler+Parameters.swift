@@ -76,10 +76,19 @@ extension RegionHandler {
                 description: "the parameter is not restored: \(APIError(failure).message ?? "\(failure)")")
         }
         guard outcome == .done else {
+            let primaryRegion = try store.environment.read { txn in
+                try store.parameterNumber(of: id, in: txn).flatMap { try store.replication(of: $0, in: txn) }
+            }?.primaryRegion
+            guard let primaryRegion else {
+                throw RegionAdminFailure(
+                    description: "another parameter has the name '\(id.name.displayName)'; delete that first")
+            }
+            // Without the pause, the rule would recreate the replica as soon as its name is free.
             throw RegionAdminFailure(
                 description:
-                    "another parameter has the name '\(id.name.displayName)'; delete that first, "
-                    + "a replica after 'conclave region standby detach'")
+                    "a standby rule's replica has the name '\(id.name.displayName)'; run 'conclave region pause \(store.scope.region)' in "
+                    + "\(primaryRegion), run 'conclave region standby detach' here, delete that parameter here, "
+                    + "restore again, and resume")
         }
         localCluster.logger.notice("an operator restores a replaced parameter", metadata: ["parameter": "\(arn)"])
         return true

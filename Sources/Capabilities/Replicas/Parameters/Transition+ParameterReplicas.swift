@@ -96,8 +96,7 @@ extension Transition {
             guard isSame else { return result }
             try setReplicaTags(tags, of: id, in: &txn)
             try withholdVersions(of: id, unlessUnder: copy.keys, in: &txn)
-            // Audits the failure after all, since the replica's tags may have changed.
-            if !result.isAuditedByReceiver {
+            if try hasChangedParameter(id, in: txn) {
                 auditEvent(.replicationReceived, on: copy.resource, region: region, error: "\(result)")
             }
             return result
@@ -122,8 +121,12 @@ extension Transition {
         }
         let number = try storeReplica(content, as: id, in: &txn)
         try withholdVersions(of: id, unlessUnder: copy.keys, in: &txn)
-        if number != local?.resource.number || replication != .replica(claim.origin) {
+        let isOriginNew = number != local?.resource.number || replication != .replica(claim.origin)
+        if isOriginNew {
             try save(.replica(claim.origin), of: LocalResource(number: number, id: copy.resource), in: &txn)
+        }
+        if try isOriginNew || hasChangedParameter(id, in: txn) {
+            auditEvent(.replicationReceived, on: copy.resource, region: region, error: nil)
         }
         return .done
     }

@@ -174,6 +174,9 @@ package struct RegionHandler: Sendable {
     /// Lists what `region` took over while this cluster was lost.
     package func rejoinPlan(_ region: String, keepingHistory: Bool = true) async throws -> RejoinPlan {
         try validateName(region)
+        guard region != localCluster.store.scope.region else {
+            throw RegionAdminFailure(description: "there is nothing to rejoin: \(ownRegionReason)")
+        }
         try await localCluster.handle.catchUp()
         return try localCluster.store.rejoinPlan(region, keepingHistory: keepingHistory)
     }
@@ -229,6 +232,7 @@ package struct RegionHandler: Sendable {
         }
         let reason: String =
             switch failure.regionFailure {
+            case .regionNotFound(localCluster.store.scope.region): ownRegionReason
             case .regionNotFound(let name): "no region '\(name)' is paired; 'conclave region list' shows those that are"
             case .regionTaken(let name):
                 "another cluster is paired as '\(name)'; remove that one first: conclave region remove \(name)"
@@ -242,6 +246,12 @@ package struct RegionHandler: Sendable {
             default: "\(failure)"
             }
         throw RegionAdminFailure(description: "\(consequence): \(reason)")
+    }
+
+    private var ownRegionReason: String {
+        let others = ((try? localCluster.store.regions()) ?? []).map(\.region.name).joined(separator: " or ")
+        return "'\(localCluster.store.scope.region)' is this cluster's own region; "
+            + (others.isEmpty ? "no other is paired" : "run this command on a node of \(others)")
     }
 }
 

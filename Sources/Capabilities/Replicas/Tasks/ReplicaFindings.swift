@@ -67,11 +67,13 @@ struct ReplicaFindings: Sendable {
         var findings: [Finding] = []
         if let contact = contactTracker[name], .now - contact.lastSuccessAt > Self.unreachableAfter {
             let fault = contact.lastFailure?.description ?? "does not answer"
+            let nextStep =
+                try awaitsRejoin(of: record)
+                ? "This region has taken over. When \(name) is back, run 'conclave region rejoin \(store.scope.region)' there."
+                : "Bring back its nodes or the network. If it is lost, take over with 'conclave region promote'."
             findings.append(
                 Finding(
-                    "region-unreachable", .warning, subject: subject,
-                    text:
-                        "Region \(name) \(fault). Bring back its nodes or the network. If it is lost, take over with 'conclave region promote'.",
+                    "region-unreachable", .warning, subject: subject, text: "Region \(name) \(fault). \(nextStep)",
                     advice: "conclave region list --data-dir DIRECTORY"))
         }
         let lag = try RegionLag(of: name, in: store, at: now)
@@ -86,6 +88,22 @@ struct ReplicaFindings: Sendable {
                     since: now.adding(milliseconds: -Int64(lag.seconds * 1_000))))
         }
         return findings
+    }
+
+    /// Whether this region has taken over from the other, which has not followed yet. Reads at most one replication row.
+    private func awaitsRejoin(of record: RegionRecord) throws -> Bool {
+        guard let promotion = record.lastPromotion else { return false }
+        let name = record.region.name
+        // A promotion queues the accounts at its own time, and then each resource.
+        return try store.pendingAccounts(for: name).contains { $0.pendingSince == promotion.at }
+            || store.withIndex(ReplicationGroup.self) { index, _ in index.entries[.awaitingRejoin(by: name)] != nil }
+            || store.withIndex(DeliveryGroup.self) { index, txn in
+                guard let entry = index.entries[.pendingDelivery(for: name)]?.first(where: { $0.time >= promotion.at }),
+                    let row = try store.replicationRow(
+                        at: Array(entry.key.dropFirst(StateKeys.deliveries(to: name).count)), in: txn)
+                else { return false }
+                return row.replication.replicas.contains { $0.region == name && $0.conflictPolicy == .takeOver }
+            }
     }
 
     // MARK: Replicas
@@ -114,7 +132,7 @@ struct ReplicaFindings: Sendable {
                             "region-not-rejoined", .warning, subject: "region \(region)",
                             text:
                                 "The region is back, and still serves its old values of the secrets and parameters that this region took over: \(entries.count). "
-                                + "Run the command on a node of \(region).",
+                                + "Run the command on a node of \(region). If this region is paused there, also run 'conclave region resume \(store.scope.region)'.",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
                 case .failedByRule(let region, let result):
                     findings.append(.failedStandbyReplicas(count: entries.count, in: region, result))

@@ -91,7 +91,7 @@ extension NodeContext {
 
     /// Returns nil if the work fails or exceeds the timeout. The work is abandoned, not cancelled: an event loop that
     /// is blocked on its disk cannot fire its own timeouts.
-    private static func withTimeout<Value: Sendable>(
+    package static func withTimeout<Value: Sendable>(
         _ timeout: Swift.Duration, _ work: @escaping @Sendable () async throws -> Value
     ) async -> Value? {
         let (results, continuation) = AsyncStream.makeStream(of: Value?.self)

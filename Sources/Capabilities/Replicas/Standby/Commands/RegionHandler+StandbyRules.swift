@@ -3,6 +3,9 @@ internal import State
 
 /// Operator commands for standby rules.
 extension RegionHandler {
+    /// Long enough for a standby to report a change.
+    private static let standbyReportTimeout = Duration.seconds(8)
+
     func addStandbyRules(_ rules: [StandbyRule], for region: String) async throws {
         try validateName(region)
         try await localCluster.handle.catchUp()
@@ -18,8 +21,43 @@ extension RegionHandler {
         localCluster.logger.notice("an operator added a standby rule", metadata: ["region": "\(region)"])
     }
 
+    /// Waits for a standby to report that it shares the accounts, and returns a warning if it does not.
+    func accountSharingWarning(for region: String) async throws -> String? {
+        let store = localCluster.store
+        let deadline = ContinuousClock.now + Self.standbyReportTimeout
+        func sharesAccounts() throws -> Bool? {
+            guard let row = try store.storedFacts(.remote, of: region),
+                row.ageSeconds(at: localCluster.clock()) <= StoredFacts.staleSeconds
+            else { return nil }
+            return row.facts?.sharesAccounts
+        }
+        while ContinuousClock.now < deadline, try sharesAccounts() != true, try store.region(region)?.isPaused == false
+        {
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        let verb = try store.accountsHome()?.region == region ? "share" : "follow"
+        let command = "conclave region accounts \(verb) \(store.scope.region)"
+        return switch try sharesAccounts() {
+        case true?: nil
+        case false?:
+            "Region \(region) does not \(verb) the accounts yet, so it gets no new replicas. Run there: \(command)"
+        case nil:
+            "Region \(region) has not confirmed that it \(verb)s the accounts. It gets no replicas without: \(command)"
+        }
+    }
+
     func removeStandbyRules(_ rules: [StandbyRule], for region: String) async throws {
         try validateName(region)
+        try await localCluster.handle.catchUp()
+        let store = localCluster.store
+        func hasRules(_ direction: StandbyRecord.Direction) throws -> Bool {
+            try store.standbyRecords(direction).contains { $0.region == region && rules.allSatisfy($0.rules.contains) }
+        }
+        if try hasRules(.incoming), try !hasRules(.outgoing) {
+            throw RegionAdminFailure(
+                description: "no rule is removed: this region is the standby, and the rule belongs to \(region); "
+                    + "run 'conclave region standby remove \(store.scope.region)' there, with the same options")
+        }
         try await propose(.removeRules(region: region, rules), for: region, "no rule is removed")
         localCluster.logger.notice("an operator removed a standby rule", metadata: ["region": "\(region)"])
     }

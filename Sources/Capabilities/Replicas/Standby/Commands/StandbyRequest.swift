@@ -39,7 +39,9 @@ enum StandbyRequest: AdminRequest {
             switch self {
             case .add(let region, let account, let prefixes):
                 try await handler.addStandbyRules(try Self.rules(account, prefixes), for: region)
-                warnings = try await handler.policyWarningsAfterKeyComparison(with: region)
+                async let accountWarning = handler.accountSharingWarning(for: region)
+                let policyWarnings = try await handler.policyWarningsAfterKeyComparison(with: region)
+                warnings = (try await accountWarning.map { [$0] } ?? []) + policyWarnings
             case .remove(let region, let account, let prefixes):
                 let rules = account == nil && prefixes.isEmpty ? [] : try Self.rules(account, prefixes)
                 try await handler.removeStandbyRules(rules, for: region)
@@ -100,7 +102,7 @@ struct StandbyList: Codable, Sendable {
 
     var rules: [Rule] = []
     var progress: [Progress] = []
-    /// The keys and policies that differ between the regions. Only `add` reports them.
+    /// Accounts that are not shared, and the keys and policies that differ between the regions. Only `add` reports them.
     var warnings: [String]?
 
     /// Reads every replication row, so it blocks the calling thread.

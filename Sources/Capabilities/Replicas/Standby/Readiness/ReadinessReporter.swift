@@ -9,6 +9,8 @@ struct ReadinessReporter: LeaderTask {
     private typealias Scan = (at: ContinuousClock.Instant, record: StandbyRecord, result: RegionFacts.Uncovered)
 
     private static let pollInterval = Duration.seconds(3)
+    /// Applies while there is no rule, since `standby add` waits for the standby's first report.
+    private static let idlePollInterval = Duration.seconds(1)
     /// Limits the scans for uncovered resources, which read every secret and parameter.
     private static let scanInterval = Duration.seconds(60)
 
@@ -17,8 +19,10 @@ struct ReadinessReporter: LeaderTask {
     func run(with state: StateHandle) async {
         var scans: [String: Scan] = [:]
         while !Task.isCancelled {
+            var interval = Self.idlePollInterval
             do {
                 for region in try state.store.standbyPeers() {
+                    interval = Self.pollInterval
                     try await storeFacts(for: region, reusing: &scans[region], with: state)
                 }
             } catch {
@@ -26,7 +30,7 @@ struct ReadinessReporter: LeaderTask {
                     node.logger.warning("cannot check a standby's readiness; retrying", metadata: ["error": "\(error)"])
                 }
             }
-            await state.sleep(Self.pollInterval)
+            await state.sleep(interval)
         }
     }
 

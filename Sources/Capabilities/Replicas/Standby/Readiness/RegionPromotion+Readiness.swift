@@ -3,9 +3,12 @@ internal import Processes
 internal import State
 
 extension RegionPromotion {
-    /// Adds the standby's report and the policy warnings to a plan. A failure becomes a warning, since it must not
-    /// prevent a promotion.
-    mutating func addReadiness(on node: NodeContext) async {
+    /// Limits how long a lost region delays the plan.
+    private static let probeTimeout = Duration.seconds(3)
+
+    /// Adds the standby's report, the policy warnings and the suggestion of a switch-over to a plan. A failure becomes
+    /// a warning, since it must not prevent a promotion.
+    mutating func addReadiness(on node: NodeContext, handler: RegionHandler) async {
         let (store, region) = (node.store, region)
         do {
             guard try store.standbyRecords(.incoming).contains(where: { $0.region == region }) else { return }
@@ -13,6 +16,12 @@ extension RegionPromotion {
             readiness = reports.first { $0.primary == region }
             readiness?.fillIn(dataDirectory: node.directory.path, endpoint: nil)
             warnings = try await runBlocking { try store.standbyPolicyWarnings(for: region) }
+            guard !isEmpty, endsSwitchOver != true, let remote = try store.region(region)?.region else { return }
+            let dialer = RegionDialer(localCluster: handler.localCluster, region: remote, group: handler.group)
+            switchOverTarget = await NodeContext.withTimeout(Self.probeTimeout) {
+                _ = try await dialer.connect()
+                return store.scope.region
+            }
         } catch {
             warnings = ["What this promotion loses could not be checked: \(error)"]
         }
