@@ -9,7 +9,7 @@ import Synchronization
 /// `fork`. Closed when the last reference goes, which a write transaction in progress holds as well.
 ///
 /// Flags: `MDB_NOTLS` always (read transactions are parked and lent to any thread), `MDB_NORDAHEAD` (random reads),
-/// never `MDB_NOSYNC` (damages the file in a crash), `MDB_WRITEMAP` (exposes the file to stray writes) or
+/// `MDB_NOSYNC` only in ``writeWithoutSync(_:)``, never `MDB_WRITEMAP` (exposes the file to stray writes) or
 /// `MDB_NOMEMINIT` (writes left-over heap memory, perhaps plaintext, to the disk).
 ///
 /// Sendable: LMDB's environment handle may be used from any thread; what it forbids (a second writer in one thread, a
@@ -126,7 +126,18 @@ public final class Environment: @unchecked Sendable {
         return Int(dead)
     }
 
-    /// Waits until all commits are on the disk, which matters with ``Durability/noMetaSync`` only.
+    /// Like ``write(_:)``, but the commit does not wait for the disk. A crash of the machine before the next
+    /// ``synchronize()`` can damage the file, so this is only for a file that would then be discarded, and that has no
+    /// other writer.
+    public func writeWithoutSync<Result>(_ body: (inout WriteTransaction) throws -> Result) throws -> Result {
+        // These calls fail only for a flag that cannot be changed.
+        mdb_env_set_flags(environment, UInt32(MDB_NOSYNC), 1)
+        defer { mdb_env_set_flags(environment, UInt32(MDB_NOSYNC), 0) }
+        return try write(body)
+    }
+
+    /// Waits until all commits are on the disk, which matters with ``Durability/noMetaSync`` and
+    /// ``writeWithoutSync(_:)``.
     ///
     /// - Throws: What the disk says; the environment takes no more writes then, as after a failed commit.
     public func synchronize() throws(LMDBError) {

@@ -19,7 +19,7 @@ struct BackupReplay: Sendable {
     }
 
     private static let concurrentDownloadsMax = 8
-    /// Segments are applied together until they have this size, since each transaction costs a sync.
+    /// Segments are applied together until they have this size, so that their changes share the written pages.
     private static let batchByteCount = 8 << 20
 
     /// The snapshot. Its keyring has the keys of all terms that the seal opens.
@@ -171,8 +171,11 @@ struct BackupReplay: Sendable {
         let startIndex = try store.committedIndex()
         let total = Int(clamping: (names.last?.lastIndex ?? startIndex) - startIndex)
         var remaining = names
+        var batch = try await downloadBatch(remaining, schema: store.schema)
         while !remaining.isEmpty {
-            let (segments, downloadFailure) = try await downloadBatch(remaining)
+            let (segments, downloadFailure) = batch
+            let laterNames = remaining.dropFirst(segments.count)
+            async let nextBatch = downloadBatch(downloadFailure == nil ? laterNames : [], schema: store.schema)
             if let reserve {
                 try InsufficientScratchSpace.check(
                     reserve.directory, for: 4 * Self.batchByteCount, keepingFree: reserve.byteCount)
@@ -190,12 +193,15 @@ struct BackupReplay: Sendable {
                 throw Interruption(cause: downloadFailure.description, restorableUntil: restorableUntil(appliedIndex))
             }
             progress(Int(clamping: appliedIndex - startIndex), total)
-            remaining = remaining.dropFirst(segments.count)
+            remaining = laterNames
+            batch = try await nextBatch
         }
     }
 
-    /// Downloads the first segments, up to one that fails.
-    private func downloadBatch(_ names: ArraySlice<SegmentName>) async throws -> ([LogSegment], CommandFailure?) {
+    /// Downloads and decrypts the first segments, up to one that fails.
+    private func downloadBatch(_ names: ArraySlice<SegmentName>, schema: Schema) async throws -> (
+        [LogSegment], CommandFailure?
+    ) {
         var segments: [LogSegment] = []
         var byteCount = 0
         while byteCount < Self.batchByteCount, segments.count < names.count {
@@ -209,7 +215,7 @@ struct BackupReplay: Sendable {
                 switch await download.value {
                 case .failure(let failure): return (segments, failure)
                 case .success(let segment):
-                    segments.append(segment)
+                    segments.append(try await runBlocking { segment.decrypted(with: backup.keyring, schema: schema) })
                     byteCount += segment.byteCount
                 }
             }

@@ -174,6 +174,7 @@ struct RestoreSource {
                 nextLineAt = .now + .seconds(10)
                 FileHandles.printToStandardError("Replaying changes: \($0) of \($1)")
             }
+            try store.environment.synchronize()
             try replay.dropUnusedKeys(of: store)
             return time
         } catch let interruption as BackupReplay.Interruption {

@@ -48,7 +48,7 @@ package struct LogSegment: Sendable {
 
     /// The index of the last entry. A segment without entries only states the hash at this index.
     package let lastIndex: UInt64
-    /// Mutations are sealed, as in the log.
+    /// Mutations are sealed, as in the log, until ``decrypted(with:schema:)``.
     package let entries: [Applier.Entry]
     /// The state's hash after ``lastIndex``; nil if the writer did not know it.
     package let stateHash: Digest?
@@ -93,10 +93,22 @@ package struct LogSegment: Sendable {
         guard storedName == name else { throw .misnamed }
         guard keyring.hasKeys(of: term) else { throw .unknownKey(term: term) }
         do {
-            var opener = try keyring.openSnapshot(header: file.dropLast(ciphertext.count), term: term, salt: salt)
+            let header = Array(file[..<(file.count - ciphertext.count)])
+            var opener = try keyring.openSnapshot(header: header, term: term, salt: salt)
             let plaintext = try opener.open(ciphertext.span.bytes, isLast: true)
             self = try LogSegment(decoding: plaintext.span.bytes)
         } catch { throw .altered }
+    }
+
+    /// Returns the segment with its mutations decrypted, which takes that work off the thread that applies them.
+    /// Entries that do not decrypt stay sealed, so that the replay reports them at their position.
+    package func decrypted(with keyring: Keyring, schema: Schema) -> LogSegment {
+        var decryptedEntries = entries
+        for position in entries.indices {
+            guard let mutation = entries[position].mutation(with: keyring, schema: schema) else { continue }
+            decryptedEntries[position].content = .mutation(mutation)
+        }
+        return LogSegment(lastIndex: lastIndex, entries: decryptedEntries, stateHash: stateHash)
     }
 
     func encode() -> [UInt8] {
@@ -175,8 +187,11 @@ extension Applier.Entry {
     /// Decrypts a sealed entry; nil for other entries, and if the keyring lacks its keys.
     package func mutation(with keyring: Keyring, schema: Schema) -> Mutation? {
         var plaintext: [UInt8] = []
-        guard case .sealed(let bytes) = content, (try? keyring.openLogEntry(bytes.span.bytes, into: &plaintext)) != nil
+        guard case .sealed(let bytes) = content,
+            let keyTerm = try? keyring.openLogEntry(bytes.span.bytes, into: &plaintext),
+            var mutation = try? Mutation(decoding: plaintext.span.bytes, schema: schema)
         else { return nil }
-        return try? Mutation(decoding: plaintext.span.bytes, schema: schema)
+        mutation.keyTerm = keyTerm
+        return mutation
     }
 }

@@ -41,7 +41,7 @@ extension StateStore {
     }
 
     /// Applies the entries that follow the state's last one, and compares the state with each hash on the way.
-    /// Segments may overlap.
+    /// Segments may overlap. Nothing is synced, so a state that is to be kept needs `Environment.synchronize`.
     ///
     /// - Returns: Whether the replay ended at `limit`, rather than for lack of entries.
     /// - Throws: ``ReplayFailure``, `LMDBError`, or an error of the observer.
@@ -50,7 +50,7 @@ extension StateStore {
     {
         var cursor = ReplayCursor()
         while cursor.segmentNumber < segments.count, !cursor.hasReachedLimit {
-            cursor = try environment.write { txn in
+            cursor = try environment.writeWithoutSync { txn in
                 let deferred = DeferredPendingRecords()
                 let deadline = ContinuousClock.now + Self.replayTransactionDuration
                 var next = cursor

@@ -37,6 +37,15 @@ struct ReplayTests {
         #expect(try target.dump() == source.dump())
     }
 
+    @Test func decryptingInAdvanceGivesTheSameRowsAndLeavesForeignEntriesSealed() throws {
+        let target = try StoreFixture(keyring: keyring)
+        let schema = target.store.schema
+        let whole = segment(1...4, hash: try source.store.committedStateHash())
+        #expect(try target.store.replay([whole.decrypted(with: keyring, schema: schema)], until: .index(4)))
+        #expect(try target.dump() == source.dump())
+        #expect(whole.decrypted(with: Keyring.forTesting(), schema: schema).encode() == whole.encode())
+    }
+
     @Test func aReplayStopsBeforeTheFirstLaterMutationAndCanContinue() throws {
         let target = try StoreFixture(keyring: keyring)
         #expect(try target.store.replay([segment(1...4)], until: .time(source.log[1].at)))
