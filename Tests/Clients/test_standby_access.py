@@ -380,6 +380,72 @@ def test_a_deny_that_misses_the_standbys_key_is_reported(standby: Regions) -> No
 
 
 @LONG
+def test_a_deny_on_the_primarys_key_holds_until_a_promotion(standby: Regions) -> None:  # noqa: F811
+    home, away = standby.home, standby.away
+    key = create_key(home, "alias/prod")
+    standby_key = create_key(away, "alias/prod")
+    deny = {"Effect": "Deny", "Action": "kms:Decrypt", "Resource": "*"}
+    via = [f"{service}.{HOME}.amazonaws.com" for service in ("secretsmanager", "ssm")]
+    denies = {
+        "by-key": [{**deny, "Resource": f"arn:aws:kms:*:*:key/{key}"}],
+        "by-region": [{**deny, "Condition": {"StringEquals": {"aws:RequestedRegion": HOME}}}],
+        "by-service": [{**deny, "Condition": {"StringEquals": {"kms:ViaService": via}}}],
+        "by-context": [
+            {**deny, "Condition": {"StringLike": {f"kms:EncryptionContext:{name}": f"arn:aws:*:{HOME}:*"}}}
+            for name in ("SecretARN", "PARAMETER_ARN")
+        ],
+        "allowed": [{**deny, "Resource": f"arn:aws:kms:*:*:key/{create_key(home)}"}],
+    }
+    users = {
+        name: create_user(standby, name, ALLOW_ALL, {**deny, "Effect": "Allow"}, *statements)
+        for name, statements in denies.items()
+    }
+    cursor = call(away, users["allowed"], "WatchSecrets", Prefixes=[""], WaitSeconds=0)["Cursor"]
+    denied_cursor = call(away, users["by-key"], "WatchSecrets", Prefixes=[""], WaitSeconds=0)["Cursor"]
+    standby.region_command(home, "standby", "add", AWAY)
+    home.client().create_secret(Name="db", SecretString="1", KmsKeyId="alias/prod")
+    home.client(service="ssm").put_parameter(Name="/app/db", Value="1", Type="SecureString", KeyId="alias/prod")
+    wait_for_read(away, "db", None)
+    wait_for_decryption(away, "/app/db", None)
+
+    def errors(node: Node, name: str) -> set[str | None]:
+        ssm = client_with_credentials(node, users[name], "ssm")
+        return {
+            error_code(client_with_credentials(node, users[name]).get_secret_value, SecretId="db"),
+            error_code(ssm.get_parameter, Name="/app/db", WithDecryption=True),
+            error_code(ssm.get_parameter_history, Name="/app/db", WithDecryption=True),
+            error_code(ssm.get_parameters_by_path, Path="/app", WithDecryption=True),
+        }
+
+    wait_for(lambda: errors(away, "allowed") == {None}, ARRIVES_SECONDS, "the primary to report its key")
+    for name, user in users.items():
+        assert errors(away, name) == errors(home, name) == {None if name == "allowed" else "AccessDeniedException"}
+        for action, resource in ((READ, "db"), ("ssm:GetParameter", "/app/db")):
+            answer = explain(away, user["Arn"], action, resource)
+            assert answer["decision"] == explain(home, user["Arn"], action, resource)["decision"]
+            assert (f"{HOME}:123456789012:key/{key}" in answer["reason"]) == (name != "allowed")
+    access = json.loads(conclave("access", "who-can", "db", "--format", "json", "--data-dir", away.data).stdout)
+    readers = json.dumps([entry for entry in access["principals"] if READ in json.dumps(entry)])
+    assert [name for name in users if f"user/{name}" in readers] == ["allowed"]
+    assert call(away, users["allowed"], "WatchSecrets", Prefixes=[""], Cursor=cursor, WaitSeconds=0)["Changes"]
+    assert not call(away, users["by-key"], "WatchSecrets", Prefixes=[""], Cursor=denied_cursor, WaitSeconds=0)[
+        "Changes"
+    ]
+
+    # Without its alias, the standby's key has no known counterpart, and any Deny might name that.
+    home.kill()
+    kms = away.client(service="kms")
+    kms.delete_alias(AliasName="alias/prod")
+    assert errors(away, "allowed") == {"AccessDeniedException"}
+    assert "has not reported its key" in explain(away, users["allowed"]["Arn"], READ, "db")["reason"]
+    kms.create_alias(AliasName="alias/prod", TargetKeyId=standby_key)
+    assert errors(away, "allowed") == {None} and errors(away, "by-key") == {"AccessDeniedException"}
+
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    assert errors(away, "by-key") == {None}
+
+
+@LONG
 def test_a_second_standby_matches_keys_after_a_promotion(tmp_path: Path) -> None:
     regions = Regions(tmp_path, (HOME, AWAY, THIRD))
     try:

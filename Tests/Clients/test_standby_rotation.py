@@ -16,6 +16,7 @@ import pytest
 from support.audit import wait_for_records
 from support.copies import command_output, run
 from support.databases import Login, PostgreSQL, running_database
+from support.explain import READ, explain
 from support.findings import findings_with_code, status, wait_for_finding, wait_for_no_finding
 from support.functions import (
     STEPS,
@@ -23,6 +24,7 @@ from support.functions import (
     call,
     command,
     make_role,
+    policy,
     raw_call,
     receive,
     register,
@@ -40,6 +42,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("replicas", "rotation")
 
 CONFLICT = "standby-function-conflict"
+ROLE_DENIED = "standby-function-role-denied"
 AWAITING = "rotation-awaiting-standby"
 
 
@@ -261,32 +264,82 @@ def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(reg
     for node in (home, away):
         kms = node.client(service="kms")
         kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
-    names = ("prod/db", "unrelated")
-    replicated, unrelated = (
-        home.client().create_secret(Name=name, SecretString="first", KmsKeyId="alias/prod")["ARN"] for name in names
-    )
-    secrets = [option for name in (*names, "later", "team/*") for option in ("--secret", name)]
+    home.client().create_secret(Name="prod/db", SecretString="first", KmsKeyId="alias/prod")
+    secrets = ["--secret", "prod/db", "--secret", "prod/team/*"]
     created = command(home, "function", "create", "f", "--kind", "generated", *secrets)
     assert created.returncode == 0, created.stderr
-    document = home.client(service="iam").get_role_policy(RoleName=f"f@{HOME}", PolicyName="rotation")["PolicyDocument"]
-    resources = {resource for statement in document["Statement"] for resource in statement["Resource"]}
-    assert {resource for resource in resources if HOME not in resource} == {
-        "*",
-        replicated.replace(HOME, "*"),
-        unrelated.replace(HOME, "*"),
-    }
+    home.client().create_secret(Name="prod/team/db", SecretString="first", KmsKeyId="alias/prod")
+    away.client().create_secret(Name="prod/team/own", SecretString="first")
+    names = ("prod/db", "prod/team/db")
 
     with running_runner(home, tmp_path / "home"):
-        version = home.client().rotate_secret(SecretId="prod/db", RotationLambdaARN=created.stdout.strip())["VersionId"]
-        wait_for_event(home, "prod/db", version, "succeeded")
+        for name in names:
+            version = home.client().rotate_secret(SecretId=name, RotationLambdaARN=created.stdout.strip())["VersionId"]
+            wait_for_event(home, name, version, "succeeded")
     wait_for_copies(regions)
+    assert findings_with_code(away, ROLE_DENIED) == []
     home.kill()
     promote(regions, away, HOME)
     resume(away)
     with running_runner(away, tmp_path / "away"):
-        version = away.client().rotate_secret(SecretId="prod/db")["VersionId"]
-        event = wait_for_event(away, "prod/db", version, "succeeded", "stepFailed")
-    assert event["Kind"] == "succeeded", event["Detail"]
+        for name in names:
+            version = away.client().rotate_secret(SecretId=name)["VersionId"]
+            event = wait_for_event(away, name, version, "succeeded", "stepFailed")
+            assert event["Kind"] == "succeeded", event["Detail"]
+    assert explain(away, f"role/f@{HOME}", READ, "prod/team/own")["decision"] != "allowed"
+
+
+@LONG
+def test_a_role_that_would_fail_in_the_standby_is_reported(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    for node in (home, away):
+        kms = node.client(service="kms")
+        kms.create_alias(AliasName="alias/prod", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+    role = make_role(home)
+
+    def allow(*secrets: str, via: str = HOME) -> None:
+        arns = [f"arn:aws:secretsmanager:{secret}" for secret in (f"{HOME}:*", *secrets)]
+        condition = {"StringLike": {"kms:ViaService": f"secretsmanager.{via}.amazonaws.com"}}
+        document = policy(
+            {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": arns},
+            {"Effect": "Allow", "Action": "kms:*", "Resource": "*", "Condition": condition},
+        )
+        home.client(service="iam").put_role_policy(
+            RoleName=role.split("/")[-1], PolicyName="work", PolicyDocument=document
+        )
+
+    def wait_for_text(text: str) -> None:
+        wait_for(lambda: text in json.dumps(findings_with_code(away, ROLE_DENIED)), ARRIVES_SECONDS, text, every=0.5)
+
+    allow(f"{AWAY}:*:secret:prod/a-*")
+    function = register(home, Role=role)
+    for name in ("prod/a", "prod/b"):
+        rotated_secret(home, name, function)
+    home.client().update_secret(SecretId="prod/b", KmsKeyId="alias/prod")
+    wait_for_text(f"secretsmanager:DescribeSecret on arn:aws:secretsmanager:{AWAY}:123456789012:secret:prod/b-")
+    wait_for(
+        lambda: ROLE_DENIED in run(home, "region", "standby", "check").stdout, ARRIVES_SECONDS, "the check", every=0.5
+    )
+    assert f"its role {role} is not allowed" in regions.region_command(home, "switch-over", "--to", AWAY, "--dry-run")
+    allow(f"{AWAY}:*")
+    wait_for_text("is not allowed kms:GenerateDataKey")
+    allow(f"{AWAY}:*", via="*")
+    wait_for_no_finding(away, ROLE_DENIED)
+
+
+@LONG
+def test_a_removed_rules_functions_keep_following(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    role = make_role(home)
+    rotated_secret(home, "prod/db", register(home, FunctionName="f", Role=role))
+    register(away, FunctionName="f", Role=role)
+    wait_for_copies(regions)
+    regions.region_command(home, "standby", "remove", AWAY)
+    wait_for(lambda: HOME not in regions.region_command(away, "standby", "list"), ARRIVES_SECONDS, "the removal")
+    home.client(service="lambda").update_function_configuration(
+        FunctionName="f", Environment={"Variables": {"AB": "1"}}
+    )
+    assert ":function:f " in wait_for_finding(away, CONFLICT)["subject"]
 
 
 @LONG

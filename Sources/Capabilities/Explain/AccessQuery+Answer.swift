@@ -149,7 +149,7 @@ extension AccessQuery {
         let overrides = try contextOverrides
         let keyEvaluator = KeyAccessEvaluator(
             caller: caller, permissions: permissions, contextOverrides: overrides, services: services,
-            onlyAccount: account)
+            onlyAccount: account, primaryRegion: resource.primaryRegion)
         if let key = resource.key { return try keyEvaluator.answer(action.action, on: key, alias: resource.alias) }
         func explain(_ resource: QueriedResource, in region: String?) -> DecisionExplainer {
             let conditionValue = { (key: ConditionKey) in

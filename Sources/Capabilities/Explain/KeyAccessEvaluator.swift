@@ -19,6 +19,8 @@ struct KeyAccessEvaluator {
     let services: Services
     /// For a key outside this account, the answer reveals only what a real call would. Nil for no restriction.
     let onlyAccount: AccountID?
+    /// The primary's region if the call is on a standby replica.
+    let primaryRegion: String?
 
     /// Evaluates a direct KMS call.
     func answer(_ action: Action, on key: LoadedKey, alias: String?) throws -> AccessAnswer {
@@ -73,6 +75,8 @@ struct KeyAccessEvaluator {
     private func answer(
         _ allowedAnswer: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String
     ) throws -> AccessAnswer {
+        var use = use
+        use.primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion)
         var combinedAnswer = allowedAnswer
         for action in actions {
             var keyAnswer = try answer(action, on: key, use)
@@ -109,11 +113,15 @@ struct KeyAccessEvaluator {
         var check = KeyCheck(caller, permissions, key, use)
         check.conditionOverrides = contextOverrides
         let verdict = try check.decide(action)
+        let primaryCheck = try check.primaryDenial(of: action)?.check
+        if let primaryCheck { check = primaryCheck }
+        let resource = primaryCheck == nil ? QueriedResource(key) : QueriedResource(key, asPrimaryKey: check.name)
         let conditionValue = { [check] (conditionKey: ConditionKey) in try? check.value(conditionKey) }
-        let request = AccessRequest(caller: permissions.caller, action: action, resource: key.name)
-        let explanation = permissions.policies.explain(request, resourcePolicy: key.policy, context: conditionValue)
+        let request = AccessRequest(caller: permissions.caller, action: action, resource: resource.name)
+        let explanation = permissions.policies.explain(
+            request, resourcePolicy: resource.policy, context: conditionValue)
         let explainer = DecisionExplainer(
-            caller: caller, action: action, resource: QueriedResource(key), explanation: explanation,
+            caller: caller, action: action, resource: resource, explanation: explanation,
             callerARN: permissions.arn,
             conditionValue: conditionValue)
         var answer = AccessAnswer(
@@ -121,7 +129,14 @@ struct KeyAccessEvaluator {
             resource: key.arn,
             reason: explainer.reason, decidedBy: explainer.decidedBy, changes: explainer.suggestedChanges,
             statements: explanation.statements.map(explainer.statement))
-        if let grant = verdict.grant {
+        if primaryCheck != nil {
+            answer.reason =
+                "A Deny on the primary's key, \(resource.text), also holds for this standby replica. \(answer.reason)"
+        } else if check.isWaitingForPrimaryKey {
+            return answer.refused(
+                "The primary's region has not reported its key with the same alias, which a Deny of the caller may name.",
+                "Give both keys the same alias, and wait a few seconds while the regions are connected.")
+        } else if let grant = verdict.grant {
             answer.reason = "The grant \(grant.id) allows it, and nothing forbids it."
             answer.changes = []
         } else if !verdict.isAllowed, Authorizer.isLockoutExemption(action, of: caller.principal, to: key) {

@@ -232,6 +232,13 @@ struct QueriedResource {
         policyLabel = "the key's policy"
     }
 
+    /// The key's counterpart in the region of a standby replica's primary. Its policy is unknown here.
+    init(_ key: LoadedKey, asPrimaryKey name: ResourceName) {
+        self.name = name
+        text = name.text
+        self.key = key
+    }
+
     private static func key(named text: String, by caller: QueriedCaller, _ services: Services) throws
         -> QueriedResource
     {

@@ -24,6 +24,7 @@ package struct RotationCapability: SimpleCapability {
     private let node: NodeContext
     private let rotationFindings: RotationFindings
     private let gate = GateReference()
+    private let standbyRoleCheck = StandbyRoleCheck()
 
     /// Holds the gate, which exists only once all capabilities have made their components.
     private final class GateReference: Sendable {
@@ -68,12 +69,14 @@ package struct RotationCapability: SimpleCapability {
     }
 
     package func findings() async throws -> [Finding] {
-        try await runBlocking {
+        let findings = try await runBlocking {
             try rotationFindings.findings(at: WallClock.now, .now, hold: try gate.current?.currentHold())
         }
+        // Replicas provide the gate once the node has its services.
+        return gate.current == nil ? findings : findings + (try await standbyRoleCheck.findings(node.services()))
     }
 
-    package func close() async {}
+    package func close() async { await standbyRoleCheck.close() }
 }
 
 extension RotationCapability {

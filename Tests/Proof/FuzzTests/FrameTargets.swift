@@ -10,6 +10,7 @@ import Raft
 @testable import PeerLinks
 
 @testable import Replicas
+@testable import Rotation
 
 @testable import Secrets
 
@@ -111,7 +112,64 @@ extension FuzzTarget {
         ]
     }
 
-    static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages + switchOverMessages) { input in
+    /// The standby's other messages, its rows, and a command with each of its tags.
+    private static var standbyEncodings: [[UInt8]] {
+        guard let account = AccountID("111122223333") else { preconditionFailure("this is well-formed") }
+        let time = Timestamp(millisecondsSince1970: 1)
+        let digest = SHA256.hash(RawSpan())
+        let function = FunctionKey(account: account, name: "f")
+        let code = CodeID(deadline: time, nonce: 2, partCount: 3)
+        let export = FunctionExport(key: function, version: VersionID("v"), keyName: "alias/k", content: [1])
+        let rules = [StandbyRule(account: account, prefix: "p")]
+        let report = KeyReport(
+            rulesDigest: digest, aliasStatesDigest: digest,
+            differences: [KeyDifference(account: account, alias: "alias/k", comparison: .tagsDiffer)],
+            regionalDenies: ["p"])
+        let key = KeySummary(
+            account: account, alias: "alias/k", keyID: "k", isEnabled: true, policyDigest: digest,
+            swappedPolicyDigest: digest, grantsDigest: digest, tagsDigest: digest)
+        let remoteKey = RemoteKey(account: account, alias: "alias/k", keyID: "k")
+        let writers: [(inout [UInt8]) -> Void] = [
+            {
+                FunctionRequest.list([.init(key: function, version: export.version)], after: nil, isLast: true).write(
+                    to: &$0)
+            },
+            { FunctionRequest.put(export, upload: code).write(to: &$0) },
+            { $0 = FunctionResponse.needsFunctions([function]).encode() },
+            { $0 = KeyComparisonRequest(keys: [key], report: report).encode() },
+            { $0.write(rules) },
+            { StandbyRecord(region: "r", rules: rules).encode(to: &$0) },
+            { TakeoverCheck().encode(to: &$0) },
+            { StoredFacts(storedAt: time, json: [0x7B, 0x7D]).encode(to: &$0) },
+            { IncomingSwitchOver(source: "r", startedAt: time).encode(to: &$0) },
+            { StandbyCommand.addRules(region: "r", rules).write(to: &$0) },
+            { ParameterReplicaCommand.purgeReplaced([.init(deletionDate: time, number: 9)]).write(to: &$0) },
+            { StandbyRotationCommand.putCode(region: "r", session: 7, code, part: 1, [9]).write(to: &$0) },
+            { SwitchOverCommand.complete(id: 7, refusedCount: 1).write(to: &$0) },
+            { ReadinessCommand(region: "r", session: 7, json: [0x7B, 0x7D]).write(to: &$0) },
+            { StandbyKeysCommand.storeRemoteKeys(region: "r", session: 7, [remoteKey]).write(to: &$0) },
+        ]
+        return writers.map { write in
+            var bytes: [UInt8] = []
+            write(&bytes)
+            return bytes
+        }
+    }
+
+    private static func decodeStandbyCommand(_ bytes: RawSpan) -> (any StateCommand)? {
+        let types: [any StateCommand.Type] = [
+            StandbyCommand.self, ParameterReplicaCommand.self, StandbyRotationCommand.self, SwitchOverCommand.self,
+            ReadinessCommand.self, StandbyKeysCommand.self,
+        ]
+        return try? ByteReader.decode(bytes) { reader throws(DecodingFailure) -> any StateCommand in
+            let tag = Int(try reader.number(UInt8.self))
+            guard let type = types.first(where: { $0.tags.contains(tag) }) else { throw .unknownValue }
+            return try type.init(tag: tag, from: &reader)
+        }
+    }
+
+    static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages + switchOverMessages + standbyEncodings)
+    { input in
         var assembler = RegionFrameAssembler(byteCountMax: 1 << 20)
         let body = ByteBuffer(bytes: input)
         let bytes = input.span.bytes
@@ -128,6 +186,10 @@ extension FuzzTarget {
             try? StoredFacts(decoding: bytes), RegionFacts(json: input),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
             try? ParameterBatch(decoding: bytes), try? ParameterReceipt.decode(bytes),
+            try? StandbyRecord(decoding: bytes), try? TakeoverCheck(decoding: bytes), try? SwitchOver(decoding: bytes),
+            try? IncomingSwitchOver(decoding: bytes), try? ReplacedParameter(decoding: bytes),
+            try? ByteReader.decode(bytes) { reader throws(DecodingFailure) in try reader.standbyRules() },
+            decodeStandbyCommand(bytes),
         ]
         return decoded.contains { $0 != nil }
     }

@@ -183,7 +183,9 @@ struct SecretAccessAnalyzer {
             principal, principal.permissions, key,
             KeyUse(
                 secret: accountPrincipals.services.state.store.arn(of: record), version: versionKey.version,
-                alias: name.aliasName))
+                alias: name.aliasName,
+                primaryKeys: try accountPrincipals.services.primaryKeys(
+                    matching: key, in: secretAttributes.standbyPrimaryRegion)))
         var allReasons = AccessReasons()
         for keyAction in keyActions {
             let (evaluation, grant) = try check.conditionalAccess(of: keyAction) {

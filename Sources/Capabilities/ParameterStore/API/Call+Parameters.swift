@@ -84,7 +84,7 @@ extension Call {
     /// - Parameter generation: Nil selects the newest generation.
     func material(
         of name: KeyName, _ generation: KeyGeneration?, for action: Action, parameter arn: String,
-        _ permissions: CallerPermissions
+        primaryRegion: String? = nil, _ permissions: CallerPermissions
     ) throws(APIError) -> (key: LoadedKey, material: KeyMaterial) {
         func refusal(_ decision: Decision, on key: String) -> APIError {
             state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key)") }
@@ -98,8 +98,9 @@ extension Call {
             if let foreignARN { throw refusal(.implicitlyDenied(lacking: .resource), on: foreignARN) }
             throw invalidKey(APIError(key: name.notFound(in: services.scope)))
         }
-        let use = KeyUse(
+        var use = KeyUse(
             through: KeyUse.ViaService("ssm", in: region) { EncryptionContext(parameter: arn) }, alias: name.aliasName)
+        use.primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion)
         let verdict = try KeyCheck(self, permissions, key, use).decide(action)
         guard verdict.isAllowed else {
             throw refusal(

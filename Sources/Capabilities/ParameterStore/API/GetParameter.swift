@@ -63,13 +63,14 @@ private enum GetParameterTarget: Sendable {
         case .parameter(let requested):
             let id = try requested.id(reader.call)
             let arn = id.arn(in: reader.call.services.scope)
-            let (record, version) = try reader.query { txn in
+            let (record, version, primaryRegion) = try reader.query { txn in
                 guard let record = try reader.authorizedRecord(id, arn, for: action, in: txn),
                     let version = try reader.call.store.version(try requested.version(in: record), of: record, in: txn)
                 else { throw APIError.parameterNotFound }
-                return (record, version)
+                return (record, version, try reader.primaryRegion(of: record, decrypts: decrypts, in: txn))
             }
-            let value = try reader.readValue(version, of: record, arn: arn, decrypts: decrypts)
+            let value = try reader.readValue(
+                version, of: record, arn: arn, primaryRegion: primaryRegion, decrypts: decrypts)
             let name =
                 text.flatMap { $0.trimmingSpaces == requested.requestedName ? $0 : nil } ?? requested.requestedName
             return .parameter(

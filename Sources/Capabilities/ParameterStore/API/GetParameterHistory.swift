@@ -32,7 +32,7 @@ enum GetParameterHistory: ReadOperation {
         let reader = ParameterReader(call, permissions)
         let id = try RequestedParameter(input.name, .nameOrARN).id(call)
         let arn = id.arn(in: call.services.scope)
-        let (record, versions, scope) = try reader.query { txn in
+        let (record, versions, scope, primaryRegion) = try reader.query { txn in
             guard let record = try reader.authorizedRecord(id, arn, for: .getParameterHistory, in: txn) else {
                 throw APIError.parameterNotFound
             }
@@ -44,11 +44,13 @@ enum GetParameterHistory: ReadOperation {
             for number in record.retainedVersions.drop(while: { $0 <= cursor }).prefix(input.limit) {
                 if let version = try call.store.version(number, of: record, in: txn) { versions.append(version) }
             }
-            return (record, versions, scope)
+            return (record, versions, scope, try reader.primaryRegion(of: record, decrypts: input.decrypts, in: txn))
         }
         var entries: [(version: ParameterVersion, value: SecretBytes)] = []
         for version in versions {
-            entries.append((version, try reader.readValue(version, of: record, arn: arn, decrypts: input.decrypts)))
+            let value = try reader.readValue(
+                version, of: record, arn: arn, primaryRegion: primaryRegion, decrypts: input.decrypts)
+            entries.append((version, value))
         }
         let cursor = versions.last.flatMap { $0.number < record.currentVersion.number ? String($0.number) : nil }
 

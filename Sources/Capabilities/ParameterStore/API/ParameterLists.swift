@@ -50,7 +50,7 @@ enum GetParametersByPath: ReadOperation {
             try scan.page(
                 of: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), limit: input.limit, in: txn
             ) {
-                record -> (record: ParameterRecord, version: ParameterVersion)? in
+                record -> (record: ParameterRecord, version: ParameterVersion, primaryRegion: String?)? in
                 guard path.contains(record.id.name, isRecursive: input.isRecursive),
                     let number = filters.version(in: record),
                     let version = try call.store.version(number, of: record, in: txn),
@@ -59,14 +59,15 @@ enum GetParametersByPath: ReadOperation {
                         record.id, reader.attributes(of: record, in: txn), from: input.path,
                         isRecursive: input.isRecursive)
                 else { return nil }
-                return (record, version)
+                return (record, version, try reader.primaryRegion(of: record, decrypts: input.decrypts, in: txn))
             }
         }
         var outputs: [ParameterOutput] = []
-        for (record, version) in matches {
+        for (record, version, primaryRegion) in matches {
             let id = record.id
             let arn = id.arn(in: call.services.scope)
-            let value = try reader.readValue(version, of: record, arn: arn, decrypts: input.decrypts)
+            let value = try reader.readValue(
+                version, of: record, arn: arn, primaryRegion: primaryRegion, decrypts: input.decrypts)
             outputs.append(
                 ParameterOutput(name: id.name.displayName, arn: arn, selector: nil, version: version, value: value))
         }

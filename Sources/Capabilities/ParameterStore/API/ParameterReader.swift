@@ -9,7 +9,7 @@ internal import Policies
 internal import State
 
 /// Reads parameters for a caller, using its permissions as of the read barrier. Every value is read through
-/// ``readValue(_:of:arn:decrypts:)``.
+/// ``readValue(_:of:arn:primaryRegion:decrypts:)``.
 struct ParameterReader {
     let call: Call
     let permissions: CallerPermissions
@@ -120,9 +120,19 @@ struct ParameterReader {
 
     // MARK: Values
 
+    /// Returns the region of a standby replica's primary, if the read may need that region's key checked.
+    func primaryRegion(of record: ParameterRecord, decrypts: Bool, in txn: borrowing ReadTransaction) throws -> String?
+    {
+        decrypts && !isRoot ? try call.store.primaryRegion(of: record, in: txn) : nil
+    }
+
     /// Returns the text of the `Value` member and audits the read. The caller must already be authorized to read the
     /// parameter.
-    func readValue(_ version: ParameterVersion, of record: ParameterRecord, arn: String, decrypts: Bool)
+    ///
+    /// - Parameter primaryRegion: From ``primaryRegion(of:decrypts:in:)``, in the snapshot of `record`.
+    func readValue(
+        _ version: ParameterVersion, of record: ParameterRecord, arn: String, primaryRegion: String?, decrypts: Bool
+    )
         throws(APIError) -> SecretBytes
     {
         call.state.audit?.add { $0.add(.resource, arn) }
@@ -139,7 +149,8 @@ struct ParameterReader {
         var material: KeyMaterial?
         if let generation {
             material = try call.material(
-                of: .key(generation.key), generation, for: .decrypt, parameter: arn, permissions
+                of: .key(generation.key), generation, for: .decrypt, parameter: arn, primaryRegion: primaryRegion,
+                permissions
             )
             .material
         }

@@ -35,9 +35,6 @@ package enum AbandonRotation: SecretOperation {
 /// Runs AWS's test rotation without enabling rotation, and checks the permissions that the other three steps need.
 package enum TestRotation: SecretOperation {
     static let name = "TestRotation"
-    private static let requiredActions = [
-        "DescribeSecret", "GetSecretValue", "PutSecretValue", "UpdateSecretVersionStage",
-    ]
 
     struct Input: SecretInput {
         let secretID: String
@@ -68,7 +65,8 @@ package enum TestRotation: SecretOperation {
             try call.refuseWhilePaused { APIError(.invalidRequest, $0) }
             return try call.rotationFunction(requestedARN, for: record).flatMap { function throws(APIError) in
                 let role = try FunctionRole(of: function, call)
-                try role.require(requiredActions, on: SecretAddress(key: record.key, suffix: record.suffix), call)
+                try role.require(
+                    FunctionRole.requiredOperations, on: SecretAddress(key: record.key, suffix: record.suffix), call)
                 try role.requireKey(of: record, call)
                 let state = try call.read {
                     (rotation: try $0.rotationReport(of: record).rotation, level: try $0.level())

@@ -5,7 +5,21 @@ internal import JSON
 /// The role that `conclave function create` creates for a function. Its IAM path distinguishes it from roles created by
 /// others.
 struct RotationRole {
-    private typealias Grant = (service: String, actions: [String], resources: [String])
+    private struct Grant {
+        var service = "secretsmanager"
+        let actions: [String]
+        let resources: [String]
+        var condition: Condition?
+    }
+
+    private enum Condition {
+        /// KMS is called through Secrets Manager in this region.
+        case viaLocalService
+        /// KMS is called through Secrets Manager in any region, for a secret that matches one of the ARNs.
+        case viaServiceFor([String])
+        /// The secret's rotation function has this ARN, with or without a qualifier.
+        case rotatedBy(String)
+    }
 
     private static let path = "/conclave-functions/"
     private static let policyName = "rotation"
@@ -40,18 +54,31 @@ struct RotationRole {
         func resources(_ names: [String]) -> [String] {
             names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" } + names.compactMap { replicaPatterns[$0] }
         }
-        let policy = policy(
-            [
-                ("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources(rotating + reading)),
-                (
-                    "secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"],
-                    resources(rotating)
-                ),
-                ("secretsmanager", ["GetRandomPassword"], ["*"]),
-                ("kms", ["Decrypt", "GenerateDataKey"], ["*"]),
-            ], replicaPatterns: (rotating + reading).compactMap { replicaPatterns[$0] })
+        let reads = ["DescribeSecret", "GetSecretValue"]
+        let writes = ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"]
+        // KMS keys are allowed only through Secrets Manager, and so only for the secrets that the role may use.
+        let keyActions = ["Decrypt", "GenerateDataKey"]
+        var grants = [
+            Grant(actions: reads, resources: resources(rotating + reading)),
+            Grant(actions: writes, resources: resources(rotating)),
+            Grant(actions: ["GetRandomPassword"], resources: ["*"]),
+            Grant(
+                service: "kms", actions: keyActions, resources: ["*"],
+                condition: .viaLocalService),
+        ]
+        // A name or pattern may match another region's own secrets, so there it covers only what this function rotates.
+        let namePatterns = resources(rotating.filter { replicaPatterns[$0] == nil }).map(inAnyRegion)
+        if !namePatterns.isEmpty {
+            let functionARN = "arn:\(fields[1]):lambda:*:\(fields[3]):function:\(function)"
+            grants.append(
+                Grant(
+                    actions: reads + writes, resources: namePatterns,
+                    condition: .rotatedBy(functionARN)))
+        }
+        let patterns = (rotating + reading).compactMap { replicaPatterns[$0] } + namePatterns
+        grants.append(Grant(service: "kms", actions: keyActions, resources: ["*"], condition: .viaServiceFor(patterns)))
         try await client.iam(
-            "PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy])
+            "PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy(grants)])
         return arn
     }
 
@@ -73,7 +100,11 @@ struct RotationRole {
         guard let arn = answer.json?["ARN"]?.text, secret == arn || secret == answer.json?["Name"]?.text else {
             return nil
         }
-        return arn.replacing(":secretsmanager:\(client.settings.region):", with: ":secretsmanager:*:")
+        return inAnyRegion(arn)
+    }
+
+    private func inAnyRegion(_ arn: String) -> String {
+        arn.replacing(":secretsmanager:\(client.settings.region):", with: ":secretsmanager:*:")
     }
 
     /// Returns the role's ARN, or nil unless the role exists and was created by this command.
@@ -82,29 +113,35 @@ struct RotationRole {
         return roleARN.flatMap { matches(arn: $0) && $0.split(separator: ":").count == 5 ? $0 : nil }
     }
 
-    /// Builds the role's policy. KMS keys are allowed only through Secrets Manager, and so only for the secrets that
-    /// the role may use.
-    private func policy(_ grants: [Grant], replicaPatterns: [String]) -> String {
-        let replicaGrants = replicaPatterns.isEmpty ? [] : grants.filter { $0.service == "kms" }
-        let statements = grants.map { ($0, false) } + replicaGrants.map { ($0, true) }
-        return JSONWriter.text { json in
+    private func policy(_ grants: [Grant]) -> String {
+        JSONWriter.text { json in
             json.member("Version", "2012-10-17")
-            json.array("Statement", statements) { json, statement in
-                let (grant, isForReplicas) = statement
+            json.array("Statement", grants) { json, grant in
                 json.object { json in
                     json.member("Effect", "Allow")
                     json.array("Action", grant.actions) { $0.string(grant.service + ":" + $1) }
                     json.array("Resource", grant.resources) { $0.string($1) }
-                    guard grant.service == "kms" else { return }
-                    json.object("Condition") { json in
-                        let region = isForReplicas ? "*" : client.settings.region
-                        json.object(isForReplicas ? "StringLike" : "StringEquals") { json in
-                            json.member("kms:ViaService", "secretsmanager.\(region).amazonaws.com")
-                            guard isForReplicas else { return }
-                            json.array("kms:EncryptionContext:SecretARN", replicaPatterns) { $0.string($1) }
-                        }
-                    }
+                    guard let condition = grant.condition else { return }
+                    json.object("Condition") { write(condition, to: &$0) }
                 }
+            }
+        }
+    }
+
+    private func write(_ condition: Condition, to json: inout JSONWriter) {
+        switch condition {
+        case .viaLocalService:
+            json.object("StringEquals") {
+                $0.member("kms:ViaService", "secretsmanager.\(client.settings.region).amazonaws.com")
+            }
+        case .viaServiceFor(let arns):
+            json.object("StringLike") { json in
+                json.member("kms:ViaService", "secretsmanager.*.amazonaws.com")
+                json.array("kms:EncryptionContext:SecretARN", arns) { $0.string($1) }
+            }
+        case .rotatedBy(let arn):
+            json.object("StringLike") { json in
+                json.array("secretsmanager:resource/AllowRotationLambdaArn", [arn, arn + ":*"]) { $0.string($1) }
             }
         }
     }

@@ -12,6 +12,8 @@ internal import State
 /// The execution role whose permissions a function has while it runs.
 struct FunctionRole {
     static let service = "lambda.amazonaws.com"
+    /// The operations that every rotation calls on its secret.
+    static let requiredOperations = ["DescribeSecret", "GetSecretValue", "PutSecretValue", "UpdateSecretVersionStage"]
     /// The only actions that a rotation step may perform on other secrets, provided that the role allows them.
     private static let readActions = [
         "secretsmanager:Get*", "secretsmanager:BatchGet*", "secretsmanager:Describe*", "secretsmanager:List*",

@@ -71,6 +71,29 @@ extension StateStore {
         }
     }
 
+    /// Returns those functions of `region` that no rotation of a selected secret names. Scans all rotations, since
+    /// `apply` must not use an index.
+    ///
+    /// - Parameter isSelected: Receives a secret's number.
+    package func unusedFunctions(
+        among keys: Set<FunctionKey>, of region: String, in txn: borrowing some Transaction & ~Copyable,
+        bySecretsWhere isSelected: (UInt64) throws -> Bool
+    ) throws -> Set<FunctionKey> {
+        var unused = keys
+        guard !unused.isEmpty else { return [] }
+        try tables.rotations.raw.forEach(in: txn) { key, sealed in
+            let rotation = try decodeRotation(
+                in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
+            if let source = rotation.functionSource, source.region == region, unused.contains(source.key),
+                let number = StateKeys.number(decoding: key), try isSelected(number)
+            {
+                unused.remove(source.key)
+            }
+            return unused.isEmpty ? .stop : .continue
+        }
+        return unused
+    }
+
     /// Reports the copies from `region` that a promotion could not use.
     package func functionCopyFindings(from region: String) throws -> [Finding] {
         let keys = try environment.read { txn in try functionCopyKeys(from: region, in: txn) }

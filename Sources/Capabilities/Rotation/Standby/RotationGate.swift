@@ -12,6 +12,9 @@ package protocol RotationGate: Component {
     /// Whether `apply` would refuse to start the secret's rotation, because a switch-over is moving the secret.
     func isSwitchingOver(_ secret: SecretKey, in txn: borrowing ReadTransaction) throws -> Bool
 
+    /// Returns the secret with this number, if it is or has a replica.
+    func replicatedSecret(withNumber number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretKey?
+
     /// The regions for which any node waits.
     func unconfirmedRegions() async throws -> [String]
 

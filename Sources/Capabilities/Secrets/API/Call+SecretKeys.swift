@@ -96,7 +96,9 @@ extension Call {
         do throws(APIError) {
             let name = KeyName.key(generation.key)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
-            try requireKeyAccessViaSecret([.decrypt], key, secret: storedVersion.arn, version: storedVersion.versionID)
+            try requireKeyAccessViaSecret(
+                [.decrypt], key, secret: storedVersion.arn, version: storedVersion.versionID,
+                primaryRegion: storedVersion.standbyPrimaryRegion)
             return try key.material(generation)
         } catch {
             throw decryptionError(error)
@@ -116,10 +118,12 @@ extension Call {
     ///   action.
     @discardableResult
     package func requireKeyAccessViaSecret(
-        _ actions: [Action], _ key: LoadedKey, secret: SecretARN, version: VersionID, alias: String? = nil
+        _ actions: [Action], _ key: LoadedKey, secret: SecretARN, version: VersionID, alias: String? = nil,
+        primaryRegion: String? = nil
     ) throws(APIError) -> Bool {
         var isCacheable = true
-        let check = try keyCheck(key, KeyUse(secret: secret, version: version, alias: alias))
+        let primaryKeys = try services.primaryKeys(matching: key, in: primaryRegion)
+        let check = try keyCheck(key, KeyUse(secret: secret, version: version, alias: alias, primaryKeys: primaryKeys))
         for action in actions {
             let verdict = try check.decide(action)
             isCacheable = isCacheable && verdict.isCacheable

@@ -79,8 +79,9 @@ extension Call {
             return mayUseDefaultKey(of: secret)
         }
         guard let key = try services.keys.key(.key(generation.key)) else { return false }
-        return try KeyCheck(self, permissions, key, KeyUse(secret: secret.arn, version: version.id)).decide(.decrypt)
-            .isAllowed
+        let primaryKeys = try services.primaryKeys(matching: key, in: secret.accessAttributes.standbyPrimaryRegion)
+        let use = KeyUse(secret: secret.arn, version: version.id, primaryKeys: primaryKeys)
+        return try KeyCheck(self, permissions, key, use).decide(.decrypt).isAllowed
     }
 
     private func mayUseDefaultKey(of secret: ChangedSecret) -> Bool {

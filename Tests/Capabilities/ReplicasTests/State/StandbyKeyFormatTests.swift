@@ -30,9 +30,17 @@ struct StandbyKeyFormatTests {
         report.write("p")
         var session: [UInt8] = []
         session.write(UInt64(7))
+        var remoteKey: [UInt8] = [1]
+        remoteKey.write(StoreFixture.account)
+        remoteKey += [1, 0x61, 1, 0x6B]
+        let keys = [RemoteKey(account: StoreFixture.account, alias: "a", keyID: "k")]
+        let remoteKeysParts: [[UInt8]] = [[42, 4], region, [1], session, [1], remoteKey]
         let cases: [(StandbyKeysCommand, [UInt8])] = [
             (.storeOutgoingReport(region: "r", Self.report), [42, 1] + region + report),
             (.storeIncomingReport(region: "r", session: 7, Self.report), [42, 2] + region + session + report),
+            (.requeue(region: "r", resourceNumbers: [7]), [42, 3, 1, 0x72, 1] + session),
+            (.storeRemoteKeys(region: "r", session: 7, keys), Array(remoteKeysParts.joined())),
+            (.storeRemoteKeys(region: "r", session: nil, []), [42, 4, 1, 0x72, 0, 0]),
         ]
         for (command, expectedBytes) in cases {
             var bytes: [UInt8] = []
@@ -60,7 +68,7 @@ struct StandbyKeyFormatTests {
     @Test("a request decodes to what was encoded")
     func request() throws {
         let key = KeySummary(
-            account: StoreFixture.account, alias: "a", isEnabled: true, policyDigest: Self.digest,
+            account: StoreFixture.account, alias: "a", keyID: "k", isEnabled: true, policyDigest: Self.digest,
             swappedPolicyDigest: Self.digest, grantsDigest: Self.digest, tagsDigest: Self.digest)
         let request = KeyComparisonRequest(keys: [key], report: Self.report)
         let bytes = request.encode()

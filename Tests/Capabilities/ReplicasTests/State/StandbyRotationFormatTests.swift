@@ -38,6 +38,61 @@ struct StandbyRotationFormatTests {
         }
     }
 
+    @Test func `requests and responses keep their tags, and decode to themselves`() throws {
+        let export = FunctionExport(key: try key(), version: VersionID("v"), keyName: "alias/k", content: [1])
+        let requests: [FunctionRequest] = [
+            .list([.init(key: try key(), version: VersionID("v"))], after: try key(named: "e"), isLast: false),
+            .put(export, upload: code), .putCode(try key().account, upload: code, part: 1, [9]),
+        ]
+        for (index, request) in requests.enumerated() {
+            let encoded = bytes { request.write(to: &$0) }
+            let decoded = try FunctionRequest(decoding: encoded.span.bytes)
+            #expect(encoded.first == UInt8(index + 1) && decoded == request)
+        }
+        let responses: [FunctionResponse] = [.done, .failed, .needsFunctions([try key()]), .needsCode(code)]
+        for (index, response) in responses.enumerated() {
+            let encoded = response.encode()
+            let decoded = try FunctionResponse(decoding: encoded.span.bytes)
+            #expect(encoded.first == UInt8(index + 1) && decoded == response)
+        }
+    }
+
+    @Test func `rows have fixed bytes`() throws {
+        let check = TakeoverCheck(requestedIndex: 3, confirmedIndex: 2, hasTakenOver: true)
+        let row = bytes { check.encode(to: &$0) }
+        #expect(row == [1, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 2, 1])
+        let decoded = try TakeoverCheck(decoding: row.span.bytes)
+        #expect(decoded == check)
+        #expect(FunctionUpload.key(of: "r").array == [27, 1, 0x72, 1])
+
+        let upload = FunctionUpload(account: try key().account, id: code)
+        let uploadRow = bytes { upload.encode(to: &$0) }
+        let members = bytes { $0.write(upload.account) } + bytes { $0.write(code) }
+        #expect(uploadRow == [1] + members)
+
+        let incoming = IncomingSwitchOver(source: "r", startedAt: Timestamp(millisecondsSince1970: 5))
+        let incomingRow = bytes { incoming.encode(to: &$0) }
+        #expect(incomingRow == [1, 1, 0x72, 0, 0, 0, 0, 0, 0, 0, 5])
+        let decodedIncoming = try IncomingSwitchOver(decoding: incomingRow.span.bytes)
+        #expect(decodedIncoming == incoming)
+    }
+
+    @Test func `refusals decode to themselves`() throws {
+        func expectRoundTrip<Refusal: StateRefusal & Equatable>(_ refusal: Refusal, tag: UInt8) throws {
+            let encoded = bytes { refusal.write(to: &$0) }
+            let decoded = try ByteReader.decode(encoded.span.bytes) { reader throws(DecodingFailure) in
+                try Refusal(tag: Int(try reader.number(UInt8.self)), from: &reader)
+            }
+            #expect(encoded.first == tag && decoded == refusal)
+        }
+        for failure in [StandbyFailure.regionNeedsUpgrade, .accountsNotShared, .tooManyRules, .ruleNotFound] {
+            try expectRoundTrip(failure, tag: 41)
+        }
+        for failure in [SwitchOverFailure.inProgress(target: "r"), .stepRefused] {
+            try expectRoundTrip(failure, tag: 42)
+        }
+    }
+
     @Test func `a request with an invalid function name is refused`() throws {
         func roundTrip(_ name: String) throws -> FunctionRequest? {
             let request = FunctionRequest.list(

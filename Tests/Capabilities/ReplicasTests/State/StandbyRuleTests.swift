@@ -1,7 +1,9 @@
+import LMDB
 import ByteCodec
 import Testing
 
 @testable import Replicas
+@testable import Rotation
 @testable import Secrets
 @testable import SecretsSupport
 @testable import State
@@ -120,6 +122,22 @@ struct StandbyRuleTests {
         try home.create("s", "1")
         try home.apply(.removeRegion(region: "away"))
         #expect(try home.replication("s") == nil)
+    }
+
+    @Test("a function's copy is accepted only under a rule for its account")
+    func functionCopyNeedsRule() throws {
+        let key = FunctionKey(account: StoreFixture.account, name: "f")
+        let session = try TestDelivery(from: away, to: home).session
+        func isAccepted(under rules: [StandbyRule]) throws -> Bool {
+            try home.fixture.apply(.standby(.storeIncomingRules(region: "away", session: session, rules)))
+            return try home.store.environment.read { txn in
+                try home.store.acceptedFunctions(among: [key], from: "away", in: txn) == [key]
+            }
+        }
+        #expect(try !isAccepted(under: []))
+        #expect(try !isAccepted(under: [StandbyRule(account: AccountID("999999999999"), prefix: "")]))
+        #expect(try isAccepted(under: [Self.allNames]))
+        #expect(try !isAccepted(under: []))
     }
 
     @Test("formats")

@@ -23,6 +23,11 @@ const keyGrant = (Condition) => ({ ...allow("kms", ["Decrypt", "GenerateDataKey"
 const SECRET_CONTEXT = "kms:EncryptionContext:SecretARN";
 const replicaKeyGrant = (patterns) => keyGrant({ StringLike: { "kms:ViaService": "secretsmanager.*.amazonaws.com", [SECRET_CONTEXT]: patterns } });
 
+const inAnyRegion = (arn) => arn.replace(`:secretsmanager:${session.region}:`, ":secretsmanager:*:");
+const resource = (name) => (name.startsWith("arn:") ? name : arnOf("secretsmanager", `secret:${name}-??????`));
+const READS = ["DescribeSecret", "GetSecretValue"];
+const WRITES = ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"];
+
 /** Maps each existing secret to its ARN with `*` for the region. Only its replicas share the random suffix. */
 async function replicaPatterns(names) {
   const patterns = new Map();
@@ -30,18 +35,24 @@ async function replicaPatterns(names) {
     const found = await secrets("DescribeSecret", { SecretId: name }).catch((error) => {
       if (!/AccessDenied|ResourceNotFound|Validation|InvalidParameter/.test(error.code)) throw error;
     });
-    if ([found?.ARN, found?.Name].includes(name)) patterns.set(name, found.ARN.replace(`:secretsmanager:${session.region}:`, ":secretsmanager:*:"));
+    if ([found?.ARN, found?.Name].includes(name)) patterns.set(name, inAnyRegion(found.ARN));
   }
   return patterns;
 }
 
 function secretGrants(rotating, reading, patterns) {
-  const resource = (name) => (name.startsWith("arn:") ? name : arnOf("secretsmanager", `secret:${name}-??????`));
   const resources = (names) => [...names.map(resource), ...names.flatMap((name) => patterns.get(name) ?? [])];
   return [
-    allow("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources([...rotating, ...reading])),
-    allow("secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"], resources(rotating)),
+    allow("secretsmanager", READS, resources([...rotating, ...reading])),
+    allow("secretsmanager", WRITES, resources(rotating)),
   ];
+}
+
+/** A name or pattern may match another region's own secrets, so there it covers only what the function rotates. */
+function namePatternGrant(functionName, namePatterns) {
+  const arn = ownARN("lambda", "*", `function:${functionName}`);
+  const Condition = { StringLike: { "secretsmanager:resource/AllowRotationLambdaArn": [arn, `${arn}:*`] } };
+  return { ...allow("secretsmanager", [...READS, ...WRITES], namePatterns), Condition };
 }
 
 async function exists(functionName) {
@@ -57,10 +68,13 @@ export async function makeRole(functionName, rotating, reading) {
   if (!(await exists(functionName))) throw new Error(`Another role is called ${RoleName}. Choose another name for the function.`);
   await iam("UpdateAssumeRolePolicy", { RoleName, PolicyDocument: TRUST });
   const patterns = await replicaPatterns([...rotating, ...reading]);
+  const namePatterns = rotating.filter((name) => !patterns.has(name)).map((name) => inAnyRegion(resource(name)));
+  const keyPatterns = [...patterns.values(), ...namePatterns];
   const common = [
     allow("secretsmanager", ["GetRandomPassword"], ["*"]),
     keyGrant({ StringEquals: { "kms:ViaService": `secretsmanager.${session.region}.amazonaws.com` } }),
-    ...(patterns.size ? [replicaKeyGrant([...patterns.values()])] : []),
+    ...(namePatterns.length ? [namePatternGrant(functionName, namePatterns)] : []),
+    ...(keyPatterns.length ? [replicaKeyGrant(keyPatterns)] : []),
   ];
   await iam("PutRolePolicy", { RoleName, PolicyName, PolicyDocument: policy([...secretGrants(rotating, reading, patterns), ...common]) });
   return roleARN(functionName);

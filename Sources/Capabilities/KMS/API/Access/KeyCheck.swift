@@ -18,6 +18,9 @@ extension Action {
 }
 
 /// Authorizes a caller against a key's policy, its grants, and the caller's identity policies (kms-api.md 7.3).
+///
+/// For a standby replica, the caller's policies must also not deny the action on the ``PrimaryKeys``. Those keys'
+/// policies are unknown here, and this key's tags and aliases stand in for theirs.
 package struct KeyCheck<Origin: RequestOrigin> {
     package struct Verdict {
         package let decision: Decision
@@ -30,9 +33,11 @@ package struct KeyCheck<Origin: RequestOrigin> {
         package var isAllowed: Bool { decision.isAllowed }
     }
 
-    private let requestAttributes: RequestAttributes<Origin>
+    private var requestAttributes: RequestAttributes<Origin>
     private let key: LoadedKey
-    private let use: KeyUse
+    private var use: KeyUse
+    /// The key's name, or that of one of the ``PrimaryKeys``.
+    package private(set) var name: ResourceName
     /// Condition values that override the request's own, such as those of an operator's what-if query.
     package var conditionOverrides: [ConditionKey: ContextValue] = [:]
 
@@ -40,12 +45,15 @@ package struct KeyCheck<Origin: RequestOrigin> {
         requestAttributes = RequestAttributes(call: origin, permissions: permissions, resource: nil) { _ in nil }
         self.key = key
         self.use = use
+        name = key.name
     }
 
     package func decide(_ action: Action) throws(APIError) -> Verdict {
         guard requestAttributes.permissions.basis.account == key.id.account || action.isAllowedCrossAccount else {
             return Verdict(decision: .implicitlyDenied(lacking: .resource))
         }
+        if let denial = try primaryDenial(of: action) { return Verdict(decision: denial.decision) }
+        if isWaitingForPrimaryKey { return Verdict(decision: .implicitlyDenied(lacking: .resource)) }
         let verdict = try decide(action, on: key.name, by: key.policy)
         guard case .implicitlyDenied = verdict.decision else { return verdict }
         let grantVerdict = try firstGrant(covering: action) { grant, policy throws(APIError) -> Verdict? in
@@ -55,31 +63,74 @@ package struct KeyCheck<Origin: RequestOrigin> {
         return grantVerdict ?? verdict
     }
 
-    /// Like ``decide(_:)``, but for all requests that differ only in the condition keys for which `isUnknownPlugin` is true.
+    /// Returns the check of the first of the ``PrimaryKeys`` on which the caller's policies deny the action.
+    package func primaryDenial(of action: Action) throws(APIError) -> (check: Self, decision: Decision)? {
+        for check in primaryChecks {
+            let decision = try check.decide(action, on: check.name, by: nil).decision
+            if decision.isForbidden { return (check, decision) }
+        }
+        return nil
+    }
+
+    /// Whether the caller is refused because the primary's key is unknown, and a Deny of the caller might name it.
+    package var isWaitingForPrimaryKey: Bool {
+        use.primaryKeys?.names.isEmpty == true && requestAttributes.permissions.policies.hasDecryptDeny
+    }
+
+    private var primaryChecks: [Self] {
+        guard let primaryKeys = use.primaryKeys else { return [] }
+        return primaryKeys.names.map { name in
+            var check = self
+            check.name = name
+            check.requestAttributes = requestAttributes.inRegion(primaryKeys.region)
+            check.use = use.inRegion(primaryKeys.region)
+            return check
+        }
+    }
+
+    /// Like ``decide(_:)``, but for all requests that differ only in the condition keys for which `isUnknown` is true.
     ///
     /// - Parameter action: An action that can be allowed across accounts.
     package func conditionalAccess(of action: Action, isUnknown: (ConditionKey) -> Bool) throws(APIError) -> (
         prospect: ConditionalAccess, grant: KeyGrant?
     ) {
-        func evaluate(on name: ResourceName, by policy: Policy) -> ConditionalAccess {
+        if isWaitingForPrimaryKey {
+            // Without the key's policy and grants, nothing allows the action.
             let request = AccessRequest(caller: requestAttributes.permissions.caller, action: action, resource: name)
-            return requestAttributes.permissions.policies.conditionalAccess(
-                of: request, resourcePolicy: policy, isUnknown: isUnknown
-            ) {
-                try? value($0)
+            return (
+                CallerPolicies.none.conditionalAccess(of: request, resourcePolicy: nil, isUnknown: isUnknown) { _ in nil
+                }, nil
+            )
+        }
+        var policyAccess = conditionalAccess(of: action, on: key.name, by: key.policy, isUnknown)
+        for check in primaryChecks {
+            // Allows everything, so that only the Deny statements decide.
+            guard let policy = try? Policy(allowing: "*") else { throw .internalFailure }
+            let primaryAccess = check.conditionalAccess(of: action, on: check.name, by: policy, isUnknown)
+            if primaryAccess.isAlwaysDenied { return (primaryAccess, nil) }
+            policyAccess.denials += primaryAccess.denials.filter { denial in
+                !policyAccess.denials.contains { $0.conditions == denial.conditions }
             }
         }
-        let policyAccess = evaluate(on: key.name, by: key.policy)
         guard !policyAccess.isAlwaysDenied, !policyAccess.isPossible || !policyAccess.requiredAllows.isEmpty else {
             return (policyAccess, nil)
         }
         let grantAccess = try firstGrant(covering: action) { grant, policy -> (ConditionalAccess, KeyGrant?)? in
-            var grantAccess = evaluate(on: resourceName(for: grant.issuer), by: policy)
+            var grantAccess = conditionalAccess(of: action, on: resourceName(for: grant.issuer), by: policy, isUnknown)
             grantAccess.denials = policyAccess.denials
             return grantAccess.isPossible && (grantAccess.requiredAllows.isEmpty || !policyAccess.isPossible)
                 ? (grantAccess, grant) : nil
         }
         return grantAccess ?? (policyAccess, nil)
+    }
+
+    private func conditionalAccess(
+        of action: Action, on name: ResourceName, by policy: Policy, _ isUnknown: (ConditionKey) -> Bool
+    ) -> ConditionalAccess {
+        let request = AccessRequest(caller: requestAttributes.permissions.caller, action: action, resource: name)
+        return requestAttributes.permissions.policies.conditionalAccess(
+            of: request, resourcePolicy: policy, isUnknown: isUnknown
+        ) { try? value($0) }
     }
 
     /// Returns the first non-nil result of `body` over the caller's grants that cover `action`.
@@ -114,7 +165,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
         return action.operation == "DescribeKey" || grant.constraint?.isSatisfied(use.context) ?? true
     }
 
-    private func decide(_ action: Action, on name: ResourceName, by policy: Policy) throws(APIError) -> Verdict {
+    private func decide(_ action: Action, on name: ResourceName, by policy: Policy?) throws(APIError) -> Verdict {
         var isSameForAllCalls = true
         var usesEncryptionContext = false
         var failure: APIError?
@@ -149,6 +200,12 @@ package struct KeyCheck<Origin: RequestOrigin> {
                 "A policy asks for a name that the encryption context has twice, in different letter case.")
         default: return use.value(conditionKey) ?? requestAttributes.value(conditionKey)
         }
+    }
+}
+
+extension CallerPolicies {
+    fileprivate var hasDecryptDeny: Bool {
+        [identity, permissionsBoundary, session].contains { $0?.policies.contains(where: \.hasDecryptDeny) == true }
     }
 }
 

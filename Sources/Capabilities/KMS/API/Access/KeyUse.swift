@@ -30,6 +30,8 @@ package struct KeyUse: Sendable {
     var conditionValues: [String: ContextValue] = [:]
     /// The tags in the request.
     var tags: [TagInput]?
+    /// Set if the key is used for a standby replica.
+    package var primaryKeys: PrimaryKeys?
 
     var context: EncryptionContext { viaService?.context() ?? directContext ?? EncryptionContext() }
 
@@ -67,4 +69,19 @@ extension KeyUse {
     package init(context: EncryptionContext?, alias: String? = nil) { self.init(directContext: context, alias: alias) }
 
     package init(through service: ViaService, alias: String?) { self.init(viaService: service, alias: alias) }
+
+    /// Returns the same use by the service in another region, for the resource of the same name there.
+    func inRegion(_ region: String) -> KeyUse {
+        var use = self
+        use.primaryKeys = nil
+        use.viaService = viaService.map { via in
+            ViaService(via.service, in: region) {
+                EncryptionContext(
+                    via.context().pairs.map {
+                        Tag(key: $0.key, value: ResourceName(arn: $0.value)?.inRegion(region).text ?? $0.value)
+                    })
+            }
+        }
+        return use
+    }
 }

@@ -2,7 +2,7 @@ internal import Identities
 internal import Policies
 internal import State
 
-/// Finds the identity policies whose Deny of `kms:Decrypt` does not hold for a standby's keys. It caches the policies
+/// Finds the identity policies whose Deny of `kms:Decrypt` would not hold after a promotion. It caches the policies
 /// with such a Deny, so that a later scan parses only the rows that have changed.
 struct DecryptDenyScanner: Sendable {
     /// The aliases that exist in both regions, by each region's key ID.

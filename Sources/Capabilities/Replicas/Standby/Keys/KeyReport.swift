@@ -37,7 +37,7 @@ struct KeyReport: Equatable, Sendable {
     var differences: [KeyDifference] = []
     /// The number of differences beyond ``differencesMax``.
     var omittedCount: UInt64 = 0
-    /// The first ``differencesMax`` identity policies whose Deny of `kms:Decrypt` does not hold in the standby.
+    /// The first ``differencesMax`` identity policies whose Deny of `kms:Decrypt` would not hold after a promotion.
     var regionalDenies: [String] = []
 
     static func rowKey(_ direction: StandbyRecord.Direction, of region: String) -> ShortBytes {

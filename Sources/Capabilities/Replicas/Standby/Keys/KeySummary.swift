@@ -9,6 +9,7 @@ internal import State
 struct KeySummary: Equatable, Sendable {
     var account: AccountID
     var alias: String
+    var keyID: String
     var isEnabled: Bool
     var policyDigest: Digest
     /// The hash of the policy with the names of the two regions exchanged.
@@ -37,6 +38,7 @@ struct KeyComparisonRequest: Equatable, Sendable {
         bytes.write(list: keys) {
             $0.write($1.account)
             $0.write($1.alias)
+            $0.write($1.keyID)
             $0.write($1.isEnabled)
             for digest in [$1.policyDigest, $1.swappedPolicyDigest, $1.grantsDigest, $1.tagsDigest] { $0.write(digest) }
         }
@@ -51,7 +53,8 @@ extension KeyComparisonRequest {
             let keys = try reader.list(max: Self.keysMax) { reader throws(DecodingFailure) in
                 KeySummary(
                     account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
-                    isEnabled: try reader.flag(), policyDigest: try reader.digest(),
+                    keyID: try reader.text(max: RemoteKey.idBytesMax), isEnabled: try reader.flag(),
+                    policyDigest: try reader.digest(),
                     swappedPolicyDigest: try reader.digest(), grantsDigest: try reader.digest(),
                     tagsDigest: try reader.digest())
             }
@@ -76,7 +79,7 @@ extension StateStore {
         var tags: [UInt8] = []
         tags.write(list: key.tags.sorted { $0.key.rawValue < $1.key.rawValue }) { $0.write($1) }
         return KeySummary(
-            account: key.id.account, alias: alias, isEnabled: key.state == .enabled,
+            account: key.id.account, alias: alias, keyID: key.id.uuid, isEnabled: key.state == .enabled,
             policyDigest: digest(PolicyText.canonicalForm(of: key.policy)),
             swappedPolicyDigest: digest(PolicyText.canonicalForm(of: swapRegions(in: key.policy))),
             grantsDigest: digest(Set(grants).sorted().joined(separator: "\n")), tagsDigest: SHA256.hash(tags.span.bytes)

@@ -84,7 +84,7 @@ extension StateStore {
                 Finding(
                     "standby-deny-differs", .warning, subject: "\(name) in \(record.region)",
                     text:
-                        "The policy denies kms:Decrypt for a key in \(scope.region), but not for the key with the same alias in \(record.region).",
+                        "The policy denies kms:Decrypt for a key in \(scope.region), but not for the key with the same alias in \(record.region). The Deny holds there only until a promotion.",
                     advice:
                         "Name the keys of both regions in the Deny, or use the condition key kms:ResourceAliases. Write * for the region in its other ARNs and conditions.",
                     gracePeriod: .seconds(8))

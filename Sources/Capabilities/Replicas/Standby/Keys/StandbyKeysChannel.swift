@@ -11,8 +11,8 @@ internal import State
 /// Compares this region's keys with the standby's by alias, and requeues the replicas whose keys have changed.
 ///
 /// An empty request polls the standby's ``StateStore/keyRevision(for:)``. When either region's revision or the rules
-/// have changed, a pass sends the shared accounts' aliases, requeues, and stores the ``KeyReport`` in both regions. The response is
-/// `revision | one KeyMatch per key`.
+/// have changed, a pass sends the shared accounts' aliases and requeues. Both regions store the other's ``RemoteKey``s
+/// and the ``KeyReport``. The response is `revision | one KeyMatch per key`.
 struct StandbyKeysChannel: DeliveryChannel {
     static let kind = Delivery.Kind.standbyKeys
     private static let pollInterval = Duration.seconds(1)
@@ -130,7 +130,7 @@ struct StandbyKeysChannel: DeliveryChannel {
         return KeyComparisonRequest(report: report)
     }
 
-    mutating func handleResponse(_ response: ByteBuffer) throws {
+    mutating func handleResponse(_ response: ByteBuffer) async throws {
         let sentKeys = pass?.sentKeys ?? []
         let (revision, matches) = try ByteReader.decode(response.readableBytesSpan) {
             reader throws(DecodingFailure) -> (UInt64, [KeyMatch]) in
@@ -138,12 +138,17 @@ struct StandbyKeysChannel: DeliveryChannel {
             return (
                 revision,
                 try reader.list(max: sentKeys.count) { reader throws(DecodingFailure) in
-                    KeyMatch(keyID: try reader.optionalText(max: 64), comparison: try reader.enumCase())
+                    KeyMatch(
+                        keyID: try reader.optionalText(max: RemoteKey.idBytesMax), comparison: try reader.enumCase())
                 }
             )
         }
         guard matches.count == sentKeys.count else { throw DecodingFailure.unknownValue }
         guard var pass = pass.take() else { return remoteRevision = revision }
+        let remoteKeys = zip(sentKeys.map(\.summary), matches).compactMap { key, match in
+            match.keyID.map { RemoteKey(account: key.account, alias: key.alias, keyID: $0) }
+        }
+        try await localCluster.storeChanged(remoteKeys, of: region, session: nil)
         for ((id, key), match) in zip(sentKeys, matches) {
             let comparison = match.comparison
             pass.aliasStates[id, default: []].append(
@@ -171,7 +176,12 @@ struct StandbyKeysChannel: DeliveryChannel {
         }
         var response: [UInt8] = []
         response.write(try store.keyRevision(for: region))
-        response.write(list: try request.keys.map { try store.match($0, of: region) }) {
+        let matches = try request.keys.map { try store.match($0, of: region) }
+        let remoteKeys = zip(request.keys, matches).compactMap { key, match in
+            match.keyID == nil ? nil : RemoteKey(account: key.account, alias: key.alias, keyID: key.keyID)
+        }
+        try await localCluster.storeChanged(remoteKeys, of: region, session: session)
+        response.write(list: matches) {
             $0.write(optional: $1.keyID) { $0.write($1) }
             $0.write($1.comparison.rawValue)
         }
@@ -187,6 +197,12 @@ extension [StandbyRule] {
 extension LocalClusterContext {
     fileprivate func proposeAndWait(_ command: StandbyKeysCommand) async throws {
         if let refusal = RegionRefusal(try await handle.proposeAndWait(Command(command))) { throw refusal }
+    }
+
+    fileprivate func storeChanged(_ keys: [RemoteKey], of region: String, session: UInt64?) async throws {
+        let reader = RemoteKeyReader(store: store)
+        let changed = try keys.filter { try reader.keyID(ofAlias: $0.alias, of: $0.account, in: region) != $0.keyID }
+        if !changed.isEmpty { try await proposeAndWait(.storeRemoteKeys(region: region, session: session, changed)) }
     }
 }
 

@@ -13,6 +13,8 @@ enum StandbyKeysCommand: Equatable, Sendable {
     case storeIncomingReport(region: String, session: UInt64, KeyReport)
     /// Delivers the rule's replicas of these resources again, because their keys have changed.
     case requeue(region: String, resourceNumbers: [UInt64])
+    /// Stores the keys that `region` has named: in a request of its `session`, or else in a response.
+    case storeRemoteKeys(region: String, session: UInt64?, [RemoteKey])
 }
 
 /// Encoded as `42 | case | region | members`.
@@ -22,6 +24,7 @@ extension StandbyKeysCommand: StateCommand {
         case storeOutgoingReport = 1
         case storeIncomingReport = 2
         case requeue = 3
+        case storeRemoteKeys = 4
     }
 
     static let tags = [42]
@@ -41,6 +44,10 @@ extension StandbyKeysCommand: StateCommand {
                     resourceNumbers: try reader.list(max: Self.requeuedCountMax) { reader throws(DecodingFailure) in
                         try reader.number()
                     })
+            case .storeRemoteKeys:
+                .storeRemoteKeys(
+                    region: region, session: try reader.flag() ? try reader.number() : nil,
+                    try reader.list(max: KeyComparisonRequest.keysMax, RemoteKey.init(from:)))
             }
     }
 
@@ -61,6 +68,10 @@ extension StandbyKeysCommand: StateCommand {
         case .requeue(let region, let numbers):
             writeHeader(.requeue, region)
             bytes.write(list: numbers) { $0.write($1) }
+        case .storeRemoteKeys(let region, let session, let keys):
+            writeHeader(.storeRemoteKeys, region)
+            bytes.write(optional: session) { $0.write($1) }
+            bytes.write(list: keys) { $1.encode(to: &$0) }
         }
     }
 
@@ -70,7 +81,9 @@ extension StandbyKeysCommand: StateCommand {
     var lowDiskExemption: Revocation? { .pairedLink }
 
     func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
+        // Authorization reads remote keys without waiting for a commit.
+        let commit: CommandEffects.CommitMode = if case .storeRemoteKeys = self { .beforeResponse } else { .batched }
+        return CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: commit)
     }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
@@ -102,6 +115,13 @@ extension Transition {
                     let replica = row.replication.replicas.first(where: { $0.region == region && $0.isByRule })
                 else { continue }
                 try enqueueDelivery(replica, of: LocalResource(number: number, id: row.resource), in: &txn)
+            }
+        case .storeRemoteKeys(let region, let session, let keys):
+            _ = try requireRegion(region, in: txn)
+            if let session { try requireCurrentSession(session: session, of: region, in: txn) }
+            for key in keys {
+                let rowKey = RemoteKey.rowKey(ofAlias: key.alias, of: key.account, in: region)
+                try seal(tables.regions, key: rowKey.span.bytes, in: &txn) { key.encode(to: &$0) }
             }
         }
     }

@@ -29,7 +29,7 @@ extension StateStore {
             warnings += report.differences.map { $0.text(primary: primary, standby: standby) }
             if report.omittedCount > 0 { warnings.append("More KMS keys that differ: \(report.omittedCount).") }
             warnings += report.regionalDenies.map {
-                "In \($0) denies kms:Decrypt for a key in \(primary), but not for its match in \(standby)."
+                "In \($0) denies kms:Decrypt for a key in \(primary), but not for its match in \(standby), so a promotion ends that Deny."
             }
         }
         guard !rules.isEmpty else { return [] }

@@ -93,7 +93,8 @@ struct FunctionChannel: DeliveryChannel {
         }
         guard entries != previousEntries || start >= resendAt && entries?.isEmpty == false else { return }
         pageStart = 0
-        resendAt = .now + Self.resendInterval
+        // The target refuses the functions of ordinary replicas until it has heard of the switch-over.
+        resendAt = .now + (try store.activeSwitchOver()?.target == region ? Self.scanIntervalMin : Self.resendInterval)
     }
 
     /// Lists the functions that the standby must have.

@@ -28,8 +28,9 @@ struct FunctionReceiver {
                 return try isShared && !frozen.contains(source)
                     && !store.isFunctionCopyCurrent(source, version: entry.version)
             }
-            return .needsFunctions(outdated.map(\.key))
+            return .needsFunctions(try await accepted(outdated.map(\.key)))
         case .put(let export, let upload):
+            guard try await !accepted([export.key]).isEmpty else { return failure("no standby rule covers it") }
             var (copy, missingPartCount) = try store.importFunction(export, from: region)
             let source = RegionalFunctionKey(region: region, key: export.key)
             let partCount = copy.code?.partCount ?? missingPartCount
@@ -49,6 +50,13 @@ struct FunctionReceiver {
                 .putFunctionCopy(region: region, session: session, export.key, copy), in: export.key.account)
         case .putCode(let account, let upload, let part, let bytes):
             return try await propose(.putCode(region: region, session: session, upload, part: part, bytes), in: account)
+        }
+    }
+
+    private func accepted(_ keys: [FunctionKey]) async throws -> [FunctionKey] {
+        try await runBlocking {
+            try store.environment.read { txn in try store.acceptedFunctions(among: keys, from: region, in: txn) }
+                .sorted()
         }
     }
 

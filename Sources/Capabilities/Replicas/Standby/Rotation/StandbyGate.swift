@@ -75,6 +75,10 @@ final class StandbyGate: RotationGate {
             && !store.hasActiveRotation(ofSecret: number, in: txn)
     }
 
+    func replicatedSecret(withNumber number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretKey? {
+        try store.replicationRow(of: number, in: txn)?.resource.secret?.key
+    }
+
     func unconfirmedRegions() async throws -> [String] {
         if progress.withLock({ $0.requestIndices == nil }) { try await requestTakeoverCheck() }
         return try standbyRegions().filter { region in

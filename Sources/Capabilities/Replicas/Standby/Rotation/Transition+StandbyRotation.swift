@@ -43,7 +43,10 @@ extension Transition {
             try putCopiedCode(id, part: part, bytes, in: &txn)
         case .putFunctionCopy(let region, let session, let key, let copy):
             try requireCurrentSession(session: session, of: region, in: txn)
-            if copy != nil { try requireSharedAccount(key.account, with: region, in: txn) }
+            if copy != nil {
+                try requireSharedAccount(key.account, with: region, in: txn)
+                guard try store.acceptedFunctions(among: [key], from: region, in: txn).contains(key) else { return }
+            }
             let source = RegionalFunctionKey(region: region, key: key)
             // A former primary must not choose the code and role that resumed rotations run.
             if try store.region(region, in: txn)?.lastPromotion != nil, try hasDormantRotation(naming: source, in: txn)
@@ -89,5 +92,25 @@ extension Transition {
 
     private mutating func save(_ check: TakeoverCheck, with region: String, in txn: inout WriteTransaction) throws {
         try seal(tables.regions, key: TakeoverCheck.key(of: region).span.bytes, in: &txn) { check.encode(to: &$0) }
+    }
+}
+
+extension StateStore {
+    /// Returns the functions of which this region stores copies: those in an account that a rule of `region` covers,
+    /// those that rotate a removed rule's replicas, which keep following, and those that a switch-over is moving here.
+    func acceptedFunctions(
+        among keys: [FunctionKey], from region: String, in txn: borrowing some Transaction & ~Copyable
+    )
+        throws -> Set<FunctionKey>
+    {
+        let rules = try standbyRecord(.incoming, of: region, in: txn).rules
+        let isSwitchingOver = try tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
+        let unused = try unusedFunctions(among: Set(keys.filter { !rules.covers($0.account) }), of: region, in: txn) {
+            number in
+            try replication(of: number, in: txn).map {
+                $0.primaryRegion == region && ($0.isRuleReplica || isSwitchingOver)
+            } == true
+        }
+        return Set(keys).subtracting(unused)
     }
 }

@@ -159,6 +159,8 @@ extension RegionHandler {
         var status = status
         status.otherStandbys = try store.standbyRecords(.outgoing, in: txn)
             .filter { $0.region != status.region && !$0.rules.isEmpty }.map(\.region)
+        status.functionWarnings = (try store.storedFacts(.remote, of: status.region)?.facts?.findings ?? [])
+            .filter { $0.code.hasPrefix("standby-function-") }.map { "\($0.subject): \($0.text) \($0.advice)" }
         return status
     }
 }

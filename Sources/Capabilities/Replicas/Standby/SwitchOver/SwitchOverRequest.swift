@@ -60,6 +60,8 @@ struct SwitchOverStatus: Codable, Sendable {
     var followers: [String]
     /// The third regions that this region has rules for. The target does not adopt those rules.
     var otherStandbys: [String] = []
+    /// The target's last reported findings about the rotation functions that it would run.
+    var functionWarnings: [String] = []
     /// The number of demoted resources that the target did not take over.
     var refused: UInt64 = 0
     /// Whether this region may have been restored from a snapshot, after which the switch-over went on.
@@ -110,6 +112,7 @@ struct SwitchOverStatus: Codable, Sendable {
                 "Warning: secrets and parameters that are created in \(region) reach the standby \($0) only under a "
                     + "rule of \(region). Run there: conclave region standby add \($0)"
             }
+            lines += functionWarnings.map { "Warning: \($0)" }
             if isDone, movesHome {
                 lines.append(
                     "Create accounts and deactivate root keys in \(region); here, that affects only this region.")

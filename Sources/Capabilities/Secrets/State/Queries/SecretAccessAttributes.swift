@@ -16,6 +16,8 @@ package struct SecretAccessAttributes: Equatable, Sendable {
     /// Whether the secret is a replica under a standby rule, so that policies must also allow access to its primary.
     package var isRuleReplica = false
 
+    package var standbyPrimaryRegion: String? { isRuleReplica ? primaryRegion : nil }
+
     package init(
         arn: SecretARN, primaryRegion: String, type: String?, tags: [Tag], policy: String?, rotationFunction: String?
     ) {

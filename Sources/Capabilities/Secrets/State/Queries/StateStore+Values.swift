@@ -22,6 +22,8 @@ package struct StoredVersion: Equatable, Sendable {
     package var versionLastAccessedDay: UTCDay?
     /// See ``SecretRecord/areValuesWithheld``.
     var isWithheld = false
+    /// The primary's region if the secret is a standby replica. Not set for a read without authorization.
+    var standbyPrimaryRegion: String?
 }
 
 /// A version with a copy of its value, still encrypted.
@@ -97,7 +99,9 @@ extension StateStore {
             let attributes = try self.accessAttributes(of: selectedVersion.head, in: txn)
             if let denial = authorize(isRequestedSecret ? attributes : nil) { return .denied(denial) }
             guard isRequestedSecret else { return .failed(.secretNotFound) }
-            return ValueLookup(try withValue(of: selectedVersion, selector, in: txn, body))
+            return ValueLookup(
+                try withValue(
+                    of: selectedVersion, selector, primaryRegion: attributes.standbyPrimaryRegion, in: txn, body))
         }
     }
 
@@ -114,7 +118,8 @@ extension StateStore {
     }
 
     private func withValue<Output>(
-        of selection: VersionSelection, _ selector: VersionSelector, in txn: borrowing ReadTransaction,
+        of selection: VersionSelection, _ selector: VersionSelector, primaryRegion: String? = nil,
+        in txn: borrowing ReadTransaction,
         _ body: (StoredVersion, LentValue) -> Output
     ) throws -> Result<Output, StoreFailure> {
         let head = selection.head
@@ -134,7 +139,7 @@ extension StateStore {
                     kind: version.kind,
                     kmsKeyID: head.kmsKeyID, hasOwnKey: head.hasOwnKey, keyReference: value.keyReference,
                     secretLastAccessedDay: head.lastAccessedDay, versionLastAccessedDay: version.lastAccessedDay,
-                    isWithheld: head.areValuesWithheld)
+                    isWithheld: head.areValuesWithheld, standbyPrimaryRegion: primaryRegion)
                 return .success(body(storedVersion, value))
             }
         }

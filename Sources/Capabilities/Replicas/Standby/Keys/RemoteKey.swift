@@ -1,0 +1,63 @@
+internal import ByteCodec
+internal import Crypto
+internal import KMS
+internal import LMDB
+internal import State
+
+/// The key that an alias names in a paired region. A standby evaluates Deny statements against it. The primary stores
+/// the standby's too, so that it has them at once after a switch-over.
+///
+/// Sealed, in the table `regions`. The row outlives the pairing, as replicas do. Since ``FeatureLevel/v0_10``.
+struct RemoteKey: Equatable, Sendable {
+    static let idBytesMax = 64
+    private static let format: UInt8 = 1
+
+    var account: AccountID
+    var alias: String
+    var keyID: String
+
+    /// Hashes the alias, since row keys are not encrypted.
+    static func rowKey(ofAlias alias: String, of account: AccountID, in region: String) -> ShortBytes {
+        ShortBytes {
+            $0.write(UInt8(23))
+            $0.write(UInt8(0))
+            $0.write(region)
+            $0.write(account)
+            $0.write(SHA256.hash(alias.utf8.span.bytes))
+        }
+    }
+
+    func encode(to writer: inout [UInt8]) {
+        writer.write(Self.format)
+        writer.write(account)
+        writer.write(alias)
+        writer.write(keyID)
+    }
+}
+
+extension RemoteKey {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
+            keyID: try reader.text(max: Self.idBytesMax))
+    }
+}
+
+/// Gives KMS the stored ``RemoteKey``s.
+final class RemoteKeyReader: RemoteKeySource {
+    private let store: StateStore
+
+    init(store: StateStore) { self.store = store }
+
+    func everySecond() {}
+
+    func keyID(ofAlias alias: String, of account: AccountID, in region: String) throws -> String? {
+        let key = RemoteKey.rowKey(ofAlias: alias, of: account, in: region)
+        let table = store.tables.regions
+        return try store.environment.read { txn -> String? in
+            guard let row = try store.open(table, key: key.span.bytes, in: txn) else { return nil }
+            return try store.decode(table) { try ByteReader.decode(row.span.bytes, RemoteKey.init(from:)) }.keyID
+        }
+    }
+}

@@ -1,0 +1,156 @@
+internal import API
+internal import Access
+internal import CommandLine
+internal import IAM
+internal import Identities
+internal import KMS
+internal import LMDB
+internal import Node
+internal import Operator
+internal import Policies
+internal import Secrets
+internal import State
+internal import Telemetry
+
+/// Evaluates what the role of another region's function could do to a replica once this region rotates it. It caches
+/// functions, so use it for one batch only.
+struct StandbyRoleEvaluator {
+    private struct RoleSession: RequestOrigin {
+        let principal: Principal
+        let now = WallClock.now
+        let region: String
+        var sourceAddress: String? { nil }
+        var userAgent: String? { nil }
+        var referer: String? { nil }
+    }
+
+    private struct Function {
+        let arn: String
+        let role: String
+        /// Nil if the function cannot assume its role here.
+        var caller: (session: RoleSession, permissions: CallerPermissions)?
+    }
+
+    /// The keys whose values depend on the runner or the step. They count in the role's favour.
+    private static let unknownKeys: Set<ConditionKey> = [
+        .known(.sourceIP), .known(.userAgent), .known(.currentTime), .known(.epochTime), .known(.versionID),
+        .known(.versionStage), .other(KeyUse.contextPrefix + "secretversionid"),
+    ]
+
+    private let services: Services
+    private let gate: (any RotationGate)?
+    private var functions: [RegionalFunctionKey: Function?] = [:]
+
+    private var store: StateStore { services.state.store }
+
+    init(services: Services) {
+        self.services = services
+        gate = services.state.rotationGate
+    }
+
+    /// Returns nil if the role has every permission, or if this region would not rotate the secret with the function.
+    mutating func finding(for source: RegionalFunctionKey, secretNumber: UInt64) throws -> Finding? {
+        if functions[source] == nil { functions[source] = .some(try load(source)) }
+        guard let function = functions[source] ?? nil,
+            let (record, attributes) = try secret(secretNumber, rotatedBy: source, as: function)
+        else { return nil }
+        let region = store.scope.region
+        let problem: String
+        let fix: String
+        if let (session, permissions) = function.caller {
+            if let action = deniedAction(on: attributes, session, permissions) {
+                problem = "is not allowed \(action) on \(attributes.arn)"
+                fix =
+                    "Allow the role \(FunctionRole.requiredOperations.joined(separator: ", ")) on the secrets' ARNs "
+                    + "in \(region) too, and make sure that no Deny applies there."
+            } else if let (action, key) = try deniedKeyAction(for: record, session, permissions) {
+                problem = "is not allowed \(action.name) on \(key.arn), the key of \(attributes.arn)"
+                fix =
+                    "Allow the role kms:Decrypt and kms:GenerateDataKey on that key, in the key's policy too, and add "
+                    + "secretsmanager.\(region).amazonaws.com to any kms:ViaService condition."
+            } else {
+                return nil
+            }
+        } else {
+            problem = "does not exist in \(region), or does not trust \(function.arn)"
+            fix = "Let the role's trust policy allow \(FunctionRole.service) for the function's ARN in both regions."
+        }
+        return Finding(
+            "standby-function-role-denied", .warning, subject: "\(function.arn) from \(source.region)",
+            owner: .account(source.key.account),
+            text: "The function's rotations would fail in \(region): its role \(function.role) \(problem).",
+            advice: "\(fix) Change the role in the region that is the home of the accounts.")
+    }
+
+    /// Returns the function with which `rotation resume` would continue; nil if there is none.
+    private func load(_ source: RegionalFunctionKey) throws -> Function? {
+        let choice = try store.environment.read { txn in
+            try store.functionChoice(for: source, prefersOwnFunction: false, in: txn)
+        }
+        var function: Function
+        switch choice {
+        case .own(let chosen, _), .copy(let chosen):
+            function = Function(arn: chosen.arn.description, role: chosen.content.role)
+        case .refused: return nil
+        }
+        guard let account = try services.identities.account(source.key.account), !account.identities.isDisabled else {
+            return nil
+        }
+        guard let role = AssumableRole(function.role, in: account.identities) else { return function }
+        let nowSeconds = WallClock.now.millisecondsSince1970 / 1_000
+        let principal = Principal(
+            .session(Session(role.sessionSource, name: source.key.name, issuedAt: nowSeconds, expiresAt: nowSeconds)),
+            in: source.key.account.description, accessKeyID: "", partition: store.scope.partition)
+        let session = RoleSession(principal: principal, region: store.scope.region)
+        if role.trusts(FunctionRole.service, for: function.arn, during: session) {
+            function.caller = CallerPermissions(principal, in: account).map { (session, $0) }
+        }
+        return function
+    }
+
+    /// Returns the secret with the attributes that it would have as a primary.
+    private func secret(_ number: UInt64, rotatedBy source: RegionalFunctionKey, as function: Function) throws
+        -> (SecretRecord, SecretAccessAttributes)?
+    {
+        try store.environment.read { txn in
+            guard let rotation = try store.rotation(of: number, in: txn), rotation.isEnabledOrDormant,
+                rotation.functionSource == source, let key = try gate?.replicatedSecret(withNumber: number, in: txn),
+                let record = try store.record(key, in: txn), record.deletion == nil
+            else { return nil }
+            var attributes = try store.accessAttributes(of: record, in: txn)
+            attributes.primaryRegion = store.scope.region
+            attributes.isRuleReplica = false
+            attributes.rotationFunction = function.arn
+            return (record, attributes)
+        }
+    }
+
+    private func deniedAction(
+        on stored: SecretAccessAttributes, _ session: RoleSession, _ permissions: CallerPermissions
+    )
+        -> String?
+    {
+        let secret = services.identities.attributes(of: stored)
+        let attributes = RequestAttributes(call: session, permissions: permissions, resource: secret) { _ in nil }
+        return FunctionRole.requiredOperations.map { "secretsmanager:\($0)" }.first { action in
+            !permissions.policies.conditionalAccess(
+                of: AccessRequest(caller: permissions.caller, action: Action(action), resource: secret.name),
+                resourcePolicy: secret.policy, isUnknown: Self.unknownKeys.contains, context: attributes.value
+            ).isPossible
+        }
+    }
+
+    /// Ignores a missing key, which has a finding of its own.
+    private func deniedKeyAction(for record: SecretRecord, _ session: RoleSession, _ permissions: CallerPermissions)
+        throws -> (Action, LoadedKey)?
+    {
+        guard record.hasOwnKey, let name = try? KeyName(record.kmsKeyID ?? "", for: record.account, in: store.scope),
+            let key = try services.keys.key(name)
+        else { return nil }
+        let use = KeyUse(secret: store.arn(of: record), version: .random(), alias: name.aliasName)
+        let check = KeyCheck(session, permissions, key, use)
+        return try [Action.generateDataKey, .decrypt].first {
+            try !check.conditionalAccess(of: $0, isUnknown: Self.unknownKeys.contains).prospect.isPossible
+        }.map { ($0, key) }
+    }
+}
