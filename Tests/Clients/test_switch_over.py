@@ -16,7 +16,7 @@ import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from support.account_replicas import OTHER, Pair
-from support.functions import STEPS, Invocation, register
+from support.functions import STEPS, Invocation, call, make_role, register
 from support.marks import LONG
 from support.node import Node
 from support.operator import conclave
@@ -53,9 +53,9 @@ def write_error(node: Node, name: str, value: str) -> str | None:
     return None
 
 
-def start_switch_over(source: Node, target: Node) -> subprocess.Popen[str]:
+def start_switch_over(source: Node, target: Node, *options: str) -> subprocess.Popen[str]:
     command = [source.binary, "region", "switch-over", "--to", target.region, "--data-dir", str(source.data)]
-    return subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+    return subprocess.Popen([*command, *options], stdout=subprocess.PIPE, text=True)
 
 
 def interrupt_switch_over(regions: Regions, progress_line: str, *, cuts_link: bool = False) -> None:
@@ -179,6 +179,18 @@ def test_promote_frees_the_survivor(standby: Regions, survivor_is_source: bool) 
 
 
 @LONG
+def test_one_rejoin_covers_several_batches(standby: Regions) -> None:  # noqa: F811
+    names = [f"prod/{number}" for number in range(520)]
+    add_rule(standby, *names)
+    standby.region_command(standby.away, "promote", "--from", HOME, "--accept-data-loss")
+    standby.wait_until_delivered(standby.away)
+    assert write_error(standby.away, names[-1], "1") is None
+    assert len(standby.region_json(standby.home, "rejoin", AWAY, "--accept-data-loss")["secrets"]) == len(names)
+    wait_for_value(standby.home, names[-1], "1")
+    assert standby.region_json(standby.home, "rejoin", AWAY, "--accept-data-loss")["secrets"] == []
+
+
+@LONG
 def test_a_running_rotation_finishes_and_the_next_runs_in_the_target(standby: Regions) -> None:  # noqa: F811
     add_rule(standby, "prod/db", "prod/idle")
     function = register(standby.home, FunctionName="f")
@@ -254,8 +266,10 @@ def test_a_restored_source_is_superseded(standby: Regions, tmp_path: Path, progr
 
     standby.restore(home, snapshot)
     if state in ("quiescing", "fenced"):
+        # The killed command's last request may have fenced writes after the snapshot.
+        restored_state = switch_over_state(home, away)
         assert "It is not aborted" in switch_over(home, away).stderr
-        assert switch_over_state(home, away) == state
+        assert switch_over_state(home, away) == restored_state
     standby.region_command(home, "resume", AWAY)
 
     def follows() -> bool:
@@ -267,6 +281,29 @@ def test_a_restored_source_is_superseded(standby: Regions, tmp_path: Path, progr
     for name in ("requested", "prod/db"):
         assert write_error(home, name, "refused") == "InvalidParameterException"
         assert write_error(away, name, "2") is None
+
+
+@LONG
+def test_a_source_restored_to_before_the_backfill_is_superseded(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
+    home = standby.home
+    away = standby.away
+    home.client(service="ssm").put_parameter(Name="/prod/flag", Value="0", Type="String")
+    snapshot = save_snapshot(home, tmp_path / "snapshot")
+    add_rule(standby, "prod/db")
+    assert switch_over(home, away).returncode == 0
+    away.client(service="ssm").put_parameter(Name="/prod/flag", Value="1", Overwrite=True)
+    # A region that has heard of the takeover adds no rule.
+    standby.cut()
+    standby.restore(home, snapshot)
+    standby.region_command(home, "standby", "add", AWAY, "--prefix", "prod/")
+    standby.heal()
+    standby.region_command(home, "resume", AWAY)
+
+    def follows() -> bool:
+        conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", home.data)
+        return bool(home.client(service="ssm").get_parameter(Name="/prod/flag")["Parameter"]["Value"] == "1")
+
+    wait_for(follows, ARRIVES_SECONDS, "the restored parameter to follow")
 
 
 @LONG
@@ -301,6 +338,89 @@ def test_taking_a_switch_over_back_keeps_the_rotation(standby: Regions) -> None:
     standby.region_command(home, "promote", "--from", AWAY, "--accept-data-loss")
     assert conclave("rotation", "resume", "--no-wait", "--data-dir", home.data).returncode == 0
     assert home.client().describe_secret(SecretId="db")["RotationEnabled"]
+
+
+@LONG
+def test_failing_rotations_are_named(standby: Regions) -> None:  # noqa: F811
+    home = standby.home
+    away = standby.away
+    add_rule(standby, "prod/a", "prod/b")
+    arns = [
+        home.client().rotate_secret(SecretId=f"prod/{name}", RotationLambdaARN=register(home, FunctionName=name))["ARN"]
+        for name in "ab"
+    ]
+    assert f"would first wait for the rotation of {arns[0]}" in switch_over(home, away, "--dry-run").stdout
+    with start_switch_over(home, away, "--format", "json") as process:
+        wait_for(lambda: switch_over_state(home, away) == "quiescing", ARRIVES_SECONDS, "the switch-over to start")
+        Invocation(home, "a").end("no database")
+        status = json.loads(process.communicate()[0])
+    assert (process.returncode, status["state"], status["failing_rotations"]) == (1, "aborted", arns[:1])
+
+    Invocation(home, "b").end("no database")
+    for options in (["--dry-run"], []):
+        done = switch_over(home, away, *options)
+        assert (done.returncode, done.stdout) == (1, "")
+        assert f"failing for {', '.join(arns)};" in done.stderr and "conclave rotation retry" in done.stderr
+        done = switch_over(home, away, *options, "--format", "json")
+        status = json.loads(done.stdout)
+        assert (done.returncode, status["state"], status["failing_rotations"]) == (1, "planned", arns)
+        assert status["problem"] in done.stderr
+    for arn in arns:
+        call(home, "AbandonRotation", SecretId=arn)
+    done = switch_over(home, away)
+    assert done.returncode == 0, done.stderr
+
+
+@LONG
+@pytest.mark.timeout(600)
+def test_every_function_arrives_before_its_rotation_moves(standby: Regions) -> None:  # noqa: F811
+    home = standby.home
+    role = make_role(home)
+    # More functions than one message lists. Without a rule, they are copied only once the switch-over has begun.
+    names = [f"f{number:03}" for number in range(280)]
+    for name in names:
+        home.client().create_secret(Name=name, AddReplicaRegions=[{"Region": AWAY}])
+        enable_rotation(home, name, register(home, FunctionName=name, Role=role))
+    with start_switch_over(home, standby.away) as process:
+        output = process.communicate()[0]
+    assert process.returncode == 0, output
+    client = standby.away.client()
+    assert [name for name in names if not client.describe_secret(SecretId=name)["RotationEnabled"]] == []
+
+
+@LONG
+@pytest.mark.parametrize("is_promoted", [False, True])
+def test_a_removed_rule_stays_removed(standby: Regions, is_promoted: bool) -> None:  # noqa: F811
+    home = standby.home
+    away = standby.away
+
+    def wait_for_prefixes(node: Node, primary: str, *prefixes: str) -> None:
+        def listed() -> list[str]:
+            rules = standby.region_json(node, "standby", "list")["rules"]
+            return sorted(rule["prefix"] for rule in rules if rule["primary"] == primary)
+
+        wait_for(lambda: listed() == list(prefixes), ARRIVES_SECONDS, f"the rules of {primary} to be {prefixes}")
+
+    def has_rejoined() -> bool:
+        conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", home.data)
+        return secret_value(home, "prod/db") == "1"
+
+    standby.region_command(home, "standby", "add", AWAY, "--prefix", "kept/")
+    add_rule(standby, "prod/db")
+    if is_promoted:
+        standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    else:
+        assert switch_over(home, away).returncode == 0
+    assert write_error(away, "prod/db", "1") is None
+    wait_for_prefixes(home, AWAY, "kept/", "prod/")
+    wait_for(has_rejoined, ARRIVES_SECONDS, "the former primary to follow")
+    standby.wait_until_delivered(away)
+    standby.region_command(away, "standby", "remove", HOME, "--prefix", "prod/")
+    standby.region_command(home, "standby", "add", AWAY, "--prefix", "own/")
+    for source, target in ((away, home), (home, away)):
+        done = switch_over(source, target)
+        assert done.returncode == 0, done.stderr
+        wait_for_prefixes(target, target.region, "kept/", "own/")
 
 
 @LONG

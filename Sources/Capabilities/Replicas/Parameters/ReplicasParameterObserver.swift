@@ -52,12 +52,17 @@ package struct ReplicasParameterObserver: ParameterObserver {
 
 extension Transition {
     /// Returns the parameter with the suffix in its replication row, or with a new suffix if it has no row yet.
-    func localResource(_ id: ParameterID, number: UInt64, in txn: borrowing WriteTransaction) throws -> LocalResource {
+    ///
+    /// - Parameter isNew: False if the parameter existed before this mutation. Its suffix then does not depend on the
+    ///   mutation, so that a region restored to a time before the enrollment recognizes the same parameter.
+    func localResource(_ id: ParameterID, number: UInt64, isNew: Bool = true, in txn: borrowing WriteTransaction) throws
+        -> LocalResource
+    {
         if let row = try store.replicationRow(of: number, in: txn) {
             return LocalResource(number: number, id: row.resource)
         }
         var seed: [UInt8] = []
-        seed.write(mutation.id.low)
+        if isNew { seed.write(mutation.id.low) } else { seed.write(store.scope.region) }
         seed.write(number)
         return LocalResource(number: number, id: .parameter(id, ARNSuffix(derivedFrom: SHA256.hash(seed.span.bytes))))
     }

@@ -181,7 +181,7 @@ package struct RegionHandler: Sendable {
         return try localCluster.store.rejoinPlan(region, keepingHistory: keepingHistory)
     }
 
-    /// Makes the secrets and accounts that `region` took over follow that region.
+    /// Makes the secrets and accounts that `region` took over follow that region. Safe to repeat after an interruption.
     ///
     /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
     /// - Returns: The plan that was executed.
@@ -198,6 +198,7 @@ package struct RegionHandler: Sendable {
                 try localCluster.store.level() >= .v0_9 ? plannedCommand : .rejoin(region: region))
             if outcome == .failed(.accessChanged) { continue }
             try requireSuccess(outcome, "nothing follows region '\(region)'")
+            try await rejoinRemainingResources(of: plan, region: region)
             localCluster.logger.notice(
                 "an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])
             return plan
@@ -205,6 +206,20 @@ package struct RegionHandler: Sendable {
         throw RegionAdminFailure(
             description:
                 "region '\(region)' is still taking secrets over, and nothing was changed; try again in a moment")
+    }
+
+    /// Rejoins the resources after the first batch, which ``RegionCommand/rejoinAsPlanned`` has handled.
+    private func rejoinRemainingResources(of plan: RejoinPlan, region: String) async throws {
+        guard try localCluster.store.level() >= .v0_10 else { return }
+        let batchSize = StateLimits.deliveriesPerBatchMax
+        for start in stride(from: batchSize, to: plan.resourceNumbers.count, by: batchSize) {
+            let numbers = Array(plan.resourceNumbers[start...].prefix(batchSize))
+            let command = StandbyCommand.rejoin(
+                region: region, keepsHistory: plan.keepsHistory, resourceNumbers: numbers)
+            try requireSuccess(
+                try await localCluster.handle.proposeAndWait(.standby(command)),
+                "some secrets and parameters do not follow region '\(region)' yet")
+        }
     }
 
     /// The short plan ID that is shown to operators.

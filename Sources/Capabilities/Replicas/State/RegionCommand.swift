@@ -43,6 +43,7 @@ package enum RegionCommand: Equatable, Sendable {
     /// Makes the secrets and accounts that a region has taken over follow that region.
     case rejoin(region: String)
     /// Like `rejoin`, but fails with ``StoreFailure/accessChanged`` unless ``RejoinPlan/digest`` still equals `plan`.
+    /// Since ``FeatureLevel/v0_10`` it rejoins one batch of resources, and `StandbyCommand.rejoin` the rest.
     case rejoinAsPlanned(region: String, plan: Digest, keepsHistory: Bool)
     /// Restores a ``ReplacedSecret``, if its name is free.
     case restoreReplaced(SecretReference)

@@ -33,6 +33,8 @@ package struct RejoinPlan: Sendable {
     package var keepsHistory: Bool
     /// A hash that identifies the plan. The secrets are read-only, so hashing their names also covers their versions.
     package var digest: Digest
+    /// The numbers of the secrets and parameters, ascending.
+    var resourceNumbers: [UInt64]
 }
 
 extension StateStore {
@@ -44,16 +46,17 @@ extension StateStore {
                 keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
             var secrets: [RejoinPlan.Secret] = []
             var parameters: [RejoinPlan.Parameter] = []
-            try forEachReplication(in: txn) { row in
-                guard let successor = row.replication.successor, successor.region == region else { return }
-                if case .parameter(let id, _) = row.resource {
+            var numbers: [UInt64] = []
+            try scanReplication(after: 0, in: txn) { resource, replication in
+                guard let successor = replication.successor, successor.region == region else { return .continue }
+                numbers.append(resource.number)
+                if case .parameter(let id, _) = resource.id {
                     let undelivered = try retainedVersions(of: id, in: txn).filter {
                         $0 > successor.deliveredUpToValueNumber ?? 0
                     }
                     parameters.append(RejoinPlan.Parameter(id: id, undeliveredVersions: undelivered))
                 }
-                guard let key = row.resource.secret?.key, var record = try record(key, in: txn)
-                else { return }
+                guard let key = resource.id.secret?.key, var record = try record(key, in: txn) else { return .continue }
                 try loadVersions(into: &record, in: txn)
                 let undelivered = record.versions.filter { $0.valueNumber > successor.deliveredUpToValueNumber ?? 0 }
                     .map(\.id)
@@ -62,15 +65,17 @@ extension StateStore {
                         account: record.account, secret: record.reference, undeliveredVersions: undelivered,
                         removedVersions: record.versions.dropLast(keptVersionsMax).map(\.id),
                         keptVersionCount: min(keptVersionsMax, record.versions.count)))
+                return .continue
             }
             return RejoinPlan(
                 secrets: secrets, parameters: parameters, accounts: try rejoiningAccounts(region, in: txn),
                 keepsHistory: keepsHistory,
-                digest: try rejoinDigest(region, keepsHistory: keepsHistory, in: txn))
+                digest: try rejoinDigest(region, keepsHistory: keepsHistory, in: txn), resourceNumbers: numbers)
         }
     }
 
-    /// `apply` compares this digest, so its computation must never change.
+    /// `apply` compares this digest, so its computation must never change. It reads every replication row, which
+    /// takes about 0.4 s per 100,000.
     func rejoinDigest(_ region: String, keepsHistory: Bool, in txn: borrowing some Transaction & ~Copyable) throws
         -> Digest
     {

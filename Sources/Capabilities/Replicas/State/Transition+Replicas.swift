@@ -191,13 +191,33 @@ extension Transition {
         guard try store.rejoinDigest(region, keepsHistory: keepingHistory, in: txn) == plan else {
             throw StoreFailure.accessChanged
         }
-        return try rejoin(region, keepingHistory: keepingHistory, in: &txn)
+        let limit = mutation.level >= .v0_10 ? StateLimits.deliveriesPerBatchMax : .max
+        return try rejoin(region, keepingHistory: keepingHistory, limit: limit, in: &txn)
     }
 
-    mutating func rejoin(_ region: String, keepingHistory: Bool, in txn: inout WriteTransaction) throws -> Outcome {
+    /// Rejoins the accounts, and the first `limit` superseded resources.
+    mutating func rejoin(_ region: String, keepingHistory: Bool, limit: Int = .max, in txn: inout WriteTransaction)
+        throws -> Outcome
+    {
         _ = try self.requireRegion(region, in: txn)
-        for number in try replicatedNumbers(in: txn, where: { $0.successor?.region == region }) {
-            guard let row = try replicationRow(number, in: txn) else { continue }
+        let numbers = try replicatedNumbers(limit: limit, in: txn, where: { $0.successor?.region == region })
+        if mutation.level >= .v0_10, !numbers.isEmpty {
+            let adoptedRules = try store.standbyRecord(.incoming, of: region, in: txn).rules
+            try handOverStandbyRules(to: region, where: adoptedRules.contains, in: &txn)
+        }
+        try rejoin(region, resourceNumbers: numbers, keepingHistory: keepingHistory, in: &txn)
+        try rejoinAccounts(region, in: &txn)
+        return .done
+    }
+
+    /// Skips any resource that `region` has not superseded.
+    mutating func rejoin(
+        _ region: String, resourceNumbers: [UInt64], keepingHistory: Bool, in txn: inout WriteTransaction
+    ) throws {
+        for number in resourceNumbers {
+            guard let row = try replicationRow(number, in: txn), row.replication.successor?.region == region else {
+                continue
+            }
             // A request index of 0 marks a replica that has not yet received a delivery from its new primary.
             let origin = SecretReplication.Origin(
                 region: region, requestIndex: 0, promotionEpoch: row.replication.promotionEpoch,
@@ -206,8 +226,6 @@ extension Transition {
             try save(.replica(origin), of: row.resource, in: &txn)
             try enqueueDelivery(region, .resendRequested, of: row.resource, in: &txn)
         }
-        try rejoinAccounts(region, in: &txn)
-        return .done
     }
 
     // MARK: Changes

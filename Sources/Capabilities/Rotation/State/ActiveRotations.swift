@@ -4,6 +4,15 @@ package import State
 
 // Lets a switch-over between regions wait for running rotations, and keep new ones from starting.
 
+/// Why a rotation keeps its secret from moving to another region.
+package enum RotationActivity {
+    case running
+    /// An attempt has failed, and the rotation is retried until it succeeds or is abandoned.
+    case failing
+    /// A restore or an unverified login holds the rotation.
+    case held
+}
+
 extension SecretRotation {
     /// Whether a rotation or test is unfinished and will continue, or its function may still be running.
     fileprivate var isActive: Bool { invocation != nil || run.map { $0.phase != .paused } ?? false }
@@ -18,16 +27,17 @@ extension StateStore {
 
     /// Returns the rotations that are active, or held by a restore or an unverified login.
     package func activeOrHeldRotations(in txn: borrowing some Transaction & ~Copyable) throws
-        -> [(secretNumber: UInt64, isHeld: Bool)]
+        -> [(secretNumber: UInt64, activity: RotationActivity)]
     {
         let isPaused = try areRotationsPaused(in: txn)
-        var rotations: [(secretNumber: UInt64, isHeld: Bool)] = []
+        var rotations: [(secretNumber: UInt64, activity: RotationActivity)] = []
         try tables.rotations.raw.forEach(in: txn) { key, sealed in
             let rotation = try decodeRotation(
                 in: try keyring.openRecord(sealed, table: tables.rotations.name, key: key))
             let isHeld = rotation.login?.holdsRotation == true || isPaused && rotation.settings?.isEnabled == true
             if isHeld || rotation.isActive, let number = StateKeys.number(decoding: key) {
-                rotations.append((number, isHeld))
+                let isFailing = rotation.run.map { $0.failureCount > 0 && $0.phase != .paused } ?? false
+                rotations.append((number, isHeld ? .held : isFailing ? .failing : .running))
             }
             return .continue
         }

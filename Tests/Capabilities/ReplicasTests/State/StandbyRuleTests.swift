@@ -151,6 +151,7 @@ struct StandbyRuleTests {
             (.backfill(region: "r"), [[37, 3, 1, 114]]),
             (.storeIncomingRules(region: "r", session: 8, rules), [[37, 4, 1, 114], uint64(8), ruleBytes]),
             (.retry(region: "r", resourceNumbers: [6]), [[37, 5, 1, 114, 1], uint64(6)]),
+            (.rejoin(region: "r", keepsHistory: true, resourceNumbers: [6]), [[37, 6, 1, 114, 1, 1], uint64(6)]),
         ]
         for (command, parts) in commands {
             var bytes: [UInt8] = []

@@ -166,6 +166,32 @@ struct SwitchOverTests {
         }
     }
 
+    @Test(
+        "a handed-over rule that the other region lacks ends with a switch-over, but not with a promotion",
+        arguments: [false, true])
+    func removedRule(isPromotion: Bool) throws {
+        try beginHandover()
+        try b.accept(try #require(try a.demoteAll()), from: a)
+        try a.completeSwitchOver()
+        try b.drain(to: a)
+        var record = try #require(try a.store.standbyRecords(.outgoing).first)
+        #expect(record.handedOverRules == [StandbyRule(prefix: "ruled")])
+        var row: [UInt8] = []
+        record.encode(to: &row)
+        let decoded = try StandbyRecord(decoding: row.span.bytes)
+        #expect(row.first == 3 && decoded == record)
+
+        // `b` has announced no rule.
+        if isPromotion {
+            try a.apply(.beginPromotion(from: "b", number: 9))
+        } else {
+            let historyID = try #require(try a.store.region("b")).localHistoryID
+            try a.accept(Handover(epoch: 9, historyID: historyID, movesHome: true, resources: []), from: b)
+        }
+        record.handedOverRules = []
+        #expect(try a.store.standbyRecords(.outgoing) == (isPromotion ? [record] : []))
+    }
+
     @Test("demoted resources are reported once no switch-over hands them over", arguments: [false, true])
     func withoutPrimary(isRefused: Bool) throws {
         try beginHandover()

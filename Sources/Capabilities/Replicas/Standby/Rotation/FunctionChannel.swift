@@ -97,15 +97,17 @@ struct FunctionChannel: DeliveryChannel {
         resendAt = .now + (try store.activeSwitchOver()?.target == region ? Self.scanIntervalMin : Self.resendInterval)
     }
 
-    /// Lists the functions that the standby must have.
+    /// Lists the functions that the standby must have: those of a rule's secrets, and of any that a switch-over moves.
     func scan() throws -> [FunctionRequest.Entry] {
         let rules = try store.standbyRecords(.outgoing).first { $0.region == region }
+        let isSwitchingOver = try store.activeSwitchOver()?.target == region
         let keys = try store.functions { number, txn in
             guard
                 let plaintext = try store.open(
                     store.tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
             else { return false }
             let row = try ReplicationRow(decoding: plaintext.span.bytes)
+            if isSwitchingOver, try store.movesRotation(of: number, row, to: region, in: txn) { return true }
             return row.replication.replicas.contains {
                 $0.region == region && ($0.isByRule || rules?.covers(row.resource) == true)
             }

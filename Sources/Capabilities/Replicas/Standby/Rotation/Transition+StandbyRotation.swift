@@ -62,8 +62,9 @@ extension Transition {
         try removeUnusedFunctionCopies(from: region, in: &txn)
     }
 
-    /// Returns the secret if its rotation must become dormant, which applies only to secrets under a rule. A replica
-    /// qualifies only by a takeover: after StopReplicationToReplica, the original goes on rotating.
+    /// Returns the secret if its rotation must become dormant, which applies only to secrets under a rule, and to
+    /// primaries that are taken back from a switch-over. A replica qualifies only by a takeover: after
+    /// StopReplicationToReplica, the original goes on rotating.
     func secretToMarkDormant(
         _ resource: LocalResource, movingTo replication: SecretReplication, isPromotion: Bool,
         in txn: borrowing WriteTransaction
@@ -75,7 +76,8 @@ extension Transition {
         let isSuperseded = replication.successor != nil
         guard isSuperseded || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
             let follower = isSuperseded ? replication : previous, let region = follower.primaryRegion,
-            try follower.isRuleReplica || store.standbyRecord(.incoming, of: region, in: txn).covers(resource.id)
+            try follower.isRuleReplica || follower.isDemoted(to: region)
+                || store.standbyRecord(.incoming, of: region, in: txn).covers(resource.id)
                 || store.standbyRecord(.outgoing, of: region, in: txn).covers(resource.id),
             let record = try store.record(key, in: txn)
         else { return nil }

@@ -17,6 +17,8 @@ enum StandbyCommand: Equatable, Sendable {
     case storeIncomingRules(region: String, session: UInt64, [StandbyRule])
     /// Queues the failed rule's replicas of these resources again.
     case retry(region: String, resourceNumbers: [UInt64])
+    /// Makes a further batch of a ``RejoinPlan``'s resources follow `region`.
+    case rejoin(region: String, keepsHistory: Bool, resourceNumbers: [UInt64])
 }
 
 extension Command {
@@ -32,6 +34,7 @@ extension StandbyCommand: StateCommand {
         case backfill = 3
         case storeIncomingRules = 4
         case retry = 5
+        case rejoin = 6
     }
 
     static let tags = [37]
@@ -46,13 +49,9 @@ extension StandbyCommand: StateCommand {
             case .backfill: .backfill(region: region)
             case .storeIncomingRules:
                 .storeIncomingRules(region: region, session: try reader.number(), try reader.standbyRules())
-            case .retry:
-                .retry(
-                    region: region,
-                    resourceNumbers: try reader.list(max: StateLimits.deliveriesPerBatchMax) {
-                        reader throws(DecodingFailure) in
-                        try reader.number()
-                    })
+            case .retry: .retry(region: region, resourceNumbers: try reader.resourceNumbers())
+            case .rejoin:
+                .rejoin(region: region, keepsHistory: try reader.flag(), resourceNumbers: try reader.resourceNumbers())
             }
     }
 
@@ -77,6 +76,10 @@ extension StandbyCommand: StateCommand {
         case .retry(let region, let numbers):
             writeHeader(.retry, region)
             bytes.write(list: numbers) { $0.write($1) }
+        case .rejoin(let region, let keepsHistory, let numbers):
+            writeHeader(.rejoin, region)
+            bytes.write(keepsHistory)
+            bytes.write(list: numbers) { $0.write($1) }
         }
     }
 
@@ -87,7 +90,7 @@ extension StandbyCommand: StateCommand {
         switch self {
         case .removeRules: .policy
         case .storeIncomingRules: .pairedLink
-        case .addRules, .backfill, .retry: nil
+        case .addRules, .backfill, .retry, .rejoin: nil
         }
     }
 
@@ -105,6 +108,12 @@ extension StandbyCommand: StateCommand {
 
     func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}
+
+extension ByteReader {
+    fileprivate mutating func resourceNumbers() throws(DecodingFailure) -> [UInt64] {
+        try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.number() }
+    }
 }
 
 /// Why a ``StandbyCommand`` is refused. Encoded as `41 | case`.

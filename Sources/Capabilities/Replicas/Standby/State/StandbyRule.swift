@@ -60,15 +60,21 @@ struct StandbyRecord: Equatable, Sendable {
     var rules: [StandbyRule] = []
     /// Nil once all existing resources are enrolled, and for incoming rules.
     var backfill: Backfill?
-    /// Whether a takeover has added rules without enrolling the existing resources. Stored as format 2 instead of 1.
+    /// Whether a takeover has added rules without enrolling the existing resources.
     var hasSkippedBackfill = false
+    /// The subset of ``rules`` that the region adopted when it took over from this one. Each stays in force here, but
+    /// ends with the switch-over back if that region has removed it.
+    var handedOverRules: [StandbyRule] = []
 
     func covers(_ resource: ReplicatedResource) -> Bool { rules.contains { $0.covers(resource) } }
 
+    /// Formats 2 and 4 mean ``hasSkippedBackfill``. Formats 3 and 4 include ``handedOverRules``.
     func encode(to writer: inout [UInt8]) {
-        writer.write(UInt8(hasSkippedBackfill ? 2 : 1))
+        let format: UInt8 = (handedOverRules.isEmpty ? 1 : 3) + (hasSkippedBackfill ? 1 : 0)
+        writer.write(format)
         writer.write(region)
         writer.write(rules)
+        if !handedOverRules.isEmpty { writer.write(handedOverRules) }
         writer.write(optional: backfill) {
             $0.write($1.kind.rawValue)
             $0.write(optional: $1.lastKey) { $0.write(field: $1) }
@@ -81,9 +87,10 @@ extension StandbyRecord {
     init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             let format = try reader.number(UInt8.self)
-            guard format == 1 || format == 2 else { throw .unknownValue }
+            guard (1...4).contains(format) else { throw .unknownValue }
             var record = StandbyRecord(region: try reader.regionName(), rules: try reader.standbyRules())
-            record.hasSkippedBackfill = format == 2
+            record.hasSkippedBackfill = format == 2 || format == 4
+            if format >= 3 { record.handedOverRules = try reader.standbyRules() }
             guard try reader.flag() else { return record }
             record.backfill = Backfill(
                 kind: try reader.enumCase(), lastKey: try reader.flag() ? try reader.field() : nil,

@@ -18,6 +18,7 @@ extension Transition {
                 throw StandbyFailure.ruleNotFound.asFailure
             }
             record.rules.removeAll { rules.isEmpty || rules.contains($0) }
+            record.handedOverRules.removeAll(where: rules.contains)
             try save(record, .outgoing, in: &txn)
         case .backfill(let region): try backfill(region, in: &txn)
         case .storeIncomingRules(let region, let session, let rules):
@@ -30,6 +31,9 @@ extension Transition {
                 else { continue }
                 try retryIfFailed(replica, of: row.resource, in: &txn)
             }
+        case .rejoin(let region, let keepsHistory, let numbers):
+            _ = try requireRegion(region, in: txn)
+            try rejoin(region, resourceNumbers: numbers, keepingHistory: keepsHistory, in: &txn)
         }
     }
 
@@ -50,6 +54,7 @@ extension Transition {
         var record = try outgoingRecord(of: region, adding: rules, in: txn)
         record.backfill = StandbyRecord.Backfill()
         record.hasSkippedBackfill = false
+        record.handedOverRules.removeAll(where: rules.contains)
         guard record.rules.count <= StandbyRule.countMax else { throw StandbyFailure.tooManyRules.asFailure }
         try save(record, .outgoing, in: &txn)
     }
@@ -58,12 +63,35 @@ extension Transition {
     /// Starts no backfill, since only this region's operator may export the resources that it already had.
     mutating func adoptStandbyRules(of region: String, in txn: inout WriteTransaction) throws {
         let rules = try store.adoptableRules(of: region, in: txn)
-        guard !rules.isEmpty else { return }
-        let existingRules = try store.standbyRecord(.outgoing, of: region, in: txn).rules
+        let existingRecord = try store.standbyRecord(.outgoing, of: region, in: txn)
         var record = try outgoingRecord(of: region, adding: rules, in: txn)
-        if record.rules != existingRules { record.hasSkippedBackfill = true }
+        record.handedOverRules = []
+        guard record != existingRecord else { return }
+        if record.rules != existingRecord.rules { record.hasSkippedBackfill = true }
         // A promotion must not fail, so rules beyond the limit are dropped.
         record.rules = Array(record.rules.prefix(StandbyRule.countMax))
+        try save(record, .outgoing, in: &txn)
+    }
+
+    /// Records which of this region's rules `region` adopts by taking over.
+    mutating func handOverStandbyRules(
+        to region: String, where isAdopted: (StandbyRule) -> Bool, in txn: inout WriteTransaction
+    ) throws {
+        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+        guard !record.rules.isEmpty else { return }
+        record.handedOverRules = record.rules.filter { record.handedOverRules.contains($0) || isAdopted($0) }
+        try save(record, .outgoing, in: &txn)
+    }
+
+    /// Removes the handed-over rules that `region` no longer has. Only a switch-over does this: before a promotion,
+    /// that region may have been lost or restored without announcing the rules that it had adopted.
+    mutating func removeStandbyRules(removedBy region: String, in txn: inout WriteTransaction) throws {
+        var record = try store.standbyRecord(.outgoing, of: region, in: txn)
+        let currentRules = try store.standbyRecord(.incoming, of: region, in: txn).rules
+        let removedRules = record.handedOverRules.filter { !currentRules.contains($0) }
+        guard !removedRules.isEmpty else { return }
+        record.rules.removeAll(where: removedRules.contains)
+        record.handedOverRules.removeAll(where: removedRules.contains)
         try save(record, .outgoing, in: &txn)
     }
 

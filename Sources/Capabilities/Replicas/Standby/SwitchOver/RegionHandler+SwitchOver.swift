@@ -11,9 +11,10 @@ extension RegionHandler {
 
     private var store: StateStore { localCluster.store }
 
-    /// Returns the status of the switch-over that is under way, or else the plan of a new one.
+    /// Returns the status of the switch-over that is under way, or else the plan of a new one. A plan has a
+    /// `problem` if a rotation blocks it.
     ///
-    /// - Throws: ``RegionAdminFailure`` if this region alone can tell that a switch-over is impossible.
+    /// - Throws: ``RegionAdminFailure`` if this region can tell that the pairing or a replica prevents a switch-over.
     func planSwitchOver(to target: String) async throws -> SwitchOverStatus {
         func failure(_ reason: String) -> RegionAdminFailure {
             RegionAdminFailure(description: "cannot switch over: \(reason)")
@@ -43,16 +44,14 @@ extension RegionHandler {
             if scan.scope.movesHome, scan.scope.secretCount + scan.scope.parameterCount == 0, rules.rules.isEmpty {
                 throw failure("nothing is replicated to \(target); run: conclave region standby add \(target)")
             }
-            if let blocker = try store.rotationBlocker(target, in: txn), !blocker.isTransient {
-                throw failure(blocker.text)
-            }
-            return try withOtherStandbys(SwitchOverStatus(to: target, .planned, scan.scope), in: txn)
+            let plan = SwitchOverStatus(to: target, .planned, scan.scope, try store.rotationBlocker(target, in: txn))
+            return try withOtherStandbys(plan, in: txn)
         }
     }
 
     func beginSwitchOver(to target: String) async throws -> SwitchOverStatus {
         let plan = try await planSwitchOver(to: target)
-        guard plan.state == .planned else { return plan }
+        guard plan.state == .planned, plan.problem == nil else { return plan }
         guard try store.hasPrimariesOrHome(toMoveTo: target) else {
             guard try store.resourcesWithoutPrimary(limit: 1).isEmpty else {
                 throw RegionAdminFailure(

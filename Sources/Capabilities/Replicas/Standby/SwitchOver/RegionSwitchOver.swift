@@ -35,7 +35,12 @@ struct RegionSwitchOver: AsyncParsableCommand {
         var status = try send(
             abort ? .abort(target: target, id: nil) : dryRun ? .plan(target: target) : .begin(target: target))
         if !dryRun { status = try waitForCompletion(of: status) }
-        FileHandles.print(node.format == .json ? JSONText.line(status) : status.text)
+        if node.format == .json {
+            FileHandles.print(JSONText.line(status))
+        } else if status.state != .planned || status.problem == nil {
+            FileHandles.print(status.text)
+        }
+        if let problem = status.problem { throw CommandFailure(description: "cannot switch over: \(problem)") }
         guard status.refused == 0 else {
             throw CommandFailure(
                 description: "region \(target) had deleted or detached \(status.refused) of its replicas, whose former "
@@ -81,7 +86,10 @@ struct RegionSwitchOver: AsyncParsableCommand {
                     "the switch-over is unfinished: \(reason). It is not aborted, since region \(status.region) "
                     + "may have taken over if this region was restored; if it has not, add --abort")
         }
-        _ = try send(.abort(target: status.region, id: status.id))
+        var aborted = try send(.abort(target: status.region, id: status.id))
+        aborted.problem = reason
+        aborted.failingRotations = status.failingRotations
+        if node.format == .json { FileHandles.print(JSONText.line(aborted)) }
         throw CommandFailure(description: "the switch-over is aborted, and this region takes writes: \(reason)")
     }
 

@@ -91,7 +91,8 @@ extension StateStore {
             state.remainingAccountsDigest = try digest(
                 ofAccounts: Array(followingAccounts.dropFirst(state.accounts.count)))
         }
-        for function in functions where state.report.refusalReason == nil {
+        // Checks in the order in which functions are copied, so that the reported one changes and shows progress.
+        for function in functions.reversed() where state.report.refusalReason == nil {
             let copy = RegionalFunctionKey(region: source.region.name, key: function.key)
             if try !isFunctionCopyCurrent(copy, version: function.version) {
                 state.report.refusalReason = .functionBehind(function.key)

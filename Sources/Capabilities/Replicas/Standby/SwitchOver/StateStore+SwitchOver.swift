@@ -10,8 +10,22 @@ struct SwitchOverBlocker: Equatable, Sendable {
     var text: String
     /// Whether it should end without an operator.
     var isTransient = false
+    /// The ARNs of the secrets that ``text`` names because their rotation is failing.
+    var failingRotations: [String] = []
+
+    private static let listedSecretsMax = 20
 
     static func waiting(for text: String) -> Self { Self(text: text, isTransient: true) }
+
+    static func failingRotations(_ arns: [String]) -> Self {
+        let listed = Array(arns.prefix(listedSecretsMax))
+        let rest = arns.count > listed.count ? " and \(arns.count - listed.count) more" : ""
+        return Self(
+            text: "the rotation is failing for \(listed.joined(separator: ", "))\(rest); for each, fix the cause that "
+                + "'conclave rotation show SECRET' gives and run 'conclave rotation retry SECRET', or give up with "
+                + "'conclave rotation abandon SECRET'",
+            failingRotations: listed)
+    }
 }
 
 /// The result of one scan of the primaries that a switch-over moves.
@@ -57,6 +71,16 @@ extension StateStore {
         return try tables.regions.raw.contains(AccountLink.key(number).span.bytes, in: txn) ? nil : replica
     }
 
+    /// Whether the target of a switch-over needs a copy of the secret's rotation function. That includes a demoted
+    /// secret, which the target may not have taken over yet. The target accepts copies only in shared accounts.
+    func movesRotation(
+        of number: UInt64, _ row: ReplicationRow, to target: String, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
+        guard try isAccount(row.resource.account, sharedWith: target, in: txn) else { return false }
+        return try row.replication.isDemoted(to: target)
+            || movingReplica(of: number, row.replication, to: target, in: txn) != nil
+    }
+
     /// Whether the replica has confirmed every change of its primary.
     func isUpToDate(
         _ replica: SecretReplication.Replica, of number: UInt64, in txn: borrowing some Transaction & ~Copyable
@@ -71,6 +95,9 @@ extension StateStore {
         }
     }
 
+    /// Reads every replication row, which takes about 0.4 s per 100,000 (40 ms measured for 10,000). The steps `begin`,
+    /// `fence` and `beginHandover` each block `apply` for one scan, and `fence` also reads every rotation. The steps
+    /// that change resources are batched.
     func scanSwitchOver(to target: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> SwitchOverScanResult
     {
@@ -160,26 +187,25 @@ extension StateStore {
         return try switchOver.phase == .quiescing ? rotationBlocker(target, in: txn) : drainBlocker(target, in: txn)
     }
 
-    /// Refuses a held rotation, since the target would start it without a login check, and waits for a running one.
+    /// Waits for a running rotation. Refuses a failing one, which may never finish, and a held one, since the target
+    /// would start it without a login check.
     func rotationBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> SwitchOverBlocker?
     {
-        var blocker: SwitchOverBlocker?
-        for (number, isHeld) in try activeOrHeldRotations(in: txn) {
-            guard let plaintext = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else {
-                continue
-            }
-            let row = try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
-            guard try movingReplica(of: number, row.replication, to: target, in: txn) != nil else { continue }
-            let arn = row.resource.arn(in: scope)
-            guard !isHeld else {
-                return SwitchOverBlocker(
-                    text: "the rotation of \(arn) is held until its login is verified; "
-                        + "run 'conclave rotation resume', and fix what it reports")
-            }
-            blocker = blocker ?? .waiting(for: "the rotation of \(arn) to finish")
+        var arns: [RotationActivity: [String]] = [:]
+        for (number, activity) in try activeOrHeldRotations(in: txn) {
+            guard let row = try replicationRow(of: number, in: txn),
+                try movingReplica(of: number, row.replication, to: target, in: txn) != nil
+            else { continue }
+            arns[activity, default: []].append(row.resource.arn(in: scope))
         }
-        return blocker
+        if let failing = arns[.failing] { return .failingRotations(failing) }
+        if let arn = arns[.held]?.first {
+            return SwitchOverBlocker(
+                text: "the rotation of \(arn) is held until its login is verified; "
+                    + "run 'conclave rotation resume', and fix what it reports")
+        }
+        return arns[.running]?.first.map { .waiting(for: "the rotation of \($0) to finish") }
     }
 
     private func drainBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws

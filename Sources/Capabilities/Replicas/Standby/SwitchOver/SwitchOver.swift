@@ -148,6 +148,13 @@ extension SecretReplication.Origin {
     var isDemoted: Bool { requestIndex == Self.demotedRequestIndex }
 }
 
+extension SecretReplication {
+    func isDemoted(to region: String) -> Bool {
+        guard case .replica(let origin) = self else { return false }
+        return origin.region == region && origin.isDemoted
+    }
+}
+
 extension [UInt8] {
     mutating func write(_ report: SwitchOver.TargetReport) {
         write(report.historyID)

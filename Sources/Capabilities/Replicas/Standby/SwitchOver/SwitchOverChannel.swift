@@ -11,6 +11,7 @@ struct SwitchOverChannel: DeliveryChannel {
     static let kind = Delivery.Kind.switchOver
     /// The delay before a question or an unfinished pass of the handover is repeated.
     private static let retryInterval = Duration.milliseconds(500)
+    private static let functionRetryIntervalMax = Duration.seconds(10)
 
     private let region: String
     private let localCluster: LocalClusterContext
@@ -18,6 +19,9 @@ struct SwitchOverChannel: DeliveryChannel {
     private var switchOver: SwitchOver?
     private var hasSentRequest = false
     private var retryAt = ContinuousClock.now
+    /// The functions that the target has yet to be asked about in the current pass.
+    private var uncheckedFunctions: ArraySlice<FunctionRequest.Entry> = []
+    private var functionPassStartedAt = ContinuousClock.now
     private var sentBatch = HandoverBatch()
     private var cursor: UInt64 = 0
     /// Whether the current pass has left a primary behind.
@@ -49,14 +53,7 @@ struct SwitchOverChannel: DeliveryChannel {
         guard .now >= retryAt else { return nil }
         guard current.hasBegunHandover else {
             retryAt = .now + Self.retryInterval
-            if try store.hasPrimariesOrHome(toMoveTo: region) {
-                let channel = FunctionChannel(to: region, of: localCluster)
-                let functions = try await runBlocking { try channel.scan() }
-                // The rotations of further functions stay dormant, with a finding, if their copies are missing.
-                return .prepare(
-                    Array(functions.prefix(StateLimits.deliveriesPerBatchMax)),
-                    needsAccounts: current.phase == .fenced && current.scope.movesHome)
-            }
+            if try store.hasPrimariesOrHome(toMoveTo: region) { return try await nextPrepareMessage(of: current) }
             // A promotion in the target has superseded everything that the fence was guarding.
             try await propose(.abort(id: current.id))
             return nil
@@ -71,10 +68,35 @@ struct SwitchOverChannel: DeliveryChannel {
         return .handOver(current.handover(of: batch.demoted))
     }
 
+    /// Asks about the next page of functions, and with the last page about the accounts.
+    private mutating func nextPrepareMessage(of switchOver: SwitchOver) async throws -> SwitchOverMessage {
+        if uncheckedFunctions.isEmpty {
+            functionPassStartedAt = .now
+            let channel = FunctionChannel(to: region, of: localCluster)
+            uncheckedFunctions = try await runBlocking { try channel.scan() }[...]
+        }
+        let page = Array(uncheckedFunctions.prefix(StateLimits.deliveriesPerBatchMax))
+        uncheckedFunctions.removeFirst(page.count)
+        return .prepare(
+            page, needsAccounts: uncheckedFunctions.isEmpty && switchOver.phase == .fenced && switchOver.scope.movesHome
+        )
+    }
+
     mutating func handleResponse(_ response: ByteBuffer) async throws {
         guard let switchOver else { return }
         guard switchOver.hasBegunHandover else {
             let targetState = try SwitchOverTargetState(decoding: response.readableBytesSpan)
+            // The target counts as ready only when it has confirmed every page.
+            guard uncheckedFunctions.isEmpty || targetState.report.refusalReason != nil else {
+                retryAt = .now
+                return
+            }
+            uncheckedFunctions = []
+            if case .functionBehind? = targetState.report.refusalReason {
+                // Leaves most of the session's time to the channel that copies the functions.
+                let delay = (ContinuousClock.now - functionPassStartedAt) * 10
+                retryAt = .now + min(max(delay, Self.retryInterval), Self.functionRetryIntervalMax)
+            }
             let report = try await runBlocking { [store] in try store.report(for: switchOver, from: targetState) }
             guard report != switchOver.report else { return }
             return try await propose(.storeReport(id: switchOver.id, phase: switchOver.phase, report))

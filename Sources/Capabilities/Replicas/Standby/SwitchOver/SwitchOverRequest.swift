@@ -69,14 +69,18 @@ struct SwitchOverStatus: Codable, Sendable {
     var waitingFor: String?
     /// What an operator must fix before the switch-over can continue.
     var problem: String?
+    /// The ARNs of the secrets that ``problem`` names because their rotation is failing.
+    var failingRotations: [String]
 
-    init(to region: String, _ state: State, _ scope: SwitchOverScope) {
+    init(to region: String, _ state: State, _ scope: SwitchOverScope, _ blocker: SwitchOverBlocker? = nil) {
         self.region = region
         self.state = state
         secrets = scope.secretCount
         parameters = scope.parameterCount
         movesHome = scope.movesHome
         followers = scope.followingRegions
+        failingRotations = blocker?.failingRotations ?? []
+        if blocker?.isTransient == true { waitingFor = blocker?.text } else { problem = blocker?.text }
     }
 
     init(_ switchOver: SwitchOver, _ blocker: SwitchOverBlocker? = nil) {
@@ -87,10 +91,9 @@ struct SwitchOverStatus: Codable, Sendable {
             case .handover: .handover
             case .completed: .completed
             }
-        self.init(to: switchOver.target, state, switchOver.scope)
+        self.init(to: switchOver.target, state, switchOver.scope, blocker)
         id = "\(switchOver.id)"
         refused = switchOver.refusedCount
-        if blocker?.isTransient == true { waitingFor = blocker?.text } else { problem = blocker?.text }
     }
 
     var text: String {
@@ -113,6 +116,7 @@ struct SwitchOverStatus: Codable, Sendable {
                     + "rule of \(region). Run there: conclave region standby add \($0)"
             }
             lines += functionWarnings.map { "Warning: \($0)" }
+            if let waitingFor { lines.append("The switch-over would first wait for \(waitingFor).") }
             if isDone, movesHome {
                 lines.append(
                     "Create accounts and deactivate root keys in \(region); here, that affects only this region.")

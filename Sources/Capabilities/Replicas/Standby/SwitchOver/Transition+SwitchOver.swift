@@ -113,6 +113,7 @@ extension Transition {
         switchOver.scope = scan.scope
         switchOver.epoch = highestEpoch + 1
         try save(switchOver, in: &txn)
+        try handOverStandbyRules(to: switchOver.target, where: { _ in true }, in: &txn)
         if scan.scope.movesHome {
             try handOverAccounts(to: switchOver.target, promotionEpoch: switchOver.epoch, in: &txn)
         }
@@ -181,6 +182,7 @@ extension Transition {
         if record.lastPromotion?.epoch ?? 0 < handover.epoch {
             record.lastPromotion = Promotion(epoch: handover.epoch, at: mutation.at)
             try save(record, in: &txn)
+            try removeStandbyRules(removedBy: source, in: &txn)
             try adoptStandbyRules(of: source, in: &txn)
         }
         return try handover.resources.map { try takeOver($0, from: source, epoch: handover.epoch, in: &txn) }
