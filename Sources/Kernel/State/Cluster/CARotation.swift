@@ -6,6 +6,9 @@ package import Raft
 ///
 /// No phase ends until every node and paired cluster has completed it, so none of them is ever shown a certificate that
 /// it does not trust.
+///
+/// A paired cluster accepts a change of CAs only from a node of the newest CA that it knows, so an old CA can name one
+/// successor and never return. A paused cluster is told nothing, so a restored copy cannot change whom it trusts.
 package struct CARotation: Equatable, Sendable {
     package enum Phase: Equatable, Sendable {
         /// Both CAs are trusted, and the old one signs. The operator ends this phase once the clients trust both too.

@@ -4,6 +4,9 @@ package import Raft
 ///
 /// A phase ends once every member has stored it durably and done its part, so no node ever encounters data that it has
 /// no key for.
+///
+/// The new session key verifies from `rewrapping` on, and signs from `retiring` on, when every node has it. If the
+/// rotation ends sessions, it is the only session key from `rewrapping` on.
 package struct Rekeying: Equatable, Sendable {
     /// The case names appear in logs and in the operator's reports, so they must not change.
     package enum Phase: UInt8, CaseIterable, Sendable {
