@@ -1,4 +1,4 @@
-# Three nodes on one machine, to develop against and to try. How to start them: docs/run/containers.md.
+# Three nodes on one machine, to develop against and to try. How to start them: README.md in this folder.
 name: conclave
 
 x-node: &node

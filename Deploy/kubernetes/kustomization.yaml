@@ -1,4 +1,4 @@
-# kubectl apply -k Deploy/kubernetes, after the steps of docs/run/containers.md.
+# kubectl apply -k Deploy/kubernetes, after the steps of README.md in this folder.
 # Deploy/helm/conclave is the source: Tests/Clients/test_chart.py checks these manifests against that chart.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -1,4 +1,4 @@
-# Runs the functions that rotate secrets. It needs a key first: docs/run/containers.md.
+# Runs the functions that rotate secrets. It needs a key first: README.md in this folder.
 # Its own account: with that of the nodes it could become one.
 apiVersion: v1
 kind: ServiceAccount

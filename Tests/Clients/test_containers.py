@@ -35,7 +35,7 @@ KUBERNETES = [
     for name in ("first-node.yaml", "runner.yaml", "outside.yaml", *KUSTOMIZATION["resources"])
     for resource in yaml.safe_load_all((REPOSITORY / "Deploy/kubernetes" / name).read_text())
 ]
-PAGE = (REPOSITORY / "docs/run/containers.md").read_text()
+PAGE = (REPOSITORY / "Deploy/compose/README.md").read_text()
 API = 8443
 PEERS = 8444
 OPS = 9100

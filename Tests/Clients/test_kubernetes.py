@@ -1,5 +1,5 @@
-"""Runs the commands of docs/run/containers.md as written, on a real Kubernetes, with an image of the executable under
-test.
+"""Runs the commands of Deploy/kubernetes/README.md as written, on a real Kubernetes, with an image of the executable
+under test.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ account: ""
 # An odd number. Three nodes tolerate the loss of one, five the loss of two.
 replicas: 3
 
-# For each node. Kubernetes does not let an upgrade change these.
+# For each node. Kubernetes does not let an upgrade change these. To grow a volume, edit its claim.
 storage:
   size: 10Gi
   # Default: the cluster's default class.
@@ -176,6 +176,8 @@ runner:
 clusterDomain: cluster.local
 
 # The nodes' pods. `env` takes any setting of `conclave serve`, such as CONCLAVE_LOG_LEVEL, and replaces the chart's own value.
+# With HTTPS_PROXY, put kubernetes.default.svc into NO_PROXY. With IPv6 only, set CONCLAVE_LISTEN to "[::]:8443",
+# CONCLAVE_PEER_LISTEN to "[::]:8444" and CONCLAVE_OPS_LISTEN to "[::]:9100".
 env: []
 volumes: []
 volumeMounts: []
@@ -194,6 +196,7 @@ resources:
 # The pods of the nodes, the bootstrap job and the test.
 nodeSelector: {}
 tolerations: []
+# OpenShift assigns its own ids, so set runAsUser, runAsGroup and fsGroup to null there.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

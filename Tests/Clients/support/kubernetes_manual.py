@@ -1,4 +1,4 @@
-"""Installs Conclave on Kubernetes with the commands of docs/run/containers.md."""
+"""Installs Conclave on Kubernetes with the commands of Deploy/kubernetes/README.md."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from support.kubernetes import Kubernetes
 from support.node import REPOSITORY
 from support.waiting import wait_for
 
-PAGE = (REPOSITORY / "docs/run/containers.md").read_text()
+PAGE = (REPOSITORY / "Deploy/kubernetes/README.md").read_text()
 SECONDS = 300
 READ = """
 import boto3, botocore.config, sys
