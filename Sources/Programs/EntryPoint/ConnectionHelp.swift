@@ -12,6 +12,14 @@ package struct ConnectionHelp: ParsableCommand {
             Every command that calls the API takes these options. Usually you need none, or only --profile: the settings also come \
             from your AWS profile and from AWS's variables, such as AWS_PROFILE, AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE. \
             An option overrides both. The command 'whoami' shows which settings apply, and where each comes from.
+
+            Each service takes the first of these endpoints: its own variable, such as AWS_ENDPOINT_URL_STS; \
+            AWS_ENDPOINT_URL; the profile's services section; the profile's endpoint_url. The endpoint of Secrets \
+            Manager is the cluster, and is required.
+
+            Credentials come from the first of these: AWS_ACCESS_KEY_ID; role_arn with source_profile; a web \
+            identity token; a key in ~/.aws/credentials; a sign-in; credential_process; a key in ~/.aws/config; \
+            AWS_CONTAINER_CREDENTIALS_FULL_URI.
             """)
 
     private static let placeholder = "[<connection options>]"

@@ -15,6 +15,9 @@ struct SecretEdit: AsyncParsableCommand {
             $EDITOR gets a file in memory. If the secret gets another value meanwhile, the command stores nothing, and on a \
             terminal offers to open both values in the editor.
 
+            The editor is $EDITOR, else $VISUAL, else vi. Nothing is stored if the text is unchanged or empty, or if \
+            the editor fails. A JSON object must stay one.
+
             Example:
               conclave secret edit prod/db
             """)

@@ -94,6 +94,9 @@ package struct ImportCommands: AsyncParsableCommand {
             abstract:
                 "Import all secrets or parameters of an account and region, with versions, labels, tags and descriptions.",
             discussion: """
+                Labelled versions keep their labels and IDs. The import skips resource policies, KMS keys, tags that \
+                start with aws:, the pending version of a rotation, and secrets that are scheduled for deletion.
+
                 Example:
                   conclave import aws --from-endpoint-url https://secretsmanager.us-east-1.amazonaws.com --from-region us-east-1 --from-profile old --dry-run
                 """)
@@ -147,6 +150,9 @@ package struct ImportCommands: AsyncParsableCommand {
             commandName: "vault", abstract: "Import the secrets of a KV engine (version 1 or 2) of Vault or OpenBao.",
             discussion: """
                 The token is that of Vault's own program: VAULT_TOKEN, or the file ~/.vault-token.
+
+                For a client certificate, set VAULT_CLIENT_CERT and VAULT_CLIENT_KEY. HTTPS_PROXY and NO_PROXY \
+                apply; VAULT_SKIP_VERIFY does not. Keys whose current version is deleted or destroyed are skipped.
 
                 Example:
                   conclave import vault --from-address https://vault.example.org:8200 --mount secret --dry-run
@@ -229,6 +235,10 @@ package struct ImportCommands: AsyncParsableCommand {
             abstract: "Import the variables of a .env file, as a secret each or as one JSON secret.",
             discussion: """
                 Tools read some lines differently. Such lines are refused, unless --dialect says which tool the file is for.
+
+                Without a dialect, $NAME and text in single quotes stay literal, and a # starts a comment only after \
+                white space. With one, references resolve only to earlier lines, and the last value of a name wins, \
+                except with sops.
 
                 Example:
                   conclave import env .env --prefix shop/ --dry-run

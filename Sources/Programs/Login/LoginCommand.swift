@@ -12,6 +12,9 @@ package struct LoginCommand: AsyncParsableCommand {
             The commands of conclave, the AWS CLI 2 and AWS's SDKs then use the profile, and renew its credentials. The first time, the \
             command adds the cluster's settings to the profile.
 
+            BROWSER names the browser. The profile is in AWS_CONFIG_FILE (default: ~/.aws/config), and the session \
+            in AWS_LOGIN_CACHE_DIRECTORY (default: ~/.aws/login/cache).
+
             Example:
               conclave login --profile conclave --endpoint-url https://conclave.example.org:8443 --region eu-central-1
             """)

@@ -13,6 +13,10 @@ struct SecretWatchCommand: AsyncParsableCommand {
         discussion: """
             Reports the name, version and labels, never a value, and only for secrets that you may read. Runs until SIGTERM or Ctrl-C.
 
+            The events are changed (value, labels, tags, policy or description), deleted, and read-again (any secret \
+            may have changed). The command of --exec gets SECRET_EVENT, SECRET_NAME, SECRET_ARN and \
+            SECRET_VERSION_ID, and is retried until it succeeds.
+
             Example:
               conclave secret watch --prefix prod/
             """)

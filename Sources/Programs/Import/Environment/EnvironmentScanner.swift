@@ -24,7 +24,9 @@ struct EnvironmentStatement {
 /// Splits a `.env` file into statements, by the rules of one tool. Values and shell syntax are parsed in the
 /// `EnvironmentScanner+….swift` files.
 struct EnvironmentScanner {
-    /// Nil selects the default rules in the manual. Syntax that they do not cover is rejected if tools disagree on it.
+    /// Nil selects the value on which bash, python-dotenv and Node.js agree. In addition, `$NAME`, one-line JSON and
+    /// text that no shell could read stay literal, and double quotes take `\n` and `\"`. Other syntax is rejected if
+    /// tools disagree on it.
     let dialect: EnvironmentDialect?
     var cursor: TextCursor
     var valueBuilder: ValueBuilder

@@ -9,6 +9,9 @@ extension ImportCommands {
             discussion: """
                 The file is YAML or JSON, with one Secret, a list, or several documents.
 
+                Helm's releases and the tokens of service accounts and of bootstrapping are skipped, unless you give \
+                --force.
+
                 Example:
                   kubectl get secrets -o json | conclave import kubernetes - --prefix shop/ --dry-run
                 """)
