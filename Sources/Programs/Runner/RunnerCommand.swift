@@ -19,7 +19,7 @@ package struct RunnerCommand: AsyncParsableCommand {
 
     @OptionGroup var identity: IdentityOptions
 
-    @Option(help: "Directory for unpacked code; made if it is not there.")
+    @Option(help: "Directory for unpacked code, created if missing. One per runner, and not mounted noexec.")
     var workDir: String
 
     @OptionGroup var host: RunnerHostOptions

@@ -34,7 +34,7 @@ struct AccessCommands: AsyncParsableCommand {
                 "The action, in any case: GetSecretValue, get-secret-value or secretsmanager:GetSecretValue. SignIn: a person and a role."
         )
         var action: String?
-        @Option(help: "The resource: the name or ARN of a secret, another ARN, or '*'.")
+        @Option(help: "The resource: the name of a secret, KMS key, alias or function, any ARN, or '*'.")
         var resource: String?
 
         @Flag(
@@ -48,7 +48,7 @@ struct AccessCommands: AsyncParsableCommand {
         @Option(
             name: .customLong("context"),
             help: ArgumentHelp(
-                "A condition key of the call, with its value: aws:SourceIp=10.1.2.3. Repeatable.",
+                "A condition key of the call: aws:SourceIp=10.1.2.3. Overrides a known value. Repeatable.",
                 valueName: "key=value"))
         var facts: [String] = []
 

@@ -8,7 +8,8 @@ extension AccessCommands {
             commandName: "who-can", abstract: "List who can read or change a secret, and by which statement.",
             discussion: """
                 The command decides as the cluster does for real calls. A right that depends on the call's address, time or session is shown with \
-                "only if".
+                "only if". All such lines must hold. They are not compared with each other or with the clock, so \
+                an expired statement is listed too. Session policies are not evaluated.
 
                 Example:
                   conclave access who-can prod/payments/db

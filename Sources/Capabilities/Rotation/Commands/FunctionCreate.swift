@@ -12,7 +12,15 @@ struct FunctionCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create",
         abstract: "Create a function with a role that may rotate the given secrets, and print its ARN.",
-        discussion: "Example:\n  conclave function create shop-db --kind postgresql-single-user --secret 'shop/*'")
+        discussion: """
+            These --env variables shape generated passwords: PASSWORD_LENGTH (1 to 4096), EXCLUDE_CHARACTERS (a \
+            string), EXCLUDE_NUMBERS, EXCLUDE_PUNCTUATION, EXCLUDE_UPPERCASE and EXCLUDE_LOWERCASE (default: \
+            false), and REQUIRE_EACH_INCLUDED_TYPE (default: true). For the kind 'generated', JSON_KEY names an \
+            existing JSON member to replace instead of the whole value.
+
+            Example:
+              conclave function create shop-db --kind postgresql-single-user --secret 'shop/*'
+            """)
     private static let kinds = BuiltInFunction.allCases.map(\.rawValue).joined(separator: ", ")
 
     @Argument(help: "Name of the function.")
