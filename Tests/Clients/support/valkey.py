@@ -18,7 +18,7 @@ from support.programs import conda, system_program
 from support.waiting import wait_for
 
 SECONDS = 60
-# The permissions that docs/use/valkey.md requires.
+# The permissions that docs/use/databases.md requires.
 RIGHTS = [
     "+info",
     "+config|get",

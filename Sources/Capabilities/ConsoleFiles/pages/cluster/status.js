@@ -1,4 +1,5 @@
 // Loads the findings of `conclave status`, and derives overall states from them.
+// Green means known to be good: missing or stale data never shows as green.
 
 import { missingRight } from "../api/rights.js";
 import { conclave } from "../api/services.js";
