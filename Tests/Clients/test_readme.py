@@ -1,4 +1,4 @@
-"""The README's commands work as printed, and the docs mention only commands and flags that exist."""
+"""The README and the tutorial work as printed, and the docs mention only commands and flags that exist."""
 
 from __future__ import annotations
 
@@ -6,19 +6,33 @@ import json
 import re
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from support.databases import Database, PostgreSQL, running_database
-from support.manual import Terminal, blocks
+from support.manual import Terminal, page_blocks, transcript
 from support.node import REPOSITORY, executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("dev", "kernel")
 
 SECONDS = 90
+# The parts of the tutorial's output that differ between runs.
+VARIABLE_OUTPUT = [
+    r"\d{4}-\d\d-\d\dT[\d:]+Z( \d+/\d+)?",  # A time, and the node and number of an audit record.
+    r"\b[0-9a-f]{8}[0-9a-f-]{4,}\b",  # The ID of an account, cluster, policy or version.
+    r"(?<=127\.0\.0\.1:)\d+",
+    r"(?<=process )\d+",
+    r"(?<=after )[\d.]+(?= s)",
+    r"\b(leader|follower) \d.*",  # Any node may lead.
+    r"(?<=Leader: node )\d",
+    r"(?<![\d.])\d+\.\d+\.\d+(?!\.?\d)",  # The release.
+]
+# These commands report a state that may lag, and an election or a retried call can add lines to their output.
+REPORTS = ("conclave cluster status", "conclave audit search")
 
 
 @pytest.fixture
@@ -56,8 +70,7 @@ def database() -> Iterator[Database]:
 
 @pytest.mark.timeout(600)
 def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Database) -> None:
-    headings = re.findall(r"^#+ (.+)", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
-    printed = [block for heading in headings for block in blocks("README.md", heading)]
+    printed = page_blocks("README.md")
     # The package and chart blocks are skipped here: Tests/Deploy and Tests/Kubernetes run them.
     start, _package, _chart, first_use, aws_clients, audit_search, rotate, application, crash, regions, stop = printed
 
@@ -93,6 +106,39 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     assert replica["SecretString"] == "s3cret" and ":eu-west-1:" in replica["ARN"]
 
     checkout.run(stop)
+    assert not (checkout.directory / ".conclave").exists()
+
+
+def stable_lines(output: str) -> list[str]:
+    """Returns the non-empty lines, with single spaces and without the parts that differ between runs."""
+    lines = [" ".join(line.split()) for line in output.splitlines() if line.strip()]
+    return [re.sub("|".join(VARIABLE_OUTPUT), "_", line) for line in lines]
+
+
+def matches(printed: str, output: str, allow_extra_lines: bool) -> bool:
+    """Compares a command's output with the tutorial's, in which `...` stands for any lines, or any part of a line."""
+    any_lines = r"(?:.*\n)*"
+    patterns = [
+        any_lines if line == "..." else ".*".join(map(re.escape, line.split("..."))) + r"\n"
+        for line in stable_lines(printed)
+    ]
+    pattern = (any_lines if allow_extra_lines else "").join(["", *patterns, ""])
+    return re.fullmatch(pattern, "".join(f"{line}\n" for line in stable_lines(output))) is not None
+
+
+@pytest.mark.timeout(600)
+def test_the_tutorial_works_as_printed(checkout: Terminal) -> None:
+    for command, printed in [step for block in page_blocks("docs/tutorial.md") for step in transcript(block)]:
+        is_report = command.startswith(REPORTS)
+        deadline = time.monotonic() + (SECONDS if is_report else 0)
+        while True:
+            done = checkout.attempt(f"exec 2>&1\n{command}", seconds=170)
+            if matches(printed, done.stdout, allow_extra_lines=is_report):
+                break
+            assert time.monotonic() < deadline, f"$ {command}\n{done.stdout}\nThe tutorial shows:\n{printed}"
+            time.sleep(0.5)
+        should_fail = printed.startswith("Error: ") or ": degraded." in printed
+        assert (done.returncode != 0) == should_fail, f"exit status {done.returncode} of {command}"
     assert not (checkout.directory / ".conclave").exists()
 
 

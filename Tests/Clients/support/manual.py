@@ -37,6 +37,18 @@ def blocks(page: str, heading: str) -> list[str]:
     ]
 
 
+def page_blocks(page: str) -> list[str]:
+    """Returns the indented blocks under all headings of a page."""
+    headings = re.findall(r"^#+ (.+)", (REPOSITORY / page).read_text(), flags=re.M)
+    return [block for heading in headings for block in blocks(page, heading)]
+
+
+def transcript(block: str) -> list[tuple[str, str]]:
+    """Splits a block into its commands, which follow a `$ ` prompt, each with the output printed below it."""
+    assert block.startswith("$ "), f"the block does not begin with a command:\n{block}"
+    return re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", block, flags=re.M)
+
+
 class Terminal:
     """A bash session in a directory, with `conclave` and `aws` on the PATH and none of the user's AWS settings."""
 
