@@ -178,6 +178,9 @@ let package = Package(
             module("Secrets", on: ["KMS"]),
             module("Rotation", on: ["IAM", "Secrets"], small),
             module("Replicas", on: ["ParameterStore", "Rotation"], small),
+            module("RegionLinks", on: ["Replicas"], small),
+            module("Standby", on: ["RegionLinks"], small),
+            module("Regions", on: ["Standby"], unoptimized),
             module("SecretsManager", on: ["Replicas"]),
             module("ParameterStore", on: ["CPCRE2", "Secrets"]),
             module("Watch", on: ["Operator"], small),
@@ -200,7 +203,7 @@ let package = Package(
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
-                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Import", "Kubernetes", "Login", "ParameterStore", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Import", "Kubernetes", "Login", "Regions", "Watch"], unoptimized),
             program("conclave-client", on: ["Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
@@ -281,7 +284,7 @@ let package = Package(
             tests("SealsTests", on: ["Backups", "StateSupport"]),
             tests("SecretsTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
             tests("RotationTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
-            tests("ReplicasTests", on: ["SecretsManagerSupport", "SecretsSupport"]),
+            tests("ReplicasTests", on: ["Regions", "SecretsManagerSupport", "SecretsSupport"]),
             tests("SecretsManagerTests", on: ["SecretsManagerSupport", "SeededRandom"]),
             tests("ParameterStoreTests", on: ["ParameterStore", "StateSupport"]),
             tests("AuditTests", on: ["Audit", "SecretsSupport"]),

@@ -30,7 +30,7 @@ struct ApplyRun {
         KMSState.description,
         SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
         RotationState.description,
-        ReplicasState.description,
+        ReplicasState.description(),
     ])
 
     private let store: StateStore

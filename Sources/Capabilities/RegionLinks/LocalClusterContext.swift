@@ -2,32 +2,37 @@ package import API
 package import Crypto
 internal import Encodings
 internal import Keyring
-internal import Logging
+package import Logging
 internal import NIOCore
-internal import Requests
+package import Replicas
+package import Requests
 package import State
 
 /// This node's own cluster, as seen by the code that talks to other regions. Thread-safe.
 package struct LocalClusterContext: Sendable {
     let state: ReplicatedState
-    let clock: @Sendable () -> Timestamp
+    package let clock: @Sendable () -> Timestamp
+    /// The channels of each delivery session, in the order in which they send.
+    let channelTypes: [any DeliveryChannel.Type]
     /// If nil, no forced replica overwrites a secret that might be protected.
     let overwriteAuthorizer: (any OverwriteAuthorizer)?
     /// Proposes changes to this cluster's log.
-    private(set) var handle: StateHandle
+    package private(set) var handle: StateHandle
     private let credentialProvider: @Sendable () async throws -> Credential
 
-    var store: StateStore { state.store }
-    var logger: Logger { state.logger }
+    package var store: StateStore { state.store }
+    package var logger: Logger { state.logger }
 
     /// - Parameter credential: Returns the TLS credential that this node currently presents to other nodes.
     package init(
-        _ state: ReplicatedState, overwriteAuthorizer: (any OverwriteAuthorizer)? = nil,
+        _ state: ReplicatedState, channelTypes: [any DeliveryChannel.Type],
+        overwriteAuthorizer: (any OverwriteAuthorizer)? = nil,
         clock: @escaping @Sendable () -> Timestamp,
         credential: @escaping @Sendable () async throws -> Credential
     ) {
         self.overwriteAuthorizer = overwriteAuthorizer
         self.state = state
+        self.channelTypes = channelTypes
         self.clock = clock
         handle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)
         credentialProvider = credential
@@ -44,7 +49,7 @@ package struct LocalClusterContext: Sendable {
     func credential() async throws -> Credential { try await credentialProvider() }
 
     /// Describes this cluster to other regions. Returns nil if this node has not caught up yet.
-    func regionInfo() throws -> Region? {
+    package func regionInfo() throws -> Region? {
         guard let cluster = try store.clusterRecord() else { return nil }
         return Region(
             name: cluster.region, clusterID: store.keyring.clusterID, caPEM: cluster.trustedPEM,
@@ -84,7 +89,7 @@ package struct LocalClusterContext: Sendable {
     }
 
     /// Stores the feature level that a region reported.
-    func updateLevel(_ level: FeatureLevel, ofRegion name: String) async throws {
+    package func updateLevel(_ level: FeatureLevel, ofRegion name: String) async throws {
         guard try store.level() >= .v0_9, try store.level(ofRegion: name) != level else { return }
         _ = try await proposeAndWait(.setLevel(level, region: name))
     }
@@ -92,12 +97,14 @@ package struct LocalClusterContext: Sendable {
     /// Proposes a command and returns its outcome.
     ///
     /// - Parameter account: The secret's account, if the command is about a secret.
-    func propose(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
+    package func propose(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure)
+        -> Outcome
+    {
         try await handle.propose(.region(command), in: account)
     }
 
     /// Like ``propose(_:in:)``, but returns only once queries on this node see the change.
-    func proposeAndWait(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure)
+    package func proposeAndWait(_ command: RegionCommand, in account: AccountID = .nobody) async throws(ProposalFailure)
         -> Outcome
     {
         try await handle.proposeAndWait(.region(command), in: account)

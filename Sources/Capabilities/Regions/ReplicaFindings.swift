@@ -1,8 +1,11 @@
 internal import ByteCodec
 internal import LMDB
 internal import Operator
+internal import RegionLinks
+internal import Replicas
 internal import Rotation
 internal import Secrets
+internal import Standby
 internal import State
 
 /// Produces findings for regions that are unreachable, paused, lagging or waiting for `rejoin`, and for failed

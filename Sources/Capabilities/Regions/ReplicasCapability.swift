@@ -5,13 +5,18 @@ internal import NIOPosix
 internal import Node
 package import Operator
 internal import Processes
+package import RegionLinks
+internal import Replicas
+internal import Standby
 package import State
 internal import Telemetry
 
 /// Replicates secrets to other regions and other accounts. The API operations are registered in the SecretsManager
 /// module.
 package struct ReplicasCapability: Capability {
-    package static var stateDescription: StateDescription { ReplicasState.description }
+    package static var stateDescription: StateDescription {
+        ReplicasState.description(adding: StandbyRegistry.commands)
+    }
     package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
     package static var auditActions: [any AuditAction] { ReplicasAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
@@ -57,7 +62,8 @@ package struct ReplicasCapability: Capability {
         let member = node.member
         let clock = node.member.node.clock
         let localCluster = LocalClusterContext(
-            services.state, overwriteAuthorizer: ReplicationAuthorizer(services), clock: { clock.now }
+            services.state, channelTypes: StandbyRegistry.channelTypes,
+            overwriteAuthorizer: ReplicationAuthorizer(services), clock: { clock.now }
         ) { try await member.credential() }
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)

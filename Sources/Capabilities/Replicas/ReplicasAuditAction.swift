@@ -1,7 +1,7 @@
 internal import AuditRecords
 
 /// The actions that this capability records, besides API operations.
-enum ReplicasAuditAction: String, AuditAction {
+package enum ReplicasAuditAction: String, AuditAction {
     // Operator commands
     case createRegionToken = "CreateRegionToken"
     case addRegion = "AddRegion"

@@ -10,6 +10,7 @@ internal import Kubernetes
 internal import Operator
 internal import ParameterStore
 internal import Providers
+internal import Regions
 internal import Replicas
 internal import Rotation
 internal import S3

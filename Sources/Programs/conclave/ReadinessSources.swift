@@ -2,11 +2,11 @@ internal import Audit
 internal import Backups
 package import Operator
 internal import Providers
-package import Replicas
 internal import SignIn
+package import Standby
 internal import State
 
-// Connects the check of a standby region to the capabilities that Replicas does not depend on.
+// Connects the check of a standby region to the capabilities that Standby does not depend on.
 
 extension AuditCapability: ReadinessSource {
     package func addFeatures(to features: inout RegionFeatures, on node: NodeContext) {

@@ -1,13 +1,14 @@
 import ByteCodec
 import Keyring
 
+@testable import Standby
 @testable import SecretsManagerSupport
 @testable import State
 @testable import StateSupport
 
 extension Schema {
-    /// Replicas, with the other capabilities that observe secrets.
-    static let tested = Schema.secretsManager()
+    /// Replicas and standby regions, with the other capabilities that observe secrets.
+    static let tested = Schema.secretsManager(and: [StateDescription(commands: StandbyRegistry.commands)])
 }
 
 extension StoreFixture {

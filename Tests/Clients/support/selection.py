@@ -19,6 +19,8 @@ SUBJECTS = {"kernel"} | {
     for module in (*SOURCES.glob("Capabilities/[A-Z]*"), *SOURCES.glob("Programs/[A-Z]*"))
     if any(module.rglob("*.swift"))
 }
+# The tests of these modules are about "replicas".
+SUBJECTS -= {"regionlinks", "regions", "standby"}
 
 
 def shard(text: str) -> tuple[int, int]:

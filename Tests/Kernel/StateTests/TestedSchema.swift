@@ -17,7 +17,7 @@ extension Schema {
     static let tested = Schema([
         KMSState.description, SealsState.description,
         SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
-        RotationState.description, ReplicasState.description, BackupsState.description,
+        RotationState.description, ReplicasState.description(), BackupsState.description,
         KubernetesCapability.stateDescription,
     ])
 }

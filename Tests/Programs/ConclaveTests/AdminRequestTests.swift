@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 
+@testable import Regions
 @testable import Audit
 @testable import Backups
 @testable import Explain

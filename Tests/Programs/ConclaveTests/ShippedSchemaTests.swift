@@ -1,5 +1,6 @@
 import Testing
 
+@testable import Standby
 @testable import Backups
 @testable import KMS
 @testable import Operator

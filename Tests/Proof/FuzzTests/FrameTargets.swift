@@ -3,6 +3,8 @@ import Keyring
 import NIOCore
 import Raft
 
+@testable import Standby
+@testable import RegionLinks
 @testable import ClusterIdentity
 @testable import Crypto
 
@@ -176,7 +178,7 @@ extension FuzzTarget {
         let decoded: [Any?] = [
             try? assembler.append(ByteBuffer(bytes: input)), try? GreetingResponse(decoding: body),
             try? GreetingRequest(decoding: body),
-            try? SessionStart(decoding: body), try? Replicas.Delivery(decoding: body),
+            try? SessionStart(decoding: body), try? RegionLinks.Delivery(decoding: body),
             try? [DeliveryResult](decoding: body),
             try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input),
             try? AccountsRequest(decoding: bytes),

@@ -21,7 +21,7 @@ extension Schema {
             [
                 ProvidersCapability.stateDescription, IAMCapability.stateDescription, KMSState.description,
                 SecretsState.description(observers: [RotationSecretObserver(), ReplicasSecretObserver()]),
-                RotationState.description, ReplicasState.description,
+                RotationState.description, ReplicasState.description(),
                 ParameterState.description(observers: [ReplicasParameterObserver()]),
             ] + others)
     }

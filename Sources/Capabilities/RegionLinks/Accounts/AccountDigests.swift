@@ -1,10 +1,10 @@
-internal import ByteCodec
-internal import Crypto
+package import ByteCodec
+package import Crypto
 internal import Identities
-internal import State
+package import State
 
 /// The key and hash of one row of an account. Lets two regions compare the row without sending it.
-struct RowDigest: Equatable {
+package struct RowDigest: Equatable {
     /// Maximum number of digests in one response.
     static let pageSizeMax = 2_000
 
@@ -23,7 +23,7 @@ extension RowDigest {
 
 extension [RowDigest] {
     /// Computes the digests of an account's shared rows, in key order.
-    init(of account: AccountID, in store: StateStore, after key: [UInt8] = [], max: Int = .max) throws {
+    package init(of account: AccountID, in store: StateStore, after key: [UInt8] = [], max: Int = .max) throws {
         let rows = try store.identities(of: account, after: 0)?.changedRows ?? []
         self = try rows.filter { ChangeIdentities.isShared($0.key) && key.lexicographicallyPrecedes($0.key) }.prefix(
             max
@@ -33,7 +33,7 @@ extension [RowDigest] {
     }
 
     /// A single hash over all row digests.
-    var digest: Digest {
+    package var digest: Digest {
         var bytes: [UInt8] = []
         bytes.write(self)
         return SHA256.hash(bytes.span.bytes)
@@ -41,14 +41,14 @@ extension [RowDigest] {
 }
 
 /// The summary of one shared account in a region that replicates it from the home region.
-struct AccountSummary: Equatable {
+package struct AccountSummary: Equatable {
     /// Maximum accounts per response, and maximum root keys per account. Omitted accounts are compared row by row;
     /// omitted keys are sent again.
     static let countMax = 2_000
     static let rootKeysMax = 12
 
-    var account: AccountID
-    var digest: Digest
+    package var account: AccountID
+    package var digest: Digest
     /// Whether each root key is active, by key ID.
     var isActiveByRootKey: [String: Bool]
 }
@@ -61,7 +61,7 @@ extension ByteWriter {
         }
     }
 
-    mutating func write(summaries: [AccountSummary]?) {
+    package mutating func write(summaries: [AccountSummary]?) {
         write(optional: summaries) {
             $0.write(list: $1) {
                 $0.write($1.account.description)
@@ -82,7 +82,7 @@ extension ByteReader {
         }
     }
 
-    mutating func accountSummaries() throws(DecodingFailure) -> [AccountSummary]? {
+    package mutating func accountSummaries() throws(DecodingFailure) -> [AccountSummary]? {
         guard try flag() else { return nil }
         return try list(max: AccountSummary.countMax) { reader throws(DecodingFailure) in
             let account = try reader.accountID()

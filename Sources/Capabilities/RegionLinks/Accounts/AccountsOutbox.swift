@@ -2,6 +2,7 @@ internal import API
 internal import ByteCodec
 internal import Logging
 internal import NIOCore
+internal import Replicas
 internal import Secrets
 internal import State
 

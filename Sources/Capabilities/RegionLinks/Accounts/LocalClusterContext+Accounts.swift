@@ -2,6 +2,7 @@ internal import ByteCodec
 internal import Logging
 internal import NIOCore
 internal import PeerLinks
+internal import Replicas
 internal import Secrets
 internal import State
 
@@ -56,7 +57,7 @@ extension LocalClusterContext {
 
 extension StateStore {
     /// Summarizes the accounts that follow the home region.
-    func accountSummaries() throws -> [AccountSummary] {
+    package func accountSummaries() throws -> [AccountSummary] {
         let keys = Dictionary(grouping: try accessKeys(), by: \.account)
         return try accountSyncStates().filter { $0.syncState == .follows }.prefix(AccountSummary.countMax).map {
             account, _ in

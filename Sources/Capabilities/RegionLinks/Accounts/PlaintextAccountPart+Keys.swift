@@ -2,6 +2,7 @@ internal import ByteCodec
 internal import Crypto
 internal import Identities
 internal import Keyring
+internal import Replicas
 internal import State
 
 /// Converts between wrapped and plaintext access key secrets. The sender unwraps them with its keyring, and the

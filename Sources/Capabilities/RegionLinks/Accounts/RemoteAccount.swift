@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import Crypto
+internal import Replicas
 internal import State
 
 /// Tracks, for one session, what a region that follows this one has of an account, and what must still be sent to it.

@@ -5,7 +5,7 @@ internal import NIOPosix
 internal import TLS
 
 /// An outbound connection to a node of another region. Thread-safe; carries one request at a time.
-final class RegionLink: Sendable {
+package final class RegionLink: Sendable {
     private static let connectTimeout = TimeAmount.seconds(3)
 
     /// The certificate that the peer presented.

@@ -2,6 +2,7 @@ internal import ClusterIdentity
 internal import Crypto
 internal import Logging
 package import NIOCore
+internal import Replicas
 package import State
 internal import Synchronization
 package import TLS
@@ -16,7 +17,7 @@ package final class RegionListener: Sendable {
     private let localCluster = Mutex<LocalClusterContext?>(nil)
     private let pairingThrottle = JoinThrottle()
 
-    private let group: any EventLoopGroup
+    package let group: any EventLoopGroup
 
     /// - Parameter group: Event loops for outbound connections.
     package init(store: StateStore, group: any EventLoopGroup) {
@@ -24,8 +25,8 @@ package final class RegionListener: Sendable {
         self.group = group
     }
 
-    /// Handles operator commands; nil until the node is serving.
-    var handler: RegionHandler? { localCluster.withLock { $0 }.map { RegionHandler($0, group: group) } }
+    /// Nil until the node is serving.
+    package var context: LocalClusterContext? { localCluster.withLock { $0 } }
 
     /// Starts serving other regions.
     package func open(_ localCluster: LocalClusterContext) { self.localCluster.withLock { $0 = localCluster } }

@@ -1,6 +1,7 @@
 internal import ByteCodec
 internal import Crypto
 internal import Logging
+internal import Replicas
 internal import State
 
 /// The CA information that paired regions exchange in every greeting request and response. Since `FeatureLevel.v0_9`.

@@ -1,35 +1,46 @@
 internal import ByteCodec
 internal import ClusterIdentity
-internal import Crypto
-internal import Encodings
-internal import NIOCore
+package import Crypto
+package import Encodings
+package import NIOCore
 internal import PeerLinks
+package import Replicas
 internal import TLS
 
 /// Why pairing or another `conclave region` command failed, as a message for the operator.
 package struct RegionAdminFailure: Error, Equatable, CustomStringConvertible {
     package let description: String
+
+    package init(description: String) { self.description = description }
 }
 
 /// The client side of the pairing protocol.
-struct PairingClient: Sendable {
+package struct PairingClient: Sendable {
     /// Longer than the remote cluster may take to decide on the request.
     private static let responseTimeout = TimeAmount.seconds(40)
 
     /// The region that the other cluster serves.
-    let region: String
+    package let region: String
     /// The shared secret that both sides prove they know: `RegionToken.key`.
-    let tokenKey: Digest
+    package let tokenKey: Digest
     /// The SHA-256 hash of the remote cluster's CA certificate.
-    let caDigest: Digest
-    let localRegion: Region
-    let group: any EventLoopGroup
+    package let caDigest: Digest
+    package let localRegion: Region
+    package let group: any EventLoopGroup
+
+    package init(region: String, tokenKey: Digest, caDigest: Digest, localRegion: Region, group: any EventLoopGroup) {
+        self.region = region
+        self.tokenKey = tokenKey
+        self.caDigest = caDigest
+        self.localRegion = localRegion
+        self.group = group
+    }
 
     /// Tries each endpoint until a node accepts the pairing or refuses it definitively. Safe to retry with the same
     /// token.
     ///
     /// - Returns: The remote cluster's description of itself.
-    func pair(_ endpoints: [NodeAddress]) async throws(RegionAdminFailure) -> Region {
+    package func pair(_ endpoints: [NodeAddress]) async throws(RegionAdminFailure) -> Region {
         var reason = "no address of a node there was given"
         for endpoint in endpoints {
             let result: Result<Region, RegionRefusal>

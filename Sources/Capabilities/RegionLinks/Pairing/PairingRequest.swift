@@ -1,6 +1,8 @@
 internal import ByteCodec
 internal import Crypto
 internal import NIOCore
+internal import Replicas
+internal import State
 
 /// The request with which a cluster asks to be paired.
 struct PairingRequest: Equatable {
@@ -51,8 +53,4 @@ struct PairingMessage {
             (isRequest ? try reader.digest() : nil, try reader.digest(), try reader.rest())
         }
     }
-}
-
-extension ByteReader {
-    mutating func digest() throws(DecodingFailure) -> Digest { Digest(bytes32: try take(Digest.byteCount).bytes) }
 }

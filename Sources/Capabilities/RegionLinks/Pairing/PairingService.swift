@@ -5,6 +5,7 @@ internal import Logging
 internal import NIOCore
 internal import PeerLinks
 internal import Raft
+internal import Replicas
 internal import State
 
 /// The server side of the pairing protocol: pairs with a caller that proves it knows a token. Thread-safe.

@@ -2,6 +2,7 @@ package import ByteCodec
 package import Crypto
 import Keyring
 import LMDB
+package import Replicas
 import Secrets
 import State
 

@@ -1,12 +1,12 @@
-internal import NIOCore
-internal import Crypto
+package import NIOCore
+package import Crypto
 internal import State
 
 /// One subject of a delivery session besides accounts and secrets. Since ``FeatureLevel/v0_10``.
 ///
 /// A channel is created for each session, and must start from the replicated state alone. Its requests reach the other
 /// region whichever side dials, and never while that region is paused. Any error ends the session.
-protocol DeliveryChannel: Sendable {
+package protocol DeliveryChannel: Sendable {
     static var kind: Delivery.Kind { get }
 
     init(to region: String, of localCluster: LocalClusterContext)
@@ -22,17 +22,4 @@ protocol DeliveryChannel: Sendable {
         _ request: SecretBytes, from region: String, session: UInt64, in localCluster: LocalClusterContext
     )
         async throws -> ByteBuffer
-}
-
-extension Outbox {
-    /// In the order in which they send.
-    static let channelTypes: [any DeliveryChannel.Type] = [
-        StandbyRulesChannel.self,
-        ParameterChannel.self,
-        TakeoverCheckChannel.self,
-        FunctionChannel.self,
-        StandbyKeysChannel.self,
-        SwitchOverChannel.self,
-        ReadinessChannel.self,
-    ]
 }

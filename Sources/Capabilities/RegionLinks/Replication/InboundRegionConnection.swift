@@ -3,6 +3,7 @@ internal import ClusterIdentity
 internal import Crypto
 internal import Logging
 internal import NIOCore
+internal import Replicas
 internal import State
 internal import Synchronization
 internal import TLS

@@ -1,3 +1,4 @@
+internal import Replicas
 internal import Secrets
 internal import State
 

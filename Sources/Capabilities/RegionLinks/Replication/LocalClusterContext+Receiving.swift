@@ -1,5 +1,6 @@
 internal import Crypto
 internal import NIOCore
+internal import Replicas
 internal import Requests
 internal import Secrets
 internal import State
@@ -37,7 +38,7 @@ extension LocalClusterContext {
     }
 
     private func answerOnChannel(_ delivery: Delivery, from region: String) async throws -> ByteBuffer {
-        guard let channel = Outbox.channelTypes.first(where: { $0.kind == delivery.kind }) else {
+        guard let channel = channelTypes.first(where: { $0.kind == delivery.kind }) else {
             throw RegionRefusal.malformed
         }
         return try await channel.answer(delivery.batch, from: region, session: delivery.session, in: self)

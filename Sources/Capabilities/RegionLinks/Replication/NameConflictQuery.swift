@@ -1,6 +1,7 @@
 package import ByteCodec
 package import Crypto
 import LMDB
+internal import Replicas
 import Rotation
 package import Secrets
 package import State

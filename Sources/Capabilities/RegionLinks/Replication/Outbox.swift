@@ -3,11 +3,12 @@ internal import Crypto
 internal import KMS
 internal import Logging
 internal import NIOCore
+internal import Replicas
 internal import State
 
 /// Produces the batches of pending changes for one region and processes the responses, for the length of one session. A
 /// round is one pass over the pending changes. To settle a change is to record its result in this cluster's log.
-struct Outbox: Sendable {
+package struct Outbox: Sendable {
     /// A delivery whose values cannot be delivered now. Its tags and policy are sent without them, and then its result,
     /// if any, is settled.
     private typealias BlockedDelivery = (delivery: PendingDelivery, result: DeliveryResult?)
@@ -36,7 +37,7 @@ struct Outbox: Sendable {
     }
 
     /// The delay between polls for changes.
-    static let pollInterval = Duration.milliseconds(100)
+    package static let pollInterval = Duration.milliseconds(100)
     /// The delay after a round with more than ``busySecretCount`` secrets. Every round costs a state commit and a log
     /// entry, however small it is.
     private static let busyPollInterval = Duration.milliseconds(300)
@@ -94,7 +95,7 @@ struct Outbox: Sendable {
         supportsAuthors = level >= .v0_9
         accountsOutbox = AccountsOutbox(to: region, of: localCluster)
         supportsStandby = min(level, try localCluster.store.level()) >= .v0_10
-        channels = supportsStandby ? Self.channelTypes.map { $0.init(to: region, of: localCluster) } : []
+        channels = supportsStandby ? localCluster.channelTypes.map { $0.init(to: region, of: localCluster) } : []
         if let refusal = RegionRefusal(
             try await localCluster.proposeAndWait(.setHistoryID(of: region, to: start.historyID)))
         {

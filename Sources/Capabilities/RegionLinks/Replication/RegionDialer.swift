@@ -1,24 +1,31 @@
 internal import ByteCodec
 internal import ClusterIdentity
 internal import Crypto
-internal import Encodings
-internal import NIOCore
+package import Encodings
+package import NIOCore
 internal import PeerLinks
+package import Replicas
 internal import State
 internal import TLS
 
 /// Opens links to the nodes of another region. Thread-safe.
-struct RegionDialer: Sendable {
+package struct RegionDialer: Sendable {
     static let responseTimeout = TimeAmount.seconds(30)
 
-    let localCluster: LocalClusterContext
-    let region: Region
-    let group: any EventLoopGroup
+    package let localCluster: LocalClusterContext
+    package let region: Region
+    package let group: any EventLoopGroup
+
+    package init(localCluster: LocalClusterContext, region: Region, group: any EventLoopGroup) {
+        self.localCluster = localCluster
+        self.region = region
+        self.group = group
+    }
 
     /// Tries the region's nodes in random order, and returns the first link on which a greeting succeeds.
     ///
     /// - Throws: The failure of the last node tried.
-    func connect() async throws -> (link: RegionLink, greeting: GreetingResponse) {
+    package func connect() async throws -> (link: RegionLink, greeting: GreetingResponse) {
         let credential = try await localCluster.credential()
         guard let record = try localCluster.store.region(region.name) else { throw RegionLinkFailure.notPaired }
         let request = try localCluster.greetingRequest(to: record)
@@ -57,7 +64,7 @@ extension RegionRecord {
 extension [NodeAddress] {
     /// Appends these self-reported addresses to the ones that the operator configured. The configured ones come first,
     /// since they may be the only ones reachable from here.
-    func merged(with configuredAddresses: [NodeAddress]) -> [NodeAddress] {
+    package func merged(with configuredAddresses: [NodeAddress]) -> [NodeAddress] {
         Array(
             (configuredAddresses + filter { !configuredAddresses.contains($0) }).prefix(StateLimits.regionEndpointsMax))
     }

@@ -2,17 +2,19 @@ internal import Logging
 internal import Synchronization
 
 /// Tracks when this node, as the leader, last made progress with each region. Thread-safe.
-final class RegionContactTracker: Sendable {
-    struct Contact {
-        var lastSuccessAt = ContinuousClock.now
+package final class RegionContactTracker: Sendable {
+    package struct Contact {
+        package var lastSuccessAt = ContinuousClock.now
         /// The latest failure since `lastSuccessAt`. It stays nil while a request hangs, so a stalled region must be
         /// detected by the age of `lastSuccessAt`.
-        var lastFailure: RegionSessionFailure?
+        package var lastFailure: RegionSessionFailure?
     }
 
     private let contacts = Mutex<[String: Contact]>([:])
 
-    subscript(region: String) -> Contact? {
+    package init() {}
+
+    package subscript(region: String) -> Contact? {
         get { contacts.withLock { $0[region] } }
         set { contacts.withLock { $0[region] = newValue } }
     }

@@ -2,6 +2,7 @@ internal import Crypto
 internal import Logging
 package import NIOCore
 internal import PeerLinks
+internal import Replicas
 package import State
 
 /// Sends changes of replicated secrets to the other regions, and fetches changes from regions that cannot dial this
@@ -14,7 +15,7 @@ package struct RegionReplicator: LeaderTask {
 
     /// How often a region is greeted, to check that it is alive and to refresh its addresses.
     var greetingInterval = Duration.seconds(15)
-    var contactTracker = RegionContactTracker()
+    package var contactTracker = RegionContactTracker()
     private var localCluster: LocalClusterContext
     private let group: any EventLoopGroup
 

@@ -2,10 +2,10 @@ internal import ByteCodec
 internal import Requests
 
 /// Why replication with a region must restart. The description completes a sentence that starts with the region's name.
-struct RegionSessionFailure: Error, CustomStringConvertible {
-    let description: String
+package struct RegionSessionFailure: Error, CustomStringConvertible {
+    package let description: String
 
-    init(_ error: any Error) {
+    package init(_ error: any Error) {
         description =
             switch error {
             case let fault as RegionSessionFailure: fault.description

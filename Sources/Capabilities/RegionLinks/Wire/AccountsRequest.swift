@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import Crypto
+internal import Replicas
 internal import State
 
 /// A request from the home region of the accounts to a region that it shares them with.

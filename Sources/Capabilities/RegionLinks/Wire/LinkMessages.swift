@@ -1,21 +1,22 @@
-internal import ByteCodec
+package import ByteCodec
 internal import Crypto
 internal import Encodings
-internal import NIOCore
+package import NIOCore
 internal import PeerLinks
-internal import State
+internal import Replicas
+package import State
 
 // The messages between paired clusters, encoded as frame bodies.
 
 /// The response to a greeting. It also shows that the region is alive.
-struct GreetingResponse: Equatable {
+package struct GreetingResponse: Equatable {
     /// Whether the responding region dials the caller's region. If not, the caller fetches the pending changes.
     var dialsCaller: Bool
     /// The addresses of the responder's nodes; empty if it does not report them.
     var endpoints: [NodeAddress]
     /// The responder's membership. ``GreetingRequest`` carries this and the following fields for the caller's region.
     var members: RegionMembership
-    var level: FeatureLevel
+    package var level: FeatureLevel
     var caUpdate: CAUpdate?
 
     init(
@@ -118,9 +119,9 @@ struct SessionStart: Equatable {
 }
 
 /// A batch with plaintext secrets, and the session that it belongs to.
-struct Delivery {
+package struct Delivery {
     /// Numbers are never reused.
-    enum Kind: UInt8 {
+    package enum Kind: UInt8 {
         /// Copies of secrets. The response has one `DeliveryResult` per copy.
         case secrets = 1
         /// An ``AccountsRequest``.
@@ -177,9 +178,9 @@ struct Delivery {
 
 extension [DeliveryResult] {
     /// One byte per result.
-    var body: ByteBuffer { ByteBuffer(bytes: map(\.rawValue)) }
+    package var body: ByteBuffer { ByteBuffer(bytes: map(\.rawValue)) }
 
-    init(decoding body: ByteBuffer) throws(DecodingFailure) {
+    package init(decoding body: ByteBuffer) throws(DecodingFailure) {
         self = []
         for byte in body.readableBytesView {
             guard let result = DeliveryResult(rawValue: byte) else { throw .unknownValue }

@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import Encodings
+internal import Replicas
 internal import State
 
 /// Encodes the description of itself that a cluster sends to another region.

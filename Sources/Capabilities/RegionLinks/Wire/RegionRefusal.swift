@@ -1,8 +1,9 @@
 internal import ByteCodec
 internal import ClusterIdentity
 internal import NIOCore
+package import Replicas
 internal import Requests
-internal import State
+package import State
 
 /// Why the remote region refuses a request. The raw value is sent on the wire.
 package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConvertible {
@@ -46,7 +47,7 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
     init(_ failure: ProposalFailure) { self = failure == .needsUpgrade ? .levelTooLow : .unavailable }
 
     /// Maps a failed outcome to the refusal sent to the other region. Returns nil for success.
-    init?(_ outcome: Outcome) {
+    package init?(_ outcome: Outcome) {
         guard case .failed(let failure) = outcome else { return nil }
         self =
             switch failure.regionFailure {
@@ -68,5 +69,7 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
 
 extension StoreFailure {
     /// The region failure inside this failure; nil for any other kind.
-    var regionFailure: RegionFailure? { if case .refusal(let failure as RegionFailure) = self { failure } else { nil } }
+    package var regionFailure: RegionFailure? {
+        if case .refusal(let failure as RegionFailure) = self { failure } else { nil }
+    }
 }

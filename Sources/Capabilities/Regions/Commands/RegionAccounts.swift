@@ -1,4 +1,5 @@
 internal import CommandLine
+internal import Replicas
 internal import State
 
 /// The response body for ``RegionRequest/accounts``.

@@ -5,6 +5,8 @@ internal import Encodings
 internal import Node
 internal import Operator
 internal import Processes
+internal import RegionLinks
+internal import Replicas
 internal import State
 
 extension RegionRequest {

@@ -2,6 +2,8 @@ internal import AuditRecords
 internal import CommandLine
 internal import Encodings
 internal import Operator
+internal import Replicas
+internal import Standby
 internal import State
 
 /// The requests that `conclave region` sends to a running node.

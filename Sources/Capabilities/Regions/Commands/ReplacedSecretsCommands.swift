@@ -3,6 +3,7 @@ internal import CommandLine
 internal import Encodings
 internal import Operator
 internal import ParameterStore
+internal import Replicas
 internal import Secrets
 internal import State
 

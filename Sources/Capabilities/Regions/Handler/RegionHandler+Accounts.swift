@@ -1,4 +1,6 @@
 internal import Logging
+internal import RegionLinks
+package import Replicas
 internal import Secrets
 package import State
 

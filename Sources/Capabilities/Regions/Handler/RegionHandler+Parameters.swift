@@ -2,7 +2,10 @@ internal import API
 internal import LMDB
 internal import Logging
 internal import ParameterStore
+internal import RegionLinks
+internal import Replicas
 internal import Secrets
+internal import Standby
 internal import State
 
 /// Operator commands for replicas of parameters.

@@ -1,4 +1,6 @@
 internal import Identities
+internal import RegionLinks
+internal import Replicas
 internal import Secrets
 internal import State
 

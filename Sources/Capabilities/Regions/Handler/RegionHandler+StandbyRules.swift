@@ -1,8 +1,14 @@
 internal import Logging
+internal import Processes
+internal import RegionLinks
+internal import Replicas
+internal import Standby
 internal import State
 
 /// Operator commands for standby rules.
 extension RegionHandler {
+    private static let keyComparisonTimeout = Duration.seconds(5)
+
     /// Long enough for a standby to report a change.
     private static let standbyReportTimeout = Duration.seconds(8)
 
@@ -71,6 +77,19 @@ extension RegionHandler {
         default: return try requireSuccess(outcome, consequence)
         }
         throw RegionAdminFailure(description: "\(consequence): \(reason)")
+    }
+
+    /// Waits for the keys to be compared under the current rules, and returns the warnings about keys and policies.
+    func policyWarningsAfterKeyComparison(with region: String) async throws -> [String] {
+        let store = localCluster.store
+        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        let deadline = ContinuousClock.now + Self.keyComparisonTimeout
+        while ContinuousClock.now < deadline,
+            try store.keyReport(.outgoing, of: region)?.rulesDigest != KeyReport.digest(of: rules)
+        {
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        return try await runBlocking { try store.standbyPolicyWarnings(for: region) }
     }
 }
 

@@ -1,5 +1,8 @@
 internal import LMDB
 internal import Logging
+internal import RegionLinks
+internal import Replicas
+internal import Standby
 internal import State
 
 /// Operator commands for a switch-over.

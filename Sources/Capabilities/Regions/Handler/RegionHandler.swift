@@ -4,6 +4,8 @@ package import Encodings
 internal import Logging
 package import NIOCore
 internal import ParameterStore
+package import RegionLinks
+package import Replicas
 package import State
 
 /// Runs the operator's `conclave region` commands. Works on any node. Thread-safe.
@@ -273,4 +275,9 @@ package struct RegionHandler: Sendable {
 extension RegionAdminFailure {
     fileprivate static let notCaughtUp = RegionAdminFailure(
         description: "this node has not caught up with the cluster yet; try again in a moment")
+}
+
+extension RegionListener {
+    /// Handles operator commands; nil until the node is serving.
+    var handler: RegionHandler? { context.map { RegionHandler($0, group: group) } }
 }

@@ -1,6 +1,8 @@
 internal import API
 internal import CommandLine
 internal import Node
+internal import Replicas
+internal import Standby
 internal import Telemetry
 internal import Operator
 internal import Processes

@@ -2,6 +2,8 @@ internal import API
 internal import Crypto
 internal import LMDB
 internal import Node
+internal import Replicas
+internal import Standby
 internal import Telemetry
 internal import Operator
 internal import Processes

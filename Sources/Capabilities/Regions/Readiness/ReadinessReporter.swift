@@ -1,6 +1,8 @@
 internal import Logging
 internal import Operator
 internal import Processes
+internal import Replicas
+internal import Standby
 internal import State
 
 /// Stores this region's ``RegionFacts`` for each region with which it has a standby rule, so that every node can answer

@@ -1,5 +1,8 @@
 internal import Operator
 internal import Processes
+internal import RegionLinks
+internal import Replicas
+internal import Standby
 internal import State
 
 extension RegionPromotion {

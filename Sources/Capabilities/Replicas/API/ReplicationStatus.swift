@@ -56,7 +56,7 @@ package struct ReplicationStatus: Sendable {
 
 extension DeliveryResult {
     /// Why a replica in another region has failed.
-    func reason(for replica: SecretReplication.Replica, of secret: SecretKey?) -> String {
+    package func reason(for replica: SecretReplication.Replica, of secret: SecretKey?) -> String {
         let account = secret?.account.description ?? ""
         switch self {
         case .nameTaken: return "Secret name \(secret?.name.rawValue ?? "") already exists in region \(replica.region)."
@@ -83,7 +83,7 @@ extension DeliveryResult {
     ///
     /// - Parameter key: The replica's `KmsKeyId`; nil for a key that a former primary has kept.
     /// - Parameter arnPrefix: The prefix of the key ARNs in the replica's account.
-    func reason(key: String?, at arnPrefix: String) -> String {
+    package func reason(key: String?, at arnPrefix: String) -> String {
         let arn = key.map { KMSKeyID.arn(of: $0, at: arnPrefix) } ?? "the replica's key"
         let failure: KeyFailure
         switch self {

@@ -9,11 +9,11 @@ package struct DeliveryBackoff: Sendable {
     package init() {}
 
     /// The least delay between two rounds. Each round reads all rows that are backing off, and must not keep a core busy.
-    var roundDelayMin: Duration { .microseconds(10) * backoffByResourceNumber.count }
+    package var roundDelayMin: Duration { .microseconds(10) * backoffByResourceNumber.count }
 
     package mutating func add(_ delivery: PendingDelivery) { add(delivery.secretNumber, at: delivery.logIndex) }
 
-    mutating func add(_ number: UInt64, at logIndex: UInt64) {
+    package mutating func add(_ number: UInt64, at logIndex: UInt64) {
         let delay =
             backoffByResourceNumber[number].flatMap {
                 $0.logIndex == logIndex ? min($0.delay * 2, Self.delayMax) : nil
@@ -23,9 +23,9 @@ package struct DeliveryBackoff: Sendable {
 
     package mutating func remove(_ delivery: PendingDelivery) { remove(delivery.secretNumber) }
 
-    mutating func remove(_ number: UInt64) { backoffByResourceNumber[number] = nil }
+    package mutating func remove(_ number: UInt64) { backoffByResourceNumber[number] = nil }
 
-    func isBackingOff(_ secretNumber: UInt64, at logIndex: UInt64) -> Bool {
+    package func isBackingOff(_ secretNumber: UInt64, at logIndex: UInt64) -> Bool {
         backoffByResourceNumber[secretNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false
     }
 }

@@ -1,15 +1,15 @@
-import ByteCodec
+package import ByteCodec
 package import Crypto
 package import Keyring
 import Secrets
-import State
+package import State
 
 /// A pending notification to a region about one resource, written in the same transaction as the change. Later changes
 /// overwrite the row, so there is one row per secret and region, and the sender reads the secret's state at delivery
 /// time.
-struct DeliveryRow: Equatable {
+package struct DeliveryRow: Equatable {
 
-    enum Kind: Equatable {
+    package enum Kind: Equatable {
         /// The secret changed, or the region has just been added as a replica.
         case changed
         /// Like `changed`, for a replica that was in sync and has all values up to the value number `deliveredUpToValueNumber`.
@@ -32,14 +32,14 @@ struct DeliveryRow: Equatable {
     }
 
     /// The log index of the latest change.
-    var logIndex: UInt64
+    package var logIndex: UInt64
     /// The time of the oldest pending change.
-    var pendingSince: Timestamp
-    var resource: ReplicatedResource
-    var kind: Kind
+    package var pendingSince: Timestamp
+    package var resource: ReplicatedResource
+    package var kind: Kind
 
     /// ``pendingSince``, or nil if only a read notification is pending.
-    var changedSince: Timestamp? { if case .read = kind { nil } else { pendingSince } }
+    package var changedSince: Timestamp? { if case .read = kind { nil } else { pendingSince } }
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 128)
@@ -87,7 +87,7 @@ struct DeliveryRow: Equatable {
         }
     }
 
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             let resourceKind: ReplicatedResource.Kind = try reader.enumCase()
             let logIndex = try reader.number(UInt64.self)
@@ -120,7 +120,7 @@ package struct PendingDelivery: Sendable {
     /// The log index of the secret's latest change.
     var logIndex: UInt64
     /// Whether this delivery completes the secret, so that no further part follows.
-    var isFinalPart = true
+    package var isFinalPart = true
     /// The primary's log index at which the replica was requested.
     var requestIndex: UInt64
     /// The value number up to which the replica has all values once this delivery has succeeded.
@@ -132,16 +132,16 @@ package struct PendingDelivery: Sendable {
     /// Whether the delivery changes a replica that a ``StandbyRule`` has created.
     var isByRule = false
     /// Why a rule's replica has no key. The copy then names a key that the standby cannot find, and has no values.
-    var keyRefusal: DeliveryResult?
+    package var keyRefusal: DeliveryResult?
     /// Whether the delivery fails unsent, because the two regions do not share the secret's account.
-    var isAccountUnshared = false
+    package var isAccountUnshared = false
     /// The secret's type, tags and policy. Nil unless the delivery is a change to the secret.
     var accessAttributes: CopiedAccessAttributes?
     /// The secret's scheduled deletion.
     var deletion: SecretRecord.Deletion?
 
     /// Whether only a region at ``FeatureLevel/v0_10`` understands the delivery.
-    var requiresStandbySupport: Bool { isByRule || deletion != nil || copy.level >= .v0_10 }
+    package var requiresStandbySupport: Bool { isByRule || deletion != nil || copy.level >= .v0_10 }
 
     /// The copy to send instead if the values cannot be delivered.
     package var withoutValues: SecretCopy<SecretBytes>? {
@@ -155,12 +155,12 @@ package struct PendingDelivery: Sendable {
 
 /// The result of a delivery, as recorded in the sender's log. The other fields are those of the ``PendingDelivery``.
 package struct Settlement: Equatable, Sendable {
-    var secretNumber: UInt64
-    var logIndex: UInt64
-    var isFinalPart: Bool
-    var requestIndex: UInt64
-    var deliveredUpToValueNumber: UInt64?
-    var result: DeliveryResult
+    package var secretNumber: UInt64
+    package var logIndex: UInt64
+    package var isFinalPart: Bool
+    package var requestIndex: UInt64
+    package var deliveredUpToValueNumber: UInt64?
+    package var result: DeliveryResult
 
     package init(_ delivery: PendingDelivery, _ result: DeliveryResult) {
         secretNumber = delivery.secretNumber
@@ -171,7 +171,7 @@ package struct Settlement: Equatable, Sendable {
         self.result = result == .nameTaken || result == .superseded ? delivery.overwriteRefusal ?? result : result
     }
 
-    init(
+    package init(
         secretNumber: UInt64, logIndex: UInt64, isFinalPart: Bool, requestIndex: UInt64,
         deliveredUpToValueNumber: UInt64?, result: DeliveryResult
     ) {

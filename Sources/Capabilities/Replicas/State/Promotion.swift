@@ -1,6 +1,6 @@
 import ByteCodec
 package import Crypto
-internal import ParameterStore
+package import ParameterStore
 package import Secrets
 package import State
 
@@ -25,6 +25,11 @@ struct PromotionRank: Comparable {
 package struct Promotion: Equatable, Sendable {
     package var epoch: UInt32
     package var at: Timestamp
+
+    package init(epoch: UInt32, at: Timestamp) {
+        self.epoch = epoch
+        self.at = at
+    }
 }
 
 /// What this region would take over from a lost region.
@@ -32,13 +37,13 @@ package struct PromotionPlan: Sendable {
     /// The promotion's epoch, which is higher than every epoch that this region knows.
     package var epoch: UInt32 = 1
     package var replicas: [(account: AccountID, secret: SecretReference)] = []
-    var parameters: [ParameterID] = []
+    package var parameters: [ParameterID] = []
     /// The ARNs of the parameters that are past their expiration, which is enforced once they are primaries.
-    var expiredParameters: [String] = []
+    package var expiredParameters: [String] = []
     /// The ARNs of the replicas whose primaries no longer exist, which the promotion revives.
-    var orphans: [String] = []
+    package var orphans: [String] = []
     /// The lost region's rules, which this region reverses.
-    var adoptedRules: [StandbyRule] = []
+    package var adoptedRules: [StandbyRule] = []
     /// Whether the lost region is home to the accounts.
     package var movesHome = false
     /// Third regions that will follow this one.
@@ -48,7 +53,7 @@ package struct PromotionPlan: Sendable {
     /// Whether a switch-over from or to the lost region is unfinished.
     package var endsSwitchOver = false
 
-    var hasResources: Bool { !replicas.isEmpty || !parameters.isEmpty }
+    package var hasResources: Bool { !replicas.isEmpty || !parameters.isEmpty }
 
     /// A hash that identifies the plan.
     package var digest: Digest {

@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 import Crypto
 package import Encodings
 import State
@@ -50,7 +50,7 @@ package struct RegionRecord: Equatable, Sendable {
     package var session: UInt64 = 0
     /// The history ID: identifies this cluster's history of deliveries received from the region. Changes after a
     /// restore, which may lose some of them.
-    var localHistoryID: UInt64 = 0
+    package var localHistoryID: UInt64 = 0
     /// The history ID that the region last reported. While it is unchanged, the region still has everything that was
     /// delivered to it.
     package var remoteHistoryID: UInt64 = 0
@@ -139,11 +139,11 @@ extension ByteWriter {
 extension Region {
     /// Whether `text` is a valid region name. Names appear in every ARN and signature, so they are limited to the
     /// characters that AWS uses.
-    static func isValidName(_ text: String) -> Bool { RegionName.isValid(text) }
+    package static func isValidName(_ text: String) -> Bool { RegionName.isValid(text) }
 }
 
 extension ByteReader {
-    mutating func regionName() throws(DecodingFailure) -> String { try text(max: StateLimits.regionBytesMax) }
+    package mutating func regionName() throws(DecodingFailure) -> String { try text(max: StateLimits.regionBytesMax) }
 
     mutating func region() throws(DecodingFailure) -> Region {
         Region(

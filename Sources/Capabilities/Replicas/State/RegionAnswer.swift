@@ -1,5 +1,5 @@
 package import ByteCodec
-internal import State
+package import State
 
 /// The result of a ``RegionCommand``, to be returned to the other region.
 package enum RegionAnswer: Equatable, Sendable {
@@ -14,10 +14,12 @@ extension Outcome {
     static func session(_ session: UInt64, history: UInt64) -> Outcome {
         .answer(RegionAnswer.session(session, history: history))
     }
-    static func deliveries(_ results: [DeliveryResult]) -> Outcome { .answer(RegionAnswer.deliveries(results)) }
+    package static func deliveries(_ results: [DeliveryResult]) -> Outcome { .answer(RegionAnswer.deliveries(results)) }
 
     /// Nil for every other outcome.
-    var regionAnswer: RegionAnswer? { if case .answer(let answer) = self { answer as? RegionAnswer } else { nil } }
+    package var regionAnswer: RegionAnswer? {
+        if case .answer(let answer) = self { answer as? RegionAnswer } else { nil }
+    }
 }
 
 extension RegionAnswer: StateAnswer {

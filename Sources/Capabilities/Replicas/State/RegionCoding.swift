@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 import Encodings
 import Keyring
 import Secrets
@@ -152,7 +152,7 @@ extension ByteWriter {
         write(field: requester)
     }
 
-    mutating func write(_ targets: [ReplicaRequest.Target]) {
+    package mutating func write(_ targets: [ReplicaRequest.Target]) {
         write(list: targets) {
             $0.write($1.region)
             if $1.isByRule { $0.write(ruleTargetTag) } else { $0.write(optional: $1.kmsKeyID) { $0.write($1) } }
@@ -238,7 +238,7 @@ extension ByteReader {
     }
 
     /// Reads a secret's other replicas, of which there is at most one fewer than the limit.
-    mutating func otherReplicas() throws(DecodingFailure) -> [ReplicaRequest.Target] {
+    package mutating func otherReplicas() throws(DecodingFailure) -> [ReplicaRequest.Target] {
         try replicaTargets(max: StateLimits.replicasPerSecretMax - 1, allowsRules: true)
     }
 

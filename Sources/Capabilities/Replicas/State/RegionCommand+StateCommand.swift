@@ -167,7 +167,7 @@ extension Transition {
 
 extension DeliveryResult {
     /// False for the failures that a rule retries indefinitely. The sender audits those once.
-    var isAuditedByReceiver: Bool { ![.nameTaken, .noAccount, .keyNotFound, .tierFull].contains(self) }
+    package var isAuditedByReceiver: Bool { ![.nameTaken, .noAccount, .keyNotFound, .tierFull].contains(self) }
 }
 
 extension SecretCopy {

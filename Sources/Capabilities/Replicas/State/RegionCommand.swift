@@ -66,7 +66,7 @@ package enum RegionCommand: Equatable, Sendable {
 }
 
 extension Command {
-    static func region(_ command: RegionCommand) -> Command { Command(command) }
+    package static func region(_ command: RegionCommand) -> Command { Command(command) }
 
     /// Creates a secret, together with its replicas if any are requested.
     package static func createSecret(_ secret: CreateSecret, replicas: ReplicaRequest?) -> Command {
@@ -151,7 +151,7 @@ package enum RegionFailure: Error, Hashable, Sendable {
 }
 
 extension StoreFailure {
-    static func region(_ failure: RegionFailure) -> StoreFailure { .refusal(failure) }
+    package static func region(_ failure: RegionFailure) -> StoreFailure { .refusal(failure) }
 }
 
 extension RegionFailure: StateRefusal {

@@ -1,5 +1,5 @@
 import ByteCodec
-import LMDB
+package import LMDB
 package import State
 
 /// The feature level that a paired region reported in its last greeting. Since ``FeatureLevel/v0_9``.
@@ -39,7 +39,7 @@ extension StateStore {
         try environment.read { txn in try level(ofRegion: name, in: txn) }
     }
 
-    func level(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel? {
+    package func level(ofRegion name: String, in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel? {
         guard let row = try open(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: txn) else { return nil }
         return try decode(tables.regions) { try RegionLevel(decoding: row.span.bytes) }.level
     }

@@ -1,7 +1,7 @@
 import ByteCodec
 package import Crypto
 import LMDB
-internal import ParameterStore
+package import ParameterStore
 package import Secrets
 package import State
 
@@ -19,14 +19,14 @@ package struct RejoinPlan: Sendable {
         package var keptVersionCount: Int
     }
 
-    struct Parameter: Sendable {
-        var id: ParameterID
+    package struct Parameter: Sendable {
+        package var id: ParameterID
         /// Versions written after the last delivery, which the new primary never received.
-        var undeliveredVersions: [Int64]
+        package var undeliveredVersions: [Int64]
     }
 
     package var secrets: [Secret]
-    var parameters: [Parameter]
+    package var parameters: [Parameter]
     /// The accounts whose users, roles and policies are replaced.
     package var accounts: [AccountID]
     /// Always false below ``FeatureLevel/v0_9``.
@@ -34,7 +34,7 @@ package struct RejoinPlan: Sendable {
     /// A hash that identifies the plan. The secrets are read-only, so hashing their names also covers their versions.
     package var digest: Digest
     /// The numbers of the secrets and parameters, ascending.
-    var resourceNumbers: [UInt64]
+    package var resourceNumbers: [UInt64]
 }
 
 extension StateStore {

@@ -1,11 +1,11 @@
 internal import ByteCodec
 internal import Keyring
-internal import LMDB
+package import LMDB
 internal import Secrets
-internal import State
+package import State
 
 /// Indexes the replicated secrets that need an operator's attention. Entries have no meaningful timestamp.
-enum ReplicationGroup: RowGroup {
+package enum ReplicationGroup: RowGroup {
     /// The region has taken over the secret, and the local secret has not rejoined yet.
     case superseded(by: String, ReplicatedResource.Kind)
     /// A switch-over has demoted the primary, and the region has not delivered it since.
@@ -21,9 +21,11 @@ enum ReplicationGroup: RowGroup {
     /// A rule's replica whose primary no longer exists.
     case orphaned(AccountID)
 
-    static var table: TableDescription { .replication }
+    package static var table: TableDescription { .replication }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+    package static func groups(
+        ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction
+    )
         throws -> [Self: Timestamp]
     {
         let plaintext = try store.keyring.openRecord(value, table: table.name, key: key.span.bytes)
@@ -50,14 +52,16 @@ enum ReplicationGroup: RowGroup {
 }
 
 /// Indexes the pending deliveries, ordered by the time they became pending.
-enum DeliveryGroup: RowGroup {
+package enum DeliveryGroup: RowGroup {
     case pendingDelivery(for: String)
     /// The last copy to a cross-account replica failed. Grouped by the primary's account.
     case failedCopy(AccountID)
 
-    static var table: TableDescription { .deliveries }
+    package static var table: TableDescription { .deliveries }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+    package static func groups(
+        ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction
+    )
         throws -> [Self: Timestamp]
     {
         let row = try store.decode(store.tables.deliveries) { try DeliveryRow(decoding: value) }
@@ -75,7 +79,9 @@ enum DeliveryGroup: RowGroup {
 
 extension StateStore {
     /// Returns the cross-account association of a pending delivery if its last copy failed; otherwise nil.
-    func failedAssociation(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink.Association? {
+    package func failedAssociation(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink
+        .Association?
+    {
         guard let key = row.resource.secret?.key, let record = try record(key, in: txn),
             case .primary(let association)? = try accountLink(of: record, in: txn)
         else { return nil }
@@ -83,7 +89,7 @@ extension StateStore {
     }
 
     /// The number of a rule's replicas in the region that have failed.
-    func failedStandbyReplicaCount(in region: String) throws -> Int {
+    package func failedStandbyReplicaCount(in region: String) throws -> Int {
         try withIndex(ReplicationGroup.self) { index, _ in
             var count = 0
             for case (.failedByRule(region, _), let entries) in index.entries { count += entries.count }
@@ -93,7 +99,7 @@ extension StateStore {
 
     /// The regions that have taken over from this one and that it has not rejoined yet, each with the number of resources
     /// taken over.
-    func takenOverCountByRegion() throws -> [String: [ReplicatedResource.Kind: Int]] {
+    package func takenOverCountByRegion() throws -> [String: [ReplicatedResource.Kind: Int]] {
         var counts = try withIndex(ReplicationGroup.self) { index, _ in
             index.entries.reduce(into: [String: [ReplicatedResource.Kind: Int]]()) { counts, group in
                 if case .superseded(let region, let kind) = group.key {

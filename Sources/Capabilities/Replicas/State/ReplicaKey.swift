@@ -1,18 +1,20 @@
-import KMS
+package import KMS
 import Keyring
-import LMDB
-import Secrets
+package import LMDB
+package import Secrets
 package import State
 
 /// The KMS key that must encrypt a replica's values, or the reason why it is unusable.
-enum ReplicaKey {
+package enum ReplicaKey {
     /// A nil ID means the default key.
     case usable(KeyID?)
     case unusable(DeliveryResult)
 }
 
 extension StateStore {
-    func replicaKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> ReplicaKey {
+    package func replicaKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ReplicaKey
+    {
         try replicaKey(named: record.hasOwnKey ? record.kmsKeyID : nil, for: record.account, in: txn)
     }
 
@@ -27,7 +29,8 @@ extension StateStore {
         return key.failure(in: scope).map { .unusable(DeliveryResult($0)) } ?? .usable(id)
     }
 
-    func keyID(named text: String, for account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+    package func keyID(named text: String, for account: AccountID, in txn: borrowing some Transaction & ~Copyable)
+        throws
         -> KeyID?
     {
         guard let name = try? KeyName(text, for: account, in: scope) else { return nil }
@@ -35,7 +38,7 @@ extension StateStore {
     }
 
     /// Returns the stored version that matches `copiedVersion`, provided that it is encrypted under `key`.
-    func matchingVersion<Value>(
+    package func matchingVersion<Value>(
         of record: SecretRecord, sameAs copiedVersion: SecretCopy<Value>.Version, under key: KeyID?,
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> SecretVersion? {
@@ -57,7 +60,7 @@ extension SecretCopy.Content {
 }
 
 extension DeliveryResult {
-    init(_ failure: KeyFailure) {
+    package init(_ failure: KeyFailure) {
         self =
             switch failure {
             case .notFound: .keyNotFound

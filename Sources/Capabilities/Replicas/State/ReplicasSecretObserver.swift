@@ -116,7 +116,7 @@ extension SecretReplication: SecretAnnex {
 }
 
 extension AccountLink: SecretAnnex {
-    var readOnlyReason: (region: String, refusal: StoreFailure)? { nil }
+    package var readOnlyReason: (region: String, refusal: StoreFailure)? { nil }
 }
 
 extension SecretRecord {

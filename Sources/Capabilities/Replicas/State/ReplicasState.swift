@@ -1,4 +1,4 @@
-internal import ByteCodec
+package import ByteCodec
 internal import Crypto
 internal import LMDB
 internal import ParameterStore
@@ -8,29 +8,26 @@ package import State
 /// The commands and tables that regions and replicas add to the replicated state. ``ReplicasSecretObserver`` connects them to
 /// secrets.
 package enum ReplicasState {
-    package static let description = StateDescription(
-        commands: [
-            RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self, ParameterReplicaCommand.self,
-            StandbyRotationCommand.self,
-            StandbyKeysCommand.self,
-            SwitchOverCommand.self,
-            ReadinessCommand.self,
-        ],
-        answers: [RegionAnswer.self],
-        refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
-        tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
-        salvage: { try $0.salvageReplicas() },
-        listOverdueDeletions: { store, time, limit in
-            try store.expiredReplacedParameters(by: time, limit: limit).map {
-                OverdueDeletion(.parameter, arn: $0.parameter.id.arn(in: store.scope))
-            }
-        })
+    /// - Parameter commands: Further command families that write these tables, which the module `Standby` defines.
+    package static func description(adding commands: [any StateCommand.Type] = []) -> StateDescription {
+        StateDescription(
+            commands: [RegionCommand.self, AccountReplicaCommand.self, StandbyCommand.self] + commands,
+            answers: [RegionAnswer.self],
+            refusals: [RegionFailure.self, StandbyFailure.self, SwitchOverFailure.self],
+            tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
+            salvage: { try $0.salvageReplicas() },
+            listOverdueDeletions: { store, time, limit in
+                try store.expiredReplacedParameters(by: time, limit: limit).map {
+                    OverdueDeletion(.parameter, arn: $0.parameter.id.arn(in: store.scope))
+                }
+            })
+    }
 }
 
 extension StateTables {
-    var regions: StateTable { self[.regions] }
-    var replication: StateTable { self[.replication] }
-    var deliveries: StateTable { self[.deliveries] }
+    package var regions: StateTable { self[.regions] }
+    package var replication: StateTable { self[.replication] }
+    package var deliveries: StateTable { self[.deliveries] }
 }
 
 extension TableDescription {
@@ -38,7 +35,7 @@ extension TableDescription {
     /// ``ReplacedSecret`` and others.
     static let regions = TableDescription("regions", snapshotOrder: 14, sweep: .regionRows, verify: nil)
     /// Secret number -> sealed ``SecretReplication``.
-    static let replication = TableDescription(
+    package static let replication = TableDescription(
         "replication", snapshotOrder: 15, sweep: .sealed(.replication), verify: nil)
     /// Region, secret number -> ``DeliveryRow``.
     static let deliveries = TableDescription("deliveries", snapshotOrder: 16, sweep: nil, verify: nil)
@@ -95,9 +92,9 @@ extension StateKeys {
     }
 
     /// The key prefix of a region's deliveries.
-    static func deliveries(to region: String) -> ShortBytes { ShortBytes { $0.write(region) } }
+    package static func deliveries(to region: String) -> ShortBytes { ShortBytes { $0.write(region) } }
 
-    static func delivery(to region: String, secret number: UInt64) -> ShortBytes {
+    package static func delivery(to region: String, secret number: UInt64) -> ShortBytes {
         var key = deliveries(to: region)
         key.write(number)
         return key

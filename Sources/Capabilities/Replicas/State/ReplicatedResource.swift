@@ -1,14 +1,14 @@
-internal import ByteCodec
+package import ByteCodec
 internal import LMDB
-internal import ParameterStore
-internal import Secrets
-internal import State
+package import ParameterStore
+package import Secrets
+package import State
 
 /// Identifies a replicated secret or parameter in every region. The suffix distinguishes it from an earlier resource
 /// of the same name. A parameter's ARN has no suffix, so only its replication rows store one.
-enum ReplicatedResource: Equatable, Sendable {
+package enum ReplicatedResource: Equatable, Sendable {
     /// The first byte of a ``ReplicationRow`` and a ``DeliveryRow``. Numbers are never reused.
-    enum Kind: UInt8, Sendable {
+    package enum Kind: UInt8, Sendable {
         case secret = 1
         /// Since ``FeatureLevel/v0_10``.
         case parameter = 2
@@ -17,9 +17,9 @@ enum ReplicatedResource: Equatable, Sendable {
     case secret(SecretKey, ARNSuffix)
     case parameter(ParameterID, ARNSuffix)
 
-    var kind: Kind { if case .secret = self { .secret } else { .parameter } }
+    package var kind: Kind { if case .secret = self { .secret } else { .parameter } }
 
-    var account: AccountID {
+    package var account: AccountID {
         switch self {
         case .secret(let key, _): key.account
         case .parameter(let id, _): id.account
@@ -27,12 +27,12 @@ enum ReplicatedResource: Equatable, Sendable {
     }
 
     /// The account and reference of a secret; nil for any other kind.
-    var secret: (key: SecretKey, reference: SecretReference)? {
+    package var secret: (key: SecretKey, reference: SecretReference)? {
         guard case .secret(let key, let suffix) = self else { return nil }
         return (key, SecretReference(name: key.name, suffix: suffix))
     }
 
-    func arn(in scope: ARNScope) -> String {
+    package func arn(in scope: ARNScope) -> String {
         switch self {
         case .secret(let key, let suffix):
             scope.arn(account: key.account, SecretReference(name: key.name, suffix: suffix)).description
@@ -42,18 +42,23 @@ enum ReplicatedResource: Equatable, Sendable {
 }
 
 /// A resource of this cluster, with the number that keys its rows in the tables `replication` and `deliveries`.
-struct LocalResource: Equatable, Sendable {
-    var number: UInt64
-    var id: ReplicatedResource
+package struct LocalResource: Equatable, Sendable {
+    package var number: UInt64
+    package var id: ReplicatedResource
+
+    package init(number: UInt64, id: ReplicatedResource) {
+        self.number = number
+        self.id = id
+    }
 }
 
 extension SecretRecord {
-    var localResource: LocalResource { LocalResource(number: number, id: .secret(key, suffix)) }
+    package var localResource: LocalResource { LocalResource(number: number, id: .secret(key, suffix)) }
 }
 
 extension [UInt8] {
     /// Writes `account | name | suffix`. The caller writes the kind.
-    mutating func write(_ resource: ReplicatedResource) {
+    package mutating func write(_ resource: ReplicatedResource) {
         switch resource {
         case .secret(let key, let suffix):
             write(key.account)
@@ -66,7 +71,7 @@ extension [UInt8] {
 }
 
 extension ByteReader {
-    mutating func resource(of kind: ReplicatedResource.Kind) throws(DecodingFailure) -> ReplicatedResource {
+    package mutating func resource(of kind: ReplicatedResource.Kind) throws(DecodingFailure) -> ReplicatedResource {
         switch kind {
         case .secret:
             let account = try account()

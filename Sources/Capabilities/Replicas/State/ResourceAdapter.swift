@@ -1,4 +1,4 @@
-internal import LMDB
+package import LMDB
 internal import Rotation
 internal import Secrets
 internal import State
@@ -57,7 +57,7 @@ struct SecretAdapter: ResourceAdapter {
 
 extension StateStore {
     /// Returns up to `limit` keys of the table `secrets`, in order.
-    func secretRowKeys(after key: [UInt8]?, limit: Int, in txn: borrowing some Transaction & ~Copyable) throws
+    package func secretRowKeys(after key: [UInt8]?, limit: Int, in txn: borrowing some Transaction & ~Copyable) throws
         -> [[UInt8]]
     {
         var keys: [[UInt8]] = []

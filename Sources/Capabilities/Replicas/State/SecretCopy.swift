@@ -35,12 +35,12 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     /// The primary's content, and its settings for this replica.
     package struct Content: Sendable {
         /// The primary's log index at which the replica was requested.
-        var requestIndex: UInt64
+        package var requestIndex: UInt64
         var conflictPolicy: SecretReplication.ConflictPolicy
         /// The epoch of the promotion that made the sender the primary; 0 if the role never moved.
-        var promotionEpoch: UInt32 = 0
+        package var promotionEpoch: UInt32 = 0
         /// The primary's other replicas.
-        var otherReplicas: [ReplicaRequest.Target] = []
+        package var otherReplicas: [ReplicaRequest.Target] = []
         var kmsKeyID: String?
         var description: String?
         var type: String?
@@ -52,7 +52,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         /// The `overwriteDigest` of the existing secret that the caller may overwrite. Since ``FeatureLevel/v0_9``.
         var expectedDigest: Digest?
         /// See ``SecretReplication/Replica/isByRule``. Since ``FeatureLevel/v0_10``.
-        var isByRule = false
+        package var isByRule = false
         /// The primary's scheduled deletion. Since ``FeatureLevel/v0_10``.
         var deletion: SecretRecord.Deletion?
 
@@ -80,6 +80,12 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     package var secret: SecretReference
     package var change: Change
 
+    package init(account: AccountID, secret: SecretReference, change: Change) {
+        self.account = account
+        self.secret = secret
+        self.change = change
+    }
+
     /// Whether the copy only reports a read. Reads are not changes: they do not count as lag, and are not audited as
     /// system events.
     package var isReadNotification: Bool { if case .read = change { true } else { false } }
@@ -100,9 +106,15 @@ package struct SecretCopy<Value: Sendable>: Sendable {
 
 /// The attributes of a primary that policies evaluate.
 package struct CopiedAccessAttributes: Equatable, Sendable {
-    var type: String?
-    var tags: [Tag]?
-    var policy: String?
+    package var type: String?
+    package var tags: [Tag]?
+    package var policy: String?
+
+    package init(type: String? = nil, tags: [Tag]? = nil, policy: String? = nil) {
+        self.type = type
+        self.tags = tags
+        self.policy = policy
+    }
 }
 
 extension SecretCopy.Content {
@@ -238,7 +250,7 @@ extension ByteWriter {
         write(deletion.date)
     }
 
-    mutating func write(_ attributes: CopiedAccessAttributes) {
+    package mutating func write(_ attributes: CopiedAccessAttributes) {
         write(optional: attributes.type) { $0.write($1) }
         write(optional: attributes.tags) { $0.write(list: $1) { $0.write($1) } }
         write(optional: attributes.policy) { $0.write($1) }
@@ -305,7 +317,7 @@ extension ByteReader {
         SecretRecord.Deletion(requestedAt: try timestamp(), date: try timestamp())
     }
 
-    mutating func copiedAccessAttributes() throws(DecodingFailure) -> CopiedAccessAttributes {
+    package mutating func copiedAccessAttributes() throws(DecodingFailure) -> CopiedAccessAttributes {
         CopiedAccessAttributes(
             type: try optionalText(max: StateLimits.typeBytesMax),
             tags: try optional { reader throws(DecodingFailure) in

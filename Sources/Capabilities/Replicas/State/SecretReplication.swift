@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 import Secrets
 package import State
 
@@ -23,14 +23,14 @@ package enum SecretReplication: Equatable, Sendable {
         /// The replica's KMS key, as the caller specified it; nil for the default key.
         package var kmsKeyID: String?
         /// Reset to `none` after the first successful delivery.
-        var conflictPolicy: ConflictPolicy
+        package var conflictPolicy: ConflictPolicy
         /// The log index at which the replica was requested. Distinguishes it from an earlier replica in the same
         /// region.
-        var requestIndex: UInt64
+        package var requestIndex: UInt64
         /// The highest ``SecretVersion/valueNumber`` delivered; nil before the first delivery. For a parameter,
         /// its version number. For a secret, only a lower bound while the replica is in sync,
         /// because the ``DeliveryRow`` of a pending change tracks the number then.
-        var deliveredUpToValueNumber: UInt64?
+        package var deliveredUpToValueNumber: UInt64?
         package var status: Status
         /// The last day on which the replica was read, as reported by its region. Only a primary stores it.
         package var lastAccessedDay: UTCDay?
@@ -46,7 +46,7 @@ package enum SecretReplication: Equatable, Sendable {
 
     /// What happens to an existing secret that has the replica's name in the target region. Raw values are stored and
     /// sent, and are never reused.
-    enum ConflictPolicy: UInt8, Equatable, Sendable {
+    package enum ConflictPolicy: UInt8, Equatable, Sendable {
         /// The existing secret stays, and no replica is created.
         case none = 0
         /// The replica overwrites the existing secret.
@@ -65,26 +65,40 @@ package enum SecretReplication: Equatable, Sendable {
     package struct Origin: Equatable, Sendable {
         package var region: String
         /// The primary's log index at which this replica was requested.
-        var requestIndex: UInt64
+        package var requestIndex: UInt64
         /// The epoch of the promotion that made `region` the primary; 0 if the role never moved. The higher epoch wins
         /// if two regions compete (``PromotionRank``).
-        var promotionEpoch: UInt32 = 0
+        package var promotionEpoch: UInt32 = 0
         /// The primary's other replicas. They follow whichever replica takes over.
-        var otherReplicas: [ReplicaRequest.Target] = []
+        package var otherReplicas: [ReplicaRequest.Target] = []
         /// Versions up to this ``SecretVersion/valueNumber`` predate a promotion or a restore, so the primary may not
         /// have them. They are kept even without a label. Since ``FeatureLevel/v0_9``.
-        var retainedUpToValueNumber: UInt64?
+        package var retainedUpToValueNumber: UInt64?
         /// See ``Replica/isByRule``. Stored only for a replica, not for a former primary.
-        var isByRule = false
+        package var isByRule = false
         /// Whether the primary's region has answered that it has no such replica, as after a restore of either region.
         /// Stored only for a rule's replica, and cleared by the next delivery.
-        var isOrphaned = false
+        package var isOrphaned = false
+
+        package init(
+            region: String, requestIndex: UInt64, promotionEpoch: UInt32 = 0,
+            otherReplicas: [ReplicaRequest.Target] = [], retainedUpToValueNumber: UInt64? = nil, isByRule: Bool = false,
+            isOrphaned: Bool = false
+        ) {
+            self.region = region
+            self.requestIndex = requestIndex
+            self.promotionEpoch = promotionEpoch
+            self.otherReplicas = otherReplicas
+            self.retainedUpToValueNumber = retainedUpToValueNumber
+            self.isByRule = isByRule
+            self.isOrphaned = isOrphaned
+        }
 
         var rank: PromotionRank { PromotionRank(promotionEpoch: promotionEpoch, region: region) }
     }
 
     /// The promotion epoch of the primary, in whichever region it is.
-    var promotionEpoch: UInt32 {
+    package var promotionEpoch: UInt32 {
         switch self {
         case .primary(_, let former): former?.promotionEpoch ?? 0
         case .replica(let origin): origin.promotionEpoch
@@ -102,17 +116,17 @@ package enum SecretReplication: Equatable, Sendable {
     }
 
     /// Whether the resource is a rule's replica, or a former primary whose successor was one.
-    var isRuleReplica: Bool {
+    package var isRuleReplica: Bool {
         if case .replica(let origin) = self { origin.isByRule } else { successor?.isByRule == true }
     }
 
-    var retainedUpToValueNumber: UInt64? {
+    package var retainedUpToValueNumber: UInt64? {
         guard case .replica(let origin) = self else { return nil }
         return origin.retainedUpToValueNumber
     }
 
     /// The replica that has taken over from a former primary.
-    var successor: Replica? {
+    package var successor: Replica? {
         guard case .superseded(let replica, _) = self else { return nil }
         return replica
     }
@@ -213,15 +227,15 @@ extension SecretReplication {
 }
 
 extension ReplicaRequest.Target {
-    init(_ replica: SecretReplication.Replica) {
+    package init(_ replica: SecretReplication.Replica) {
         self.init(region: replica.region, kmsKeyID: replica.kmsKeyID, isByRule: replica.isByRule)
     }
 }
 
 /// The stored row of a replicated resource: `kind | account | name | suffix | replication`.
-struct ReplicationRow: Equatable {
-    var resource: ReplicatedResource
-    var replication: SecretReplication
+package struct ReplicationRow: Equatable {
+    package var resource: ReplicatedResource
+    package var replication: SecretReplication
 
     func encode() -> [UInt8] {
         var writer = [UInt8](capacity: 192)
@@ -233,7 +247,7 @@ struct ReplicationRow: Equatable {
 
     /// Decodes only the replication state. Skips the name, since validating it takes as long as decrypting the row, and
     /// this runs on every write of a replicated secret.
-    static func replication(decoding bytes: RawSpan) throws(DecodingFailure) -> SecretReplication {
+    package static func replication(decoding bytes: RawSpan) throws(DecodingFailure) -> SecretReplication {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.skipResource(of: try reader.enumCase())
             return try reader.replication()
@@ -242,7 +256,7 @@ struct ReplicationRow: Equatable {
 }
 
 extension ReplicationRow {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             ReplicationRow(
                 resource: try reader.resource(of: try reader.enumCase()), replication: try reader.replication())
@@ -279,7 +293,7 @@ extension ByteWriter {
         write(origin.otherReplicas)
     }
 
-    mutating func write(_ result: DeliveryResult) { write(result.rawValue) }
+    package mutating func write(_ result: DeliveryResult) { write(result.rawValue) }
 }
 
 extension ByteReader {
@@ -339,7 +353,7 @@ extension ByteReader {
             otherReplicas: try otherReplicas())
     }
 
-    mutating func deliveryResult() throws(DecodingFailure) -> DeliveryResult {
+    package mutating func deliveryResult() throws(DecodingFailure) -> DeliveryResult {
         guard let result = DeliveryResult(rawValue: try number()) else { throw .unknownValue }
         return result
     }

@@ -13,7 +13,7 @@ extension StateLimits {
     package static let deliveriesPerBatchMax = 256
     /// Maximum size of the values and metadata in one batch, in bytes. A batch becomes one log entry, and fits three
     /// values of maximum size.
-    static let deliveryBytesMax = 200 << 10
+    package static let deliveryBytesMax = 200 << 10
     /// Maximum number and total size of the staged rows of shared accounts. IAM's quotas keep an account far below
     /// both.
     package static let stagedRowsMax = 100_000

@@ -1,9 +1,9 @@
-import ByteCodec
+package import ByteCodec
 package import Crypto
-import Keyring
-import LMDB
+package import Keyring
+package import LMDB
 import Rotation
-import Secrets
+package import Secrets
 package import State
 
 /// Region queries. Like queries of secrets, each reads one snapshot of the last commit, and can run on any thread.
@@ -93,7 +93,9 @@ extension StateStore {
         }
     }
 
-    func forEachReplication(in txn: borrowing some Transaction & ~Copyable, _ body: (ReplicationRow) throws -> Void)
+    package func forEachReplication(
+        in txn: borrowing some Transaction & ~Copyable, _ body: (ReplicationRow) throws -> Void
+    )
         throws
     {
         try tables.replication.raw.forEach(in: txn) { key, sealed in
@@ -105,7 +107,7 @@ extension StateStore {
 
     // MARK: Within a transaction
 
-    func region(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionRecord? {
+    package func region(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionRecord? {
         // The name comes from a request. No row has a name that exceeds the limit.
         guard name.utf8.count <= StateLimits.regionBytesMax else { return nil }
         guard let plaintext = try open(tables.regions, key: StateKeys.region(name).span.bytes, in: txn) else {
@@ -114,7 +116,7 @@ extension StateStore {
         return try decode(tables.regions) { try RegionRecord(decoding: plaintext.span.bytes) }
     }
 
-    func regions(in txn: borrowing some Transaction & ~Copyable) throws -> [RegionRecord] {
+    package func regions(in txn: borrowing some Transaction & ~Copyable) throws -> [RegionRecord] {
         try regionRows(prefix: StateKeys.region(""), in: txn).map { row in
             try decode(tables.regions) { try RegionRecord(decoding: row.plaintext.span.bytes) }
         }
@@ -128,7 +130,7 @@ extension StateStore {
         }
     }
 
-    func regionRows(
+    package func regionRows(
         prefix: ShortBytes, in txn: borrowing some Transaction & ~Copyable
     ) throws -> [(key: [UInt8], plaintext: [UInt8])] {
         var rows: [(key: [UInt8], plaintext: [UInt8])] = []
@@ -144,7 +146,7 @@ extension StateStore {
     }
 
     /// Returns a secret's replication state, or nil if it was never replicated.
-    func replication(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+    package func replication(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
         -> SecretReplication?
     {
         var buffer: [UInt8] = []
@@ -152,14 +154,18 @@ extension StateStore {
     }
 
     /// Like ``replication(of:in:)``, but with the resource that the row names.
-    func replicationRow(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> ReplicationRow? {
+    package func replicationRow(of number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ReplicationRow?
+    {
         guard let row = try open(tables.replication, key: StateKeys.number(number).span.bytes, in: txn) else {
             return nil
         }
         return try decode(tables.replication) { try ReplicationRow(decoding: row.span.bytes) }
     }
 
-    func replicationRow(at key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> ReplicationRow? {
+    package func replicationRow(at key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws
+        -> ReplicationRow?
+    {
         guard let number = StateKeys.number(decoding: key.span.bytes) else { return nil }
         return try replicationRow(of: number, in: txn)
     }
@@ -190,7 +196,8 @@ extension StateStore {
         return .primary(replicas, former: formerPrimary)
     }
 
-    func deliveryRow(to region: String, _ secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+    package func deliveryRow(to region: String, _ secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable)
+        throws
         -> DeliveryRow?
     {
         guard
@@ -201,7 +208,7 @@ extension StateStore {
     }
 
     /// Visits the pending changes of one kind of resource. Rows of other kinds are skipped without being decoded.
-    func forEachDelivery(
+    package func forEachDelivery(
         to region: String, of kind: ReplicatedResource.Kind = .secret, after number: UInt64 = 0,
         in txn: borrowing ReadTransaction,
         _ body: (UInt64, DeliveryRow) throws -> Step
@@ -218,6 +225,20 @@ extension StateStore {
                 return .continue
             }
             return try body(number, try decode(tables.deliveries) { try DeliveryRow(decoding: row) })
+        }
+    }
+
+    /// Visits the rows of the table `replication` whose resource numbers exceed `number`.
+    package func scanReplication(
+        after number: UInt64, in txn: borrowing some Transaction & ~Copyable,
+        _ body: (LocalResource, SecretReplication) throws -> Step
+    ) throws {
+        let table = tables.replication
+        try table.raw.forEach(prefix: RawSpan(), from: .after(StateKeys.number(number).array), in: txn) { key, sealed in
+            let plaintext = try keyring.openRecord(sealed, table: table.name, key: key)
+            let row = try decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
+            guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
+            return try body(LocalResource(number: number, id: row.resource), row.replication)
         }
     }
 }
@@ -291,7 +312,7 @@ extension StateStore {
     /// policy.
     ///
     /// - Parameter includesValue: Selects the versions whose values are included.
-    func copyContent(
+    package func copyContent(
         of record: SecretRecord, in txn: borrowing ReadTransaction, withValue includesValue: (SecretVersion) -> Bool
     ) throws -> SecretCopy<EncryptedValue>.Content {
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)

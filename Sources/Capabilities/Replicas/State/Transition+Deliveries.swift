@@ -291,6 +291,15 @@ extension Transition {
         }
         return true
     }
+
+    /// Makes a replica's values unreadable until its next complete delivery, or its promotion.
+    mutating func withholdValues(of key: SecretKey, in txn: inout WriteTransaction) throws {
+        guard var record = try find(key, in: txn), !record.areValuesWithheld else { return }
+        let originalSortKeys = SecretSortKeys(record)
+        record.areValuesWithheld = true
+        record.touch(at: mutation.at)
+        try save(&record, replacing: originalSortKeys, in: &txn)
+    }
 }
 
 extension SecretCopy<ReplicaValue>.Content {
@@ -309,12 +318,12 @@ extension SecretCopy<ReplicaValue>.Content {
 extension SecretReplication {
     /// Whether the secret is a former primary that has rejoined, but has not yet received a delivery from its
     /// successor.
-    var hasJustRejoined: Bool {
+    package var hasJustRejoined: Bool {
         guard case .replica(let origin) = self else { return false }
         return origin.requestIndex == 0
     }
 
-    func isReplica(of region: String) -> Bool {
+    package func isReplica(of region: String) -> Bool {
         guard case .replica(let origin) = self else { return false }
         return origin.region == region
     }

@@ -1,10 +1,10 @@
 import ByteCodec
 import Crypto
 import Keyring
-import LMDB
+package import LMDB
 import Requests
 import Secrets
-import State
+package import State
 
 /// Applies the commands that manage paired regions.
 extension Transition {
@@ -155,7 +155,7 @@ extension Transition {
 
     // MARK: Sessions
 
-    func requireCurrentSession(session: UInt64, of name: String, in txn: borrowing WriteTransaction) throws {
+    package func requireCurrentSession(session: UInt64, of name: String, in txn: borrowing WriteTransaction) throws {
         guard try requireRegion(name, in: txn).session == session, session != 0 else {
             throw RegionFailure.sessionEnded.asFailure
         }
@@ -226,7 +226,7 @@ extension Transition {
 
     // MARK: Rows
 
-    func requireRegion(_ name: String, in txn: borrowing WriteTransaction) throws -> RegionRecord {
+    package func requireRegion(_ name: String, in txn: borrowing WriteTransaction) throws -> RegionRecord {
         guard let record = try store.region(name, in: txn) else { throw RegionFailure.regionNotFound(name).asFailure }
         return record
     }
@@ -241,7 +241,7 @@ extension Transition {
         return .done
     }
 
-    mutating func save(_ record: RegionRecord, in txn: inout WriteTransaction) throws {
+    package mutating func save(_ record: RegionRecord, in txn: inout WriteTransaction) throws {
         try seal(
             tables.regions, key: StateKeys.region(record.region.name).span.bytes, plaintext: record.encode().span.bytes,
             in: &txn)
@@ -292,5 +292,5 @@ extension Transition {
 }
 
 extension RegionFailure {
-    var asFailure: StoreFailure { .region(self) }
+    package var asFailure: StoreFailure { .region(self) }
 }

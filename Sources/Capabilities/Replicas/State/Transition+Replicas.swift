@@ -1,6 +1,6 @@
 import ByteCodec
 import Crypto
-import LMDB
+package import LMDB
 import Rotation
 import Secrets
 import State
@@ -111,7 +111,7 @@ extension Transition {
         return .secret(arn(record))
     }
 
-    mutating func promote(_ resource: LocalResource, takingOver: Bool, in txn: inout WriteTransaction) throws {
+    package mutating func promote(_ resource: LocalResource, takingOver: Bool, in txn: inout WriteTransaction) throws {
         var replicas: [SecretReplication.Replica] = []
         var formerPrimary: SecretReplication.Origin? = nil
         switch try store.replication(of: resource.number, in: txn) {
@@ -159,7 +159,7 @@ extension Transition {
     }
 
     /// Stores a change of the primary's region.
-    mutating func movePrimary(
+    package mutating func movePrimary(
         _ resource: LocalResource, to replication: SecretReplication, isPromotion: Bool = false,
         in txn: inout WriteTransaction
     ) throws {
@@ -242,7 +242,7 @@ extension Transition {
         for replica in replicas { try enqueueDelivery(replica, of: resource, in: &txn) }
     }
 
-    mutating func enqueueDelivery(
+    package mutating func enqueueDelivery(
         _ replica: SecretReplication.Replica, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {
@@ -302,7 +302,7 @@ extension Transition {
             value: row.encode().span.bytes, in: &txn)
     }
 
-    mutating func save(
+    package mutating func save(
         _ replication: SecretReplication, of resource: LocalResource,
         in txn: inout WriteTransaction
     ) throws {

@@ -1,12 +1,17 @@
-internal import ByteCodec
-internal import LMDB
+package import ByteCodec
+package import LMDB
 internal import Secrets
-internal import State
+package import State
 
 /// A region's claim to be the primary of a resource, which comes with each copy.
-struct PrimaryClaim: Equatable, Sendable {
-    var origin: SecretReplication.Origin
-    var conflictPolicy: SecretReplication.ConflictPolicy
+package struct PrimaryClaim: Equatable, Sendable {
+    package var origin: SecretReplication.Origin
+    package var conflictPolicy: SecretReplication.ConflictPolicy
+
+    package init(origin: SecretReplication.Origin, conflictPolicy: SecretReplication.ConflictPolicy) {
+        self.origin = origin
+        self.conflictPolicy = conflictPolicy
+    }
 }
 
 /// The claim of a region that took over a resource, and deleted it before the receiver had followed. Since
@@ -15,21 +20,21 @@ package struct TakeoverClaim: Equatable, Sendable {
     var requestIndex: UInt64
     var promotionEpoch: UInt32
 
-    func primaryClaim(from region: String) -> PrimaryClaim {
+    package func primaryClaim(from region: String) -> PrimaryClaim {
         PrimaryClaim(
             origin: SecretReplication.Origin(
                 region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch),
             conflictPolicy: .takeOver)
     }
 
-    func write(to writer: inout some ByteWriter) {
+    package func write(to writer: inout some ByteWriter) {
         writer.write(requestIndex)
         writer.write(promotionEpoch)
     }
 }
 
 extension ByteReader {
-    mutating func takeoverClaim() throws(DecodingFailure) -> TakeoverClaim {
+    package mutating func takeoverClaim() throws(DecodingFailure) -> TakeoverClaim {
         TakeoverClaim(requestIndex: try number(), promotionEpoch: try number())
     }
 }
@@ -43,7 +48,7 @@ extension Transition {
     }
 
     /// Handles the notice that `region` has promoted its replica, or declines to follow this region.
-    mutating func detachReplica(
+    package mutating func detachReplica(
         of resource: LocalResource, in region: String, requestIndex: UInt64, in txn: inout WriteTransaction
     ) throws {
         var replication = try store.replication(of: resource.number, in: txn)
@@ -60,7 +65,9 @@ extension Transition {
     /// Applies the claim of a region that took over the resource and then deleted it.
     ///
     /// - Returns: Whether the claim wins, so that the caller must retain the local resource as replaced.
-    mutating func acceptDeletion(of resource: LocalResource, by claim: PrimaryClaim, in txn: inout WriteTransaction)
+    package mutating func acceptDeletion(
+        of resource: LocalResource, by claim: PrimaryClaim, in txn: inout WriteTransaction
+    )
         throws -> Bool
     {
         var replication = try store.replication(of: resource.number, in: txn)
@@ -74,14 +81,14 @@ extension Transition {
     }
 
     /// Makes a former primary independent, since the region that took over has removed it from its replicas.
-    mutating func releaseSuperseded(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
+    package mutating func releaseSuperseded(_ resource: LocalResource, in txn: inout WriteTransaction) throws {
         try movePrimary(resource, to: .primary([], former: nil), in: &txn)
         try enroll(resource, in: &txn)
     }
 
-    var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
+    package var missingReplicaResult: DeliveryResult { mutation.level >= .v0_6 ? .detached : .done }
 
-    mutating func requeueReplica(
+    package mutating func requeueReplica(
         _ resource: LocalResource, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         // After a restore, each region can be a replica of the other. The resource then has no primary.
@@ -108,7 +115,7 @@ extension Transition {
     /// because one or both sides have been promoted.
     ///
     /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the resource.
-    mutating func resolvePrimaryConflict(
+    package mutating func resolvePrimaryConflict(
         _ claim: PrimaryClaim, _ resource: LocalResource,
         _ replication: inout SecretReplication?,
         in txn: inout WriteTransaction
@@ -170,7 +177,7 @@ extension Transition {
     }
 
     /// What the local resource with a delivered resource's name is to the region that sent it.
-    enum LocalRelation {
+    package enum LocalRelation {
         case unrelated
         case replica
         /// A replica of the same resource, whose primary was in a third region until the sender took over.
@@ -179,7 +186,7 @@ extension Transition {
         case superseded
     }
 
-    func relation(
+    package func relation(
         of replication: SecretReplication?, to sender: SecretReplication.Origin, isSameResource: Bool,
         policy: SecretReplication.ConflictPolicy
     ) -> LocalRelation {

@@ -1,7 +1,7 @@
 internal import AuditRecords
 import ByteCodec
 import LMDB
-internal import ParameterStore
+package import ParameterStore
 import Secrets
 import State
 
@@ -131,7 +131,7 @@ extension Transition {
         if settlement.result == .detached { try enroll(resource, in: &txn) }
     }
 
-    mutating func auditEvent(
+    package mutating func auditEvent(
         _ action: ReplicasAuditAction, on resource: ReplicatedResource, region: String, error: String?
     ) {
         let scope = store.scope
@@ -143,7 +143,8 @@ extension Transition {
         }
     }
 
-    mutating func auditEvent(_ action: ReplicasAuditAction, on id: ParameterID, region: String, error: String?) {
+    package mutating func auditEvent(_ action: ReplicasAuditAction, on id: ParameterID, region: String, error: String?)
+    {
         let scope = store.scope
         recordSystemEvent(action, of: "ssm", ["region": region, "error": error]) {
             $0.add(.account, id.account.description)

@@ -3,6 +3,7 @@ internal import Crypto
 internal import KMS
 internal import LMDB
 internal import Policies
+internal import Replicas
 internal import State
 
 /// What a standby needs to compare its key with the primary's key of the same alias.

@@ -2,7 +2,8 @@ internal import ByteCodec
 internal import Crypto
 internal import KMS
 internal import LMDB
-internal import State
+internal import Replicas
+package import State
 
 /// The key that an alias names in a paired region. A standby evaluates Deny statements against it. The primary stores
 /// the standby's too, so that it has them at once after a switch-over.
@@ -45,12 +46,12 @@ extension RemoteKey {
 }
 
 /// Gives KMS the stored ``RemoteKey``s.
-final class RemoteKeyReader: RemoteKeySource {
+package final class RemoteKeyReader: RemoteKeySource {
     private let store: StateStore
 
-    init(store: StateStore) { self.store = store }
+    package init(store: StateStore) { self.store = store }
 
-    func everySecond() {}
+    package func everySecond() {}
 
     func keyID(ofAlias alias: String, of account: AccountID, in region: String) throws -> String? {
         let key = RemoteKey.rowKey(ofAlias: alias, of: account, in: region)

@@ -1,8 +1,9 @@
 internal import CommandLine
 internal import KMS
-internal import LMDB
-internal import Operator
+package import LMDB
+package import Operator
 internal import ParameterStore
+package import Replicas
 internal import Secrets
 internal import State
 
@@ -15,7 +16,7 @@ extension StateStore {
     /// Names the keys and secrets behind the replicas that have failed with `result`.
     ///
     /// - Parameter rows: The keys of their rows in the table `replication`.
-    func standbyKeyFindings(
+    package func standbyKeyFindings(
         for result: DeliveryResult, in region: String, rows: some Sequence<[UInt8]>, _ txn: borrowing ReadTransaction
     ) throws -> [Finding] {
         guard [.keyNotFound, .keyWithoutAlias, .mixedKeys].contains(result) else { return [] }
@@ -68,7 +69,7 @@ extension StateStore {
     }
 
     /// Reports the standbys' keys that may allow other callers than this region's keys of the same alias.
-    func keyDifferenceFindings() throws -> [Finding] {
+    package func keyDifferenceFindings() throws -> [Finding] {
         try standbyRecords(.outgoing).flatMap { record -> [Finding] in
             guard let report = try keyReport(.outgoing, of: record.region) else { return [] }
             let findings = report.differences.map { difference in

@@ -5,6 +5,8 @@ internal import LMDB
 internal import NIOCore
 internal import ParameterStore
 internal import Processes
+internal import RegionLinks
+internal import Replicas
 internal import Secrets
 internal import State
 

@@ -2,7 +2,7 @@ internal import AuditRecords
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
-internal import Secrets
+internal import Replicas
 internal import State
 
 /// The commands of ``StandbyKeysChannel``. They ignore the mutation's account.
@@ -124,22 +124,5 @@ extension Transition {
                 try seal(tables.regions, key: rowKey.span.bytes, in: &txn) { key.encode(to: &$0) }
             }
         }
-    }
-
-    /// Stores an empty report if there is none, so that ``StandbyKeysChannel`` runs for a region without a rule.
-    mutating func enableKeyComparison(with region: String, in txn: inout WriteTransaction) throws {
-        let key = KeyReport.rowKey(.outgoing, of: region)
-        guard try !tables.regions.raw.contains(key.span.bytes, in: txn) else { return }
-        let report = KeyReport(rulesDigest: KeyReport.digest(of: []), aliasStatesDigest: SHA256.hash(RawSpan()))
-        try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
-    }
-
-    /// Makes a replica's values unreadable until its next complete delivery, or its promotion.
-    mutating func withholdValues(of key: SecretKey, in txn: inout WriteTransaction) throws {
-        guard var record = try find(key, in: txn), !record.areValuesWithheld else { return }
-        let originalSortKeys = SecretSortKeys(record)
-        record.areValuesWithheld = true
-        record.touch(at: mutation.at)
-        try save(&record, replacing: originalSortKeys, in: &txn)
     }
 }

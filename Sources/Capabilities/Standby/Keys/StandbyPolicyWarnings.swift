@@ -2,7 +2,7 @@ internal import ByteCodec
 internal import Identities
 internal import LMDB
 internal import Policies
-internal import Processes
+internal import Replicas
 internal import Secrets
 internal import State
 
@@ -13,7 +13,7 @@ extension StateStore {
     /// differently. It works in a primary and in a standby, and does not need the other region.
     ///
     /// Reads all policies, so call it off the event loop.
-    func standbyPolicyWarnings(for region: String) throws -> [String] {
+    package func standbyPolicyWarnings(for region: String) throws -> [String] {
         var rules: [StandbyRule] = []
         var warnings: [String] = []
         for direction in [StandbyRecord.Direction.outgoing, .incoming] {
@@ -86,22 +86,5 @@ extension StateStore {
             }
         }
         return names
-    }
-}
-
-extension RegionHandler {
-    private static let keyComparisonTimeout = Duration.seconds(5)
-
-    /// Waits for the keys to be compared under the current rules, and returns the warnings about keys and policies.
-    func policyWarningsAfterKeyComparison(with region: String) async throws -> [String] {
-        let store = localCluster.store
-        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
-        let deadline = ContinuousClock.now + Self.keyComparisonTimeout
-        while ContinuousClock.now < deadline,
-            try store.keyReport(.outgoing, of: region)?.rulesDigest != KeyReport.digest(of: rules)
-        {
-            try await Task.sleep(for: .milliseconds(50))
-        }
-        return try await runBlocking { try store.standbyPolicyWarnings(for: region) }
     }
 }

@@ -5,6 +5,8 @@ internal import LMDB
 internal import Logging
 internal import NIOCore
 internal import ParameterStore
+internal import RegionLinks
+internal import Replicas
 internal import Requests
 internal import Secrets
 internal import State

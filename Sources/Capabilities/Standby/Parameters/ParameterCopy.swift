@@ -1,12 +1,13 @@
 internal import ByteCodec
 internal import Crypto
 internal import ParameterStore
+internal import Replicas
 internal import Secrets
 internal import State
 
 /// One change to a replicated parameter. `Value` is plaintext on the link, and encrypted in the receiver's log. Since
 /// ``FeatureLevel/v0_10``.
-struct ParameterCopy<Value: Sendable>: Sendable {
+package struct ParameterCopy<Value: Sendable>: Sendable {
     /// The last four cases are those of ``DeliveryRow/Kind``.
     enum Change: Sendable {
         case stored(ParameterClaim, ParameterContent<Value>)

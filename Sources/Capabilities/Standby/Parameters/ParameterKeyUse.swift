@@ -2,6 +2,7 @@ internal import ByteCodec
 internal import KMS
 internal import LMDB
 internal import ParameterStore
+internal import Replicas
 internal import Secrets
 internal import State
 

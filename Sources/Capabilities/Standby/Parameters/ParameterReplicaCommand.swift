@@ -1,12 +1,13 @@
-internal import AuditRecords
-internal import ByteCodec
-internal import Crypto
-internal import LMDB
-internal import ParameterStore
-internal import State
+package import AuditRecords
+package import ByteCodec
+package import Crypto
+package import LMDB
+package import ParameterStore
+package import Replicas
+package import State
 
 /// Commands for replicas of parameters. They ignore the mutation's account.
-enum ParameterReplicaCommand: Equatable, Sendable {
+package enum ParameterReplicaCommand: Equatable, Sendable {
     /// Answers with the result of each copy.
     case deliver(from: String, session: UInt64, [ParameterCopy<ParameterValue>])
     /// Makes those of the parameters that are replicas of that region primaries.
@@ -18,11 +19,11 @@ enum ParameterReplicaCommand: Equatable, Sendable {
     case purgeReplaced([ReplacedParameter.Key])
 
     /// Maximum number of parameters in one takeover or purge.
-    static let countMax = 128
+    package static let countMax = 128
 }
 
 extension Command {
-    static func parameterReplicas(_ command: ParameterReplicaCommand) -> Command { Command(command) }
+    package static func parameterReplicas(_ command: ParameterReplicaCommand) -> Command { Command(command) }
 }
 
 /// Encoded as `38 | case | members`.
@@ -36,9 +37,9 @@ extension ParameterReplicaCommand: StateCommand {
         case purgeReplaced = 5
     }
 
-    static let tags = [38]
+    package static let tags = [38]
 
-    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         switch try reader.enumCase() as Case {
         case .deliver:
             self = .deliver(
@@ -56,7 +57,7 @@ extension ParameterReplicaCommand: StateCommand {
         }
     }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         func writeHeader(_ kind: Case) {
             bytes.write(UInt8(Self.tags[0]))
             bytes.write(kind.rawValue)
@@ -84,15 +85,15 @@ extension ParameterReplicaCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { .v0_10 }
-    var requiresConfirmedTime: Bool { true }
+    package var level: FeatureLevel { .v0_10 }
+    package var requiresConfirmedTime: Bool { true }
 
-    var lowDiskExemption: Revocation? {
+    package var lowDiskExemption: Revocation? {
         guard case .deliver(_, _, let copies) = self else { return nil }
         return copies.allSatisfy { $0.content == nil } ? .fromPairedCluster : nil
     }
 
-    func effects(in schema: Schema) -> CommandEffects {
+    package func effects(in schema: Schema) -> CommandEffects {
         let ids: [ParameterID] =
             switch self {
             case .deliver(_, _, let copies): copies.map(\.id)
@@ -105,14 +106,14 @@ extension ParameterReplicaCommand: StateCommand {
             permissions: ids.isEmpty ? .unchanged : .resourceAttributes, commit: .batched)
     }
 
-    func wrappedKeys(of account: AccountID) -> [WrappedKey] {
+    package func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         guard case .deliver(_, _, let copies) = self else { return [] }
         return copies.flatMap { $0.content?.wrappedKeys(of: $0.id) ?? [] }
     }
 
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
-    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
         case .deliver(let region, let session, let copies):
             return .deliveries(try transition.receive(copies, from: region, session: session, in: &txn))
@@ -124,7 +125,7 @@ extension ParameterReplicaCommand: StateCommand {
         return .done
     }
 
-    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         guard case .deliver(let region, _, let copies) = self, case .deliveries(let results)? = outcome.regionAnswer
         else { return }
         for (copy, result) in zip(copies, results) where copy.isAlwaysAudited(with: result) {
@@ -133,7 +134,7 @@ extension ParameterReplicaCommand: StateCommand {
         }
     }
 
-    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ParameterCopy {

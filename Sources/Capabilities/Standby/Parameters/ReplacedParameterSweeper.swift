@@ -1,13 +1,16 @@
-internal import Logging
+package import Logging
+internal import Replicas
 internal import State
 
 /// Proposes the purge of replaced parameters whose recovery window has ended; `apply` decides.
-struct ReplacedParameterSweeper: LeaderTask {
+package struct ReplacedParameterSweeper: LeaderTask {
     /// Small, since each parameter has up to 100 rows.
     private static let batchSize = 16
     private static let sweepInterval = Duration.seconds(10)
 
-    let logger: Logger
+    package let logger: Logger
+
+    package init(logger: Logger) { self.logger = logger }
 
     func run(with state: StateHandle) async {
         while !Task.isCancelled {

@@ -1,5 +1,6 @@
 internal import LMDB
 internal import ParameterStore
+internal import Replicas
 internal import Secrets
 internal import State
 

@@ -1,6 +1,7 @@
 internal import ByteCodec
 internal import LMDB
 internal import ParameterStore
+internal import Replicas
 internal import Secrets
 internal import State
 

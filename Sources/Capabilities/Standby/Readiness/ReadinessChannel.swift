@@ -1,5 +1,7 @@
 internal import Crypto
 internal import NIOCore
+internal import RegionLinks
+internal import Replicas
 internal import State
 
 /// Sends this region's ``RegionFacts`` whenever ``ReadinessReporter`` has stored them. The response is empty.

@@ -2,14 +2,21 @@ internal import AuditRecords
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
+internal import Replicas
 internal import State
 
 /// Stores the JSON of ``RegionFacts`` without parsing it. It ignores the mutation's account.
-struct ReadinessCommand: Equatable, Sendable {
-    var region: String
+package struct ReadinessCommand: Equatable, Sendable {
+    package var region: String
     /// The session in which `region` has sent its facts; nil for this region's own facts.
-    var session: UInt64?
-    var json: [UInt8]
+    package var session: UInt64?
+    package var json: [UInt8]
+
+    package init(region: String, session: UInt64? = nil, json: [UInt8]) {
+        self.region = region
+        self.session = session
+        self.json = json
+    }
 }
 
 /// Encoded as `41 | region | optional session | JSON`.
@@ -47,7 +54,7 @@ extension ReadinessCommand: StateCommand {
         } else {
             _ = try transition.requireRegion(region, in: txn)
         }
-        let key = (session == nil ? StoredFacts.Author.local : .remote).rowKey(of: region)
+        let key = (session == nil ? FactsAuthor.local : .remote).rowKey(of: region)
         let row = StoredFacts(storedAt: transition.mutation.at, json: json)
         try transition.seal(transition.tables.regions, key: key.span.bytes, in: &txn) { row.encode(to: &$0) }
         return .done

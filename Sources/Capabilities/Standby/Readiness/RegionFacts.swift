@@ -19,9 +19,9 @@ package protocol ReadinessSource {
 
 /// What one region tells the other of a standby rule about itself. Stored and sent as JSON. Since
 /// ``FeatureLevel/v0_10``.
-struct RegionFacts: Codable, Equatable, Sendable {
+package struct RegionFacts: Codable, Equatable, Sendable {
     /// The secrets and parameters that neither a rule nor a requested replica brings to the other region.
-    struct Uncovered: Codable, Equatable, Sendable {
+    package struct Uncovered: Codable, Equatable, Sendable {
         struct Group: Codable, Equatable, Sendable {
             var account: String
             /// The name up to and including its first inner slash, or the whole name.
@@ -35,32 +35,56 @@ struct RegionFacts: Codable, Equatable, Sendable {
     }
 
     /// The facts that only a region with outgoing rules has.
-    struct Primary: Codable, Equatable, Sendable {
+    package struct Primary: Codable, Equatable, Sendable {
         /// Identifies the rules to which the other members refer.
-        var rulesDigest: String
-        var isBackfilling: Bool
-        var pendingChanges: Int
-        var lagSeconds: Int
-        var uncovered: Uncovered
+        package var rulesDigest: String
+        package var isBackfilling: Bool
+        package var pendingChanges: Int
+        package var lagSeconds: Int
+        package var uncovered: Uncovered
         /// The accounts under a rule that have rotations.
-        var rotatingAccounts: [String]
+        package var rotatingAccounts: [String]
+
+        package init(
+            rulesDigest: String, isBackfilling: Bool, pendingChanges: Int, lagSeconds: Int, uncovered: Uncovered,
+            rotatingAccounts: [String]
+        ) {
+            self.rulesDigest = rulesDigest
+            self.isBackfilling = isBackfilling
+            self.pendingChanges = pendingChanges
+            self.lagSeconds = lagSeconds
+            self.uncovered = uncovered
+            self.rotatingAccounts = rotatingAccounts
+        }
     }
 
     static let byteCountMax = 128 << 10
-    static let rotatingAccountsMax = 2_000
-    static let listedMax = 20
+    package static let rotatingAccountsMax = 2_000
+    package static let listedMax = 20
 
-    var features = RegionFeatures()
-    var sharesAccounts = false
-    var primary: Primary?
+    package var features = RegionFeatures()
+    package var sharesAccounts = false
+    package var primary: Primary?
     /// Those of the other region's ``Primary/rotatingAccounts`` that have a runner here.
-    var accountsWithRunner: [String] = []
+    package var accountsWithRunner: [String] = []
     /// The most severe of this region's findings that concern the other region.
-    var findings: [StandbyReport.Item] = []
-    var omittedFindingCount: UInt32 = 0
+    package var findings: [StandbyReport.Item] = []
+    package var omittedFindingCount: UInt32 = 0
+
+    package init(
+        features: RegionFeatures = RegionFeatures(), sharesAccounts: Bool = false, primary: Primary? = nil,
+        accountsWithRunner: [String] = [], findings: [StandbyReport.Item] = [], omittedFindingCount: UInt32 = 0
+    ) {
+        self.features = features
+        self.sharesAccounts = sharesAccounts
+        self.primary = primary
+        self.accountsWithRunner = accountsWithRunner
+        self.findings = findings
+        self.omittedFindingCount = omittedFindingCount
+    }
 
     /// Omits findings until the JSON fits into ``byteCountMax``. The other members always fit.
-    func encode() -> [UInt8] {
+    package func encode() -> [UInt8] {
         var facts = self
         while true {
             let json = JSONText.bytes(facts)

@@ -1,11 +1,12 @@
 internal import CommandLine
 internal import Crypto
 internal import Encodings
-internal import Operator
-internal import State
+package import Operator
+package import Replicas
+package import State
 
 /// The codes of the findings that come from comparing two regions.
-enum StandbyGap: String {
+package enum StandbyGap: String {
     case noRule = "standby-no-rule"
     case unknown = "standby-unknown"
     case backfillRunning = "standby-backfill-running"
@@ -19,22 +20,36 @@ enum StandbyGap: String {
 }
 
 /// Compares the facts of a primary and its standby. It is the only source of ``StandbyReport``s.
-struct StandbyComparison {
+package struct StandbyComparison {
     /// One region's facts.
-    struct Side {
-        let region: String
+    package struct Side {
+        package let region: String
         var facts: RegionFacts?
         /// When the facts were stored; nil if they have just been collected.
         var storedAt: Timestamp?
         var isStale = false
+
+        package init(region: String, facts: RegionFacts? = nil, storedAt: Timestamp? = nil, isStale: Bool = false) {
+            self.region = region
+            self.facts = facts
+            self.storedAt = storedAt
+            self.isStale = isStale
+        }
     }
 
-    let primary: Side
-    let standby: Side
-    let rules: [StandbyRule]
-    let localRegion: String
+    package let primary: Side
+    package let standby: Side
+    package let rules: [StandbyRule]
+    package let localRegion: String
 
-    var report: StandbyReport {
+    package init(primary: Side, standby: Side, rules: [StandbyRule], localRegion: String) {
+        self.primary = primary
+        self.standby = standby
+        self.rules = rules
+        self.localRegion = localRegion
+    }
+
+    package var report: StandbyReport {
         let sides = [primary, standby]
         let remote = primary.region == localRegion ? standby : primary
         let items = (gaps + sides.flatMap { $0.facts?.findings ?? [] }).sorted { $0.severity < $1.severity }
@@ -49,7 +64,7 @@ struct StandbyComparison {
     }
 
     /// The items that neither region reports by itself, for `conclave status`.
-    var findings: [Finding] {
+    package var findings: [Finding] {
         gaps.map { $0.seen(from: localRegion) }.map {
             Finding(
                 $0.code, $0.severity, subject: $0.subject, text: $0.text, advice: $0.advice, gracePeriod: .seconds(15))
@@ -197,10 +212,10 @@ extension StateStore {
     /// Returns one comparison for each direction in which this region and `region` have rules.
     ///
     /// - Parameter localFacts: This region's facts, if they have just been collected; nil for the stored ones.
-    func standbyComparisons(with region: String, localFacts: RegionFacts? = nil, at now: Timestamp) throws
+    package func standbyComparisons(with region: String, localFacts: RegionFacts? = nil, at now: Timestamp) throws
         -> [StandbyComparison]
     {
-        func storedSide(_ author: StoredFacts.Author, named name: String) throws -> StandbyComparison.Side {
+        func storedSide(_ author: FactsAuthor, named name: String) throws -> StandbyComparison.Side {
             guard let row = try storedFacts(author, of: region) else { return .init(region: name) }
             return .init(
                 region: name, facts: row.facts, storedAt: row.storedAt,

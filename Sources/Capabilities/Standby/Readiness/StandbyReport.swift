@@ -1,25 +1,25 @@
-internal import CommandLine
-internal import Operator
+package import CommandLine
+package import Operator
 
 /// What a takeover by a standby would lose now. `standby check`, the console and the plan of `promote` show it.
-struct StandbyReport: Codable, Sendable {
+package struct StandbyReport: Codable, Sendable {
     /// A finding of either region. ``RegionFacts`` stores and sends this form.
-    struct Item: Codable, Equatable, Sendable {
+    package struct Item: Codable, Equatable, Sendable {
         /// The region in which to follow the advice.
         var region: String
-        var code: String
+        package var code: String
         var severity: Finding.Severity
-        var subject: String
-        var text: String
-        var advice: String
+        package var subject: String
+        package var text: String
+        package var advice: String
         /// The ARN that a caller must be allowed to describe in order to see the item.
-        var resource: String?
+        package var resource: String?
     }
 
-    var primary: String
+    package var primary: String
     var standby: String
     /// Whether both regions have reported, and there is nothing but advice.
-    var isReady: Bool
+    package var isReady: Bool
     /// The one of the two that did not answer this query, and when it last reported; nil if it never has.
     var remoteRegion: String
     var asOf: String?
@@ -27,9 +27,9 @@ struct StandbyReport: Codable, Sendable {
     var pendingChanges: Int?
     var lagSeconds: Int?
     /// Ordered from most to least severe.
-    var items: [Item]
+    package var items: [Item]
     /// The findings that are too many to list, or that the caller may not see.
-    var omittedCount: Int
+    package var omittedCount: Int
     var neverMoves = [
         "Sessions: people sign in again, and programs assume their roles again.",
         "Ciphertexts of KMS keys: only the region that encrypted them can decrypt them.",
@@ -38,12 +38,12 @@ struct StandbyReport: Codable, Sendable {
         "Versions of a secret that have no label.",
     ]
 
-    var text: ColouredText {
+    package var text: ColouredText {
         let verdict: ColouredText = isReady ? "\("ready", .good)" : "\("not ready", .warning)"
         return "Region \(standby) is \(verdict) to take over from \(primary).\n\(details)"
     }
 
-    var details: ColouredText {
+    package var details: ColouredText {
         var text: ColouredText = ""
         if let asOf { text += "Region \(remoteRegion) last reported at \(String(asOf.prefix(19)))Z.\n" }
         if let pendingChanges, let lagSeconds {
@@ -64,7 +64,7 @@ struct StandbyReport: Codable, Sendable {
     }
 
     /// Replaces the placeholders in the advice for this region, so that its commands can be pasted.
-    mutating func fillIn(dataDirectory: String?, endpoint: String?) {
+    package mutating func fillIn(dataDirectory: String?, endpoint: String?) {
         for index in items.indices {
             if let dataDirectory {
                 items[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(dataDirectory.shellQuoted)")
@@ -77,7 +77,7 @@ struct StandbyReport: Codable, Sendable {
 }
 
 extension StandbyReport.Item {
-    init(_ finding: Finding, in region: String) {
+    package init(_ finding: Finding, in region: String) {
         self.init(
             region: region, code: finding.code, severity: finding.severity, subject: finding.subject,
             text: finding.text,

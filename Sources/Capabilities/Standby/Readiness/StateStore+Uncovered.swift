@@ -1,5 +1,6 @@
 internal import LMDB
 internal import ParameterStore
+package import Replicas
 internal import Secrets
 internal import State
 
@@ -14,7 +15,7 @@ extension StateStore {
 
     /// Counts this region's secrets and parameters that the record's region does not get. Unless there is no rule, or
     /// one covers everything, it reads all of them, so call it off the event loop.
-    func uncoveredResources(by record: StandbyRecord) throws -> RegionFacts.Uncovered {
+    package func uncoveredResources(by record: StandbyRecord) throws -> RegionFacts.Uncovered {
         let enrolledRules = record.hasSkippedBackfill ? [] : record.rules
         guard !record.rules.isEmpty, !enrolledRules.contains(StandbyRule(account: nil, prefix: "")) else {
             return RegionFacts.Uncovered()

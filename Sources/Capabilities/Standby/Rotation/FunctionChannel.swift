@@ -3,6 +3,8 @@ internal import Crypto
 internal import LMDB
 internal import NIOCore
 internal import Processes
+internal import RegionLinks
+internal import Replicas
 internal import Rotation
 internal import State
 

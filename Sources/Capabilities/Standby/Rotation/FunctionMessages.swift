@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import Crypto
+internal import Replicas
 internal import Rotation
 internal import Secrets
 internal import State

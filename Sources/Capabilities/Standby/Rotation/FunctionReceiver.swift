@@ -1,6 +1,8 @@
 internal import LMDB
 internal import Logging
 internal import Processes
+internal import RegionLinks
+internal import Replicas
 internal import Requests
 internal import Rotation
 internal import State

@@ -1,5 +1,6 @@
 internal import ByteCodec
 internal import LMDB
+internal import Replicas
 internal import Rotation
 internal import State
 

@@ -1,14 +1,15 @@
 internal import API
 internal import LMDB
 internal import Operator
+internal import Replicas
 internal import Rotation
 internal import Secrets
-internal import State
+package import State
 internal import Synchronization
 
 /// Holds this node's rotations from the start of the process until each standby region has confirmed, through the
 /// ``TakeoverCheckChannel``, that it has not taken over. Rules added after startup do not block rotation. Thread-safe.
-final class StandbyGate: RotationGate {
+package final class StandbyGate: RotationGate {
     private struct Progress {
         /// For each awaited region, the log index of this process's request; nil until the request is made.
         var requestIndices: [String: UInt64]?
@@ -38,7 +39,7 @@ final class StandbyGate: RotationGate {
 
     private var store: StateStore { handle.store }
 
-    init(_ handle: StateHandle) { self.handle = handle }
+    package init(_ handle: StateHandle) { self.handle = handle }
 
     /// Retries the request until the cluster has a leader.
     func everySecond() {

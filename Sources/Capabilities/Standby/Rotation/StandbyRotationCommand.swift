@@ -2,6 +2,7 @@ internal import AuditRecords
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
+internal import Replicas
 internal import Rotation
 internal import State
 

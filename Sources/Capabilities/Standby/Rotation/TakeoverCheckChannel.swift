@@ -4,6 +4,8 @@ internal import Keyring
 internal import LMDB
 internal import NIOCore
 internal import Processes
+internal import RegionLinks
+internal import Replicas
 internal import State
 
 /// Asks a standby region, after a node of this one has started, whether it has taken over secrets for which this

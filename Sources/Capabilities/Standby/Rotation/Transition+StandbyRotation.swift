@@ -1,7 +1,7 @@
 internal import ByteCodec
 internal import LMDB
+internal import Replicas
 internal import Rotation
-internal import Secrets
 internal import State
 
 /// Applies ``StandbyRotationCommand``.
@@ -55,33 +55,6 @@ extension Transition {
             }
             try putFunctionCopy(copy, of: source, in: &txn)
         }
-    }
-
-    mutating func removeRotationRows(of region: String, in txn: inout WriteTransaction) throws {
-        try deleteRegionRows(TakeoverCheck.key(of: region), in: &txn)
-        try removeUnusedFunctionCopies(from: region, in: &txn)
-    }
-
-    /// Returns the secret if its rotation must become dormant, which applies only to secrets under a rule, and to
-    /// primaries that are taken back from a switch-over. A replica qualifies only by a takeover: after
-    /// StopReplicationToReplica, the original goes on rotating.
-    func secretToMarkDormant(
-        _ resource: LocalResource, movingTo replication: SecretReplication, isPromotion: Bool,
-        in txn: borrowing WriteTransaction
-    ) throws -> (record: SecretRecord, role: Dormancy.Role)? {
-        guard mutation.level >= .v0_10, let key = resource.id.secret?.key,
-            try store.rotation(of: resource.number, in: txn)?.isEnabledOrDormant == true
-        else { return nil }
-        let previous = try store.replication(of: resource.number, in: txn)
-        let isSuperseded = replication.successor != nil
-        guard isSuperseded || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
-            let follower = isSuperseded ? replication : previous, let region = follower.primaryRegion,
-            try follower.isRuleReplica || follower.isDemoted(to: region)
-                || store.standbyRecord(.incoming, of: region, in: txn).covers(resource.id)
-                || store.standbyRecord(.outgoing, of: region, in: txn).covers(resource.id),
-            let record = try store.record(key, in: txn)
-        else { return nil }
-        return (record, isSuperseded ? .superseded : .primary)
     }
 
     private func requireSharedAccount(_ account: AccountID, with region: String, in txn: borrowing WriteTransaction)

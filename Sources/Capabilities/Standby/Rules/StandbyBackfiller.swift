@@ -1,14 +1,17 @@
-internal import Logging
+package import Logging
+internal import Replicas
 internal import State
 
 /// Enrolls the resources that existed before a standby rule was added, and retries the replicas that have failed.
-struct StandbyBackfiller: LeaderTask {
+package struct StandbyBackfiller: LeaderTask {
     private static let pollInterval = Duration.seconds(1)
     /// Above this many pending changes, a region gets one batch per ``pollInterval``, which keeps its lag short. The
     /// backfill does not stop, since the pending changes may be waiting for a key.
     private static let backlogMax = 4_096
 
-    let logger: Logger
+    package let logger: Logger
+
+    package init(logger: Logger) { self.logger = logger }
 
     func run(with state: StateHandle) async {
         var retrySchedule = StandbyRetrySchedule()

@@ -1,12 +1,13 @@
-internal import LMDB
-internal import Operator
+package import LMDB
+package import Operator
 internal import ParameterStore
+package import Replicas
 internal import Secrets
-internal import State
+package import State
 
 extension Finding {
     /// One finding for all of a rule's replicas that have failed for the same reason.
-    static func failedStandbyReplicas(count: Int, in region: String, _ result: DeliveryResult) -> Finding {
+    package static func failedStandbyReplicas(count: Int, in region: String, _ result: DeliveryResult) -> Finding {
         let reason =
             switch result {
             case .noAccount: "the two regions do not share their accounts"
@@ -31,7 +32,7 @@ extension Finding {
     }
 
     /// Returns nil unless the row is a replica's.
-    static func orphanedStandbyReplica(_ row: ReplicationRow, in scope: ARNScope) -> Finding? {
+    package static func orphanedStandbyReplica(_ row: ReplicationRow, in scope: ARNScope) -> Finding? {
         guard let region = row.replication.primaryRegion else { return nil }
         let arn = row.resource.arn(in: scope)
         let account = row.resource.account
@@ -53,7 +54,7 @@ extension Finding {
 
 extension StateStore {
     /// Returns nil unless a standby has another resource with the row's name.
-    func nameConflictFinding(_ row: ReplicationRow, in txn: borrowing ReadTransaction) throws -> Finding? {
+    package func nameConflictFinding(_ row: ReplicationRow, in txn: borrowing ReadTransaction) throws -> Finding? {
         let regions = row.replication.replicas.filter { $0.isByRule && $0.status == .failed(.nameTaken) }.map(\.region)
         guard let region = regions.first else { return nil }
         let arn = row.resource.arn(in: scope)

@@ -1,3 +1,4 @@
+internal import Replicas
 internal import State
 
 /// Decides when a rule's failed replicas are retried. Replicas with the same region and result share an exponentially

@@ -1,6 +1,8 @@
 internal import ByteCodec
 internal import Crypto
 internal import NIOCore
+internal import RegionLinks
+internal import Replicas
 internal import State
 
 /// Announces this region's rules to their standby, at the start of a session and whenever they change. The response is

@@ -1,6 +1,8 @@
 internal import ByteCodec
 internal import Crypto
 internal import LMDB
+internal import RegionLinks
+internal import Replicas
 internal import Rotation
 internal import Secrets
 internal import State
@@ -51,7 +53,7 @@ extension StateStore {
     }
 
     /// Whether this region still has a role that a switch-over to `target` would move.
-    func hasPrimariesOrHome(toMoveTo target: String) throws -> Bool {
+    package func hasPrimariesOrHome(toMoveTo target: String) throws -> Bool {
         try environment.read { txn in
             guard try accountsHome(in: txn)?.region != scope.region else { return true }
             var hasPrimary = false

@@ -1,21 +1,21 @@
 internal import ByteCodec
-internal import Keyring
-internal import LMDB
+package import LMDB
+package import Replicas
 internal import Rotation
 internal import State
 
 /// What keeps a switch-over from taking its next step.
-struct SwitchOverBlocker: Equatable, Sendable {
+package struct SwitchOverBlocker: Equatable, Sendable {
     /// For a transient blocker, what is awaited; otherwise the cause and its fix.
-    var text: String
+    package var text: String
     /// Whether it should end without an operator.
-    var isTransient = false
+    package var isTransient = false
     /// The ARNs of the secrets that ``text`` names because their rotation is failing.
-    var failingRotations: [String] = []
+    package var failingRotations: [String] = []
 
     private static let listedSecretsMax = 20
 
-    static func waiting(for text: String) -> Self { Self(text: text, isTransient: true) }
+    package static func waiting(for text: String) -> Self { Self(text: text, isTransient: true) }
 
     static func failingRotations(_ arns: [String]) -> Self {
         let listed = Array(arns.prefix(listedSecretsMax))
@@ -29,46 +29,22 @@ struct SwitchOverBlocker: Equatable, Sendable {
 }
 
 /// The result of one scan of the primaries that a switch-over moves.
-struct SwitchOverScanResult {
-    var scope = SwitchOverScope()
+package struct SwitchOverScanResult {
+    package var scope = SwitchOverScope()
     /// The highest promotion epoch of anything that moves, or of any promotion of this region.
     var highestEpoch: UInt32 = 0
     /// Set if the target lacks a resource, or part of one, because its replica has failed.
-    var blocker: SwitchOverBlocker?
+    package var blocker: SwitchOverBlocker?
 }
 
 /// Queries about switch-overs. `apply` decides by the same functions that tell the operator what is missing.
 extension StateStore {
-    /// Returns the switch-over that is under way, if any.
-    func activeSwitchOver() throws -> SwitchOver? { try environment.read { txn in try activeSwitchOver(in: txn) } }
-
-    func activeSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
-        try lastSwitchOver(in: txn).flatMap { $0.phase == .completed ? nil : $0 }
-    }
-
-    func lastSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
-        try open(tables.regions, key: SwitchOver.key.span.bytes, in: txn).map { row in
-            try decode(tables.regions) { try SwitchOver(decoding: row.span.bytes) }
-        }
-    }
-
     func incomingSwitchOvers() throws -> [IncomingSwitchOver] {
         try environment.read { txn in
             try regionRows(prefix: IncomingSwitchOver.keyPrefix, in: txn).map { _, row in
                 try decode(tables.regions) { try IncomingSwitchOver(decoding: row.span.bytes) }
             }
         }
-    }
-
-    /// Returns the resource's replica in `target` if a switch-over moves its primary there.
-    ///
-    /// Neither secret of a cross-account pair moves, since only this region knows their link and enforces it.
-    func movingReplica(
-        of number: UInt64, _ replication: SecretReplication?, to target: String,
-        in txn: borrowing some Transaction & ~Copyable
-    ) throws -> SecretReplication.Replica? {
-        guard let replica = replication?.replicas.first(where: { $0.region == target }) else { return nil }
-        return try tables.regions.raw.contains(AccountLink.key(number).span.bytes, in: txn) ? nil : replica
     }
 
     /// Whether the target of a switch-over needs a copy of the secret's rotation function. That includes a demoted
@@ -98,7 +74,7 @@ extension StateStore {
     /// Reads every replication row, which takes about 0.4 s per 100,000 (40 ms measured for 10,000). The steps `begin`,
     /// `fence` and `beginHandover` each block `apply` for one scan, and `fence` also reads every rotation. The steps
     /// that change resources are batched.
-    func scanSwitchOver(to target: String, in txn: borrowing some Transaction & ~Copyable) throws
+    package func scanSwitchOver(to target: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> SwitchOverScanResult
     {
         var scan = SwitchOverScanResult(highestEpoch: try highestRegionEpoch(in: txn))
@@ -126,24 +102,11 @@ extension StateStore {
         return scan
     }
 
-    /// Visits the rows of the table `replication` whose resource numbers exceed `number`.
-    func scanReplication(
-        after number: UInt64, in txn: borrowing some Transaction & ~Copyable,
-        _ body: (LocalResource, SecretReplication) throws -> Step
-    ) throws {
-        let table = tables.replication
-        try table.raw.forEach(prefix: RawSpan(), from: .after(StateKeys.number(number).array), in: txn) { key, sealed in
-            let plaintext = try keyring.openRecord(sealed, table: table.name, key: key)
-            let row = try decode(table) { try ReplicationRow(decoding: plaintext.span.bytes) }
-            guard let number = StateKeys.number(decoding: key) else { throw StoreError.corrupted(table: table.name) }
-            return try body(LocalResource(number: number, id: row.resource), row.replication)
-        }
-    }
-
     // MARK: Blockers
 
     /// Checks what a switch-over needs until its handover begins.
-    func pairingBlocker(to target: String, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverBlocker?
+    package func pairingBlocker(to target: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SwitchOverBlocker?
     {
         let text: String
         if try level(ofRegion: target, in: txn) ?? .v0_1 < .v0_10 {
@@ -161,7 +124,8 @@ extension StateStore {
     }
 
     /// Checks the conditions of the next step. The step also needs a ``SwitchOverScanResult`` without a blocker.
-    func blocker(of switchOver: SwitchOver, in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOverBlocker?
+    package func blocker(of switchOver: SwitchOver, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SwitchOverBlocker?
     {
         let target = switchOver.target
         let historyID = try region(target, in: txn)?.remoteHistoryID ?? 0
@@ -189,7 +153,7 @@ extension StateStore {
 
     /// Waits for a running rotation. Refuses a failing one, which may never finish, and a held one, since the target
     /// would start it without a login check.
-    func rotationBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
+    package func rotationBlocker(_ target: String, in txn: borrowing some Transaction & ~Copyable) throws
         -> SwitchOverBlocker?
     {
         var arns: [RotationActivity: [String]] = [:]

@@ -3,6 +3,8 @@ internal import Crypto
 internal import Logging
 internal import NIOCore
 internal import Processes
+internal import RegionLinks
+internal import Replicas
 internal import State
 
 /// Asks the target of a switch-over whether it can take over and, once the operator's command has begun the handover, hands

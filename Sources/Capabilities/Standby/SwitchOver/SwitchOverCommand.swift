@@ -1,14 +1,14 @@
-internal import API
-internal import AuditRecords
-internal import ByteCodec
-internal import Crypto
-internal import LMDB
+package import AuditRecords
+package import ByteCodec
+package import Crypto
+package import LMDB
 internal import ParameterStore
+package import Replicas
 internal import Secrets
-internal import State
+package import State
 
 /// The steps of a ``SwitchOver``. They ignore the mutation's account.
-enum SwitchOverCommand: Equatable, Sendable {
+package enum SwitchOverCommand: Equatable, Sendable {
     // MARK: In the source
 
     case begin(target: String)
@@ -37,7 +37,7 @@ enum SwitchOverCommand: Equatable, Sendable {
 }
 
 /// The roles that the source has durably given up.
-struct Handover: Equatable, Sendable {
+package struct Handover: Equatable, Sendable {
     var epoch: UInt32
     /// The history in which the target had confirmed everything.
     var historyID: UInt64
@@ -46,7 +46,7 @@ struct Handover: Equatable, Sendable {
 }
 
 extension Command {
-    static func switchOver(_ command: SwitchOverCommand) -> Command { Command(command) }
+    package static func switchOver(_ command: SwitchOverCommand) -> Command { Command(command) }
 }
 
 /// Encoded as `40 | case | members`.
@@ -65,9 +65,9 @@ extension SwitchOverCommand: StateCommand {
         case endForPromotion = 10
     }
 
-    static let tags = [40]
+    package static let tags = [40]
 
-    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         let kind: Case = try reader.enumCase()
         self =
             switch kind {
@@ -92,7 +92,7 @@ extension SwitchOverCommand: StateCommand {
             }
     }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         func writeHeader(_ kind: Case, id: UInt64? = nil) {
             bytes.write(UInt8(Self.tags[0]))
             bytes.write(kind.rawValue)
@@ -135,11 +135,11 @@ extension SwitchOverCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { .v0_10 }
-    var requiresConfirmedTime: Bool { true }
+    package var level: FeatureLevel { .v0_10 }
+    package var requiresConfirmedTime: Bool { true }
 
     /// A low disk keeps a switch-over from starting, but not from ending, since its fence also blocks revocations.
-    var lowDiskExemption: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         case .begin, .fence: nil
         case .storeReport, .beginHandover, .demote, .complete, .abort, .setIncoming, .endForPromotion: .pairedLink
@@ -147,7 +147,7 @@ extension SwitchOverCommand: StateCommand {
         }
     }
 
-    func effects(in schema: Schema) -> CommandEffects {
+    package func effects(in schema: Schema) -> CommandEffects {
         let resources: [ReplicatedResource] =
             switch self {
             case .demote(_, let resources): resources.map(\.id)
@@ -166,15 +166,15 @@ extension SwitchOverCommand: StateCommand {
             commit: .batched)
     }
 
-    func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
-    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
     }
 
-    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
-    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension [UInt8] {
@@ -199,52 +199,8 @@ extension ByteReader {
     }
 }
 
-/// Why a switch-over refuses a command. Encoded as `42 | case | members`.
-enum SwitchOverFailure: StateRefusal {
-    /// The change must wait for the switch-over to that region.
-    case inProgress(target: String)
-    /// The step does not fit the stored switch-over, or has a ``SwitchOverBlocker``.
-    case stepRefused
-
-    static let tags = [42]
-
-    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        switch try reader.number(UInt8.self) {
-        case 1: self = .inProgress(target: try reader.regionName())
-        case 2: self = .stepRefused
-        default: throw .unknownValue
-        }
-    }
-
-    func write(to bytes: inout [UInt8]) {
-        bytes.write(UInt8(Self.tags[0]))
-        switch self {
-        case .inProgress(let target):
-            bytes.write(UInt8(1))
-            bytes.write(target)
-        case .stepRefused: bytes.write(UInt8(2))
-        }
-    }
-
-    var asFailure: StoreFailure { .refusal(self) }
-}
-
-extension SwitchOverFailure: APIRefusal, CustomStringConvertible {
-    var apiError: APIError {
-        switch self {
-        case .inProgress(let target):
-            APIError(
-                .serviceUnavailable,
-                "This region is switching over to \(target). Retry shortly; afterwards, write to \(target).")
-        case .stepRefused: .internalFailure
-        }
-    }
-
-    var description: String {
-        switch self {
-        case .inProgress(let target):
-            "this region is switching over to \(target); wait until that has ended, or see 'conclave status'"
-        case .stepRefused: "the switch-over's state has just changed; run the command again"
-        }
+extension SwitchOver {
+    func handover(of resources: [ReplicatedResource]) -> Handover {
+        Handover(epoch: epoch, historyID: report?.historyID ?? 0, movesHome: scope.movesHome, resources: resources)
     }
 }

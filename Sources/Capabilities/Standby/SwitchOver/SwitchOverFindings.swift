@@ -1,13 +1,14 @@
 internal import LMDB
-internal import Operator
-internal import State
+package import Operator
+package import Replicas
+package import State
 
 extension StateStore {
     /// How long a switch-over may take before its finding is critical.
     private static let criticalAfterMilliseconds: Int64 = 60_000
 
     /// Reports unfinished switch-overs from and to this region, and resources that one has left without a primary.
-    func switchOverFindings(at now: Timestamp, listedMax: Int) throws -> [Finding] {
+    package func switchOverFindings(at now: Timestamp, listedMax: Int) throws -> [Finding] {
         func finding(_ region: String, since: Timestamp, _ text: String, advice: String) -> Finding {
             Finding(
                 "switch-over-unfinished",
@@ -50,7 +51,7 @@ extension StateStore {
     }
 
     /// Returns demoted resources that no running switch-over is handing over, and that the target has not confirmed.
-    func resourcesWithoutPrimary(limit: Int) throws -> [(resource: ReplicatedResource, region: String)] {
+    package func resourcesWithoutPrimary(limit: Int) throws -> [(resource: ReplicatedResource, region: String)] {
         try withIndex(ReplicationGroup.self) { index, txn in
             let switchOver = try lastSwitchOver(in: txn)
             var resources: [(resource: ReplicatedResource, region: String)] = []

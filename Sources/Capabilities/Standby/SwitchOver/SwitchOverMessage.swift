@@ -1,5 +1,7 @@
 internal import ByteCodec
 internal import Crypto
+internal import RegionLinks
+internal import Replicas
 internal import Rotation
 internal import Secrets
 internal import State

@@ -1,6 +1,8 @@
+import Regions
 import ByteCodec
 import Testing
 
+@testable import RegionLinks
 @testable import Crypto
 
 @testable import Replicas

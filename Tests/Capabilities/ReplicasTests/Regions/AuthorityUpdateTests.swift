@@ -1,6 +1,7 @@
 import NIOCore
 import Testing
 
+@testable import RegionLinks
 @testable import Crypto
 
 @testable import Replicas

@@ -1,3 +1,4 @@
+import Regions
 import ClusterIdentity
 import Keyring
 import NIOCore
@@ -7,6 +8,8 @@ import Testing
 
 import struct Raft.NodeID
 
+@testable import Standby
+@testable import RegionLinks
 @testable import Crypto
 
 @testable import Encodings
@@ -228,7 +231,9 @@ struct PairingTests {
                 first: NodeID(2), key: key, of: try #require(try here.store.clusterRecord()),
                 keyring: here.store.keyring,
                 now: TestRegion.now.millisecondsSince1970 / 1_000 - 60)
-            let second = LocalClusterContext(here.secrets, clock: { TestRegion.now }) { identity.credential }
+            let second = LocalClusterContext(
+                here.secrets, channelTypes: StandbyRegistry.channelTypes, clock: { TestRegion.now }
+            ) { identity.credential }
             try await call(as: second)
             try await here.propose(.cluster(.removeNode(NodeID(2))))
             try await call(as: here.home)

@@ -1,9 +1,11 @@
+import Regions
 import Keyring
 import MemoryLog
 import Testing
 
 import struct Raft.NodeID
 
+@testable import RegionLinks
 @testable import Crypto
 
 @testable import Encodings

@@ -4,6 +4,7 @@ import Testing
 
 import struct Raft.NodeID
 
+@testable import RegionLinks
 @testable import ClusterIdentity
 @testable import Crypto
 

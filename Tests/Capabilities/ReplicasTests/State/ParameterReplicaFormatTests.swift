@@ -2,6 +2,7 @@ import ByteCodec
 import Crypto
 import Testing
 
+@testable import Standby
 @testable import ParameterStore
 @testable import Replicas
 @testable import Secrets

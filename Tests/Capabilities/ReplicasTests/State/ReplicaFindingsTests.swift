@@ -1,5 +1,7 @@
 import Testing
 
+@testable import Regions
+@testable import RegionLinks
 @testable import Operator
 
 @testable import Replicas

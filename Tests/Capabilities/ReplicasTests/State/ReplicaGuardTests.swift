@@ -2,6 +2,7 @@ import ByteCodec
 import Keyring
 import Testing
 
+@testable import RegionLinks
 @testable import Crypto
 
 @testable import Replicas

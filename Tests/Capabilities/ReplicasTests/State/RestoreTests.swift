@@ -1,5 +1,6 @@
 import Testing
 
+@testable import RegionLinks
 @testable import Crypto
 
 @testable import Replicas

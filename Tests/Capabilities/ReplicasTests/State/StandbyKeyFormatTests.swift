@@ -1,6 +1,7 @@
 import ByteCodec
 import Testing
 
+@testable import Standby
 @testable import Crypto
 @testable import Replicas
 @testable import State

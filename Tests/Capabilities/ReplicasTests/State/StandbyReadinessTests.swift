@@ -3,6 +3,7 @@ import Crypto
 import Operator
 import Testing
 
+@testable import Standby
 @testable import Replicas
 @testable import State
 

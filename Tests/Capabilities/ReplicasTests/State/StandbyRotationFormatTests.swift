@@ -1,6 +1,7 @@
 import ByteCodec
 import Testing
 
+@testable import Standby
 @testable import Replicas
 @testable import Rotation
 @testable import Secrets

@@ -2,6 +2,7 @@ import LMDB
 import ByteCodec
 import Testing
 
+@testable import Standby
 @testable import Replicas
 @testable import Rotation
 @testable import Secrets

@@ -1,7 +1,9 @@
+import RegionLinks
 import ByteCodec
 import SeededRandom
 import Testing
 
+@testable import Standby
 @testable import Replicas
 @testable import Secrets
 @testable import SecretsSupport

@@ -2,6 +2,8 @@ internal import ArgumentParser
 internal import AuditRecords
 internal import CommandLine
 internal import Operator
+internal import RegionLinks
+internal import Replicas
 
 /// `conclave region standby detach`: the counterpart of StopReplicationToReplica for a parameter.
 struct DetachParameterCommand: AsyncParsableCommand {

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Encodings
 internal import Operator
+internal import Standby
 
 /// `conclave region standby check`: prints the ``StandbyReport``s.
 struct StandbyCheckCommand: AsyncParsableCommand {

@@ -4,6 +4,8 @@ internal import Encodings
 internal import LMDB
 internal import Operator
 internal import Processes
+internal import RegionLinks
+internal import Replicas
 internal import Secrets
 internal import State
 

@@ -1,6 +1,9 @@
 internal import AuditRecords
 internal import CommandLine
 internal import Operator
+internal import RegionLinks
+internal import Replicas
+internal import Standby
 
 /// The requests that `conclave region switch-over` sends to a running node. The response body of each is a
 /// ``SwitchOverStatus``.

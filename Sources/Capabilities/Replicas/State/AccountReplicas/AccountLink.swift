@@ -4,18 +4,18 @@ import State
 
 /// A secret's link to its primary or replica in another account. Each secret stores its own link, and values are copied
 /// while the two links point at each other.
-enum AccountLink: Equatable, Sendable {
+package enum AccountLink: Equatable, Sendable {
     case primary(Association)
     /// - `wasAssociated`: Whether the primary has ever linked to this replica.
     case replica(of: SecretARN, wasAssociated: Bool)
 
-    struct Association: Equatable {
-        var replica: SecretARN
+    package struct Association: Equatable {
+        package var replica: SecretARN
         var role: String?
         /// Copies of the primary from before this log index are stale, and are ignored.
         var minimumLogIndex: UInt64
         /// The result of the last copy.
-        var result = DeliveryResult.done
+        package var result = DeliveryResult.done
     }
 
     private static let format: UInt8 = 1

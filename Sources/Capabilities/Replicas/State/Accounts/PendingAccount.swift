@@ -1,4 +1,4 @@
-import ByteCodec
+package import ByteCodec
 import LMDB
 package import State
 
@@ -16,7 +16,7 @@ package struct PendingAccount: Equatable, Sendable {
     /// The time of the oldest pending change.
     package var pendingSince: Timestamp
 
-    static func keyPrefix(of region: String) -> ShortBytes {
+    package static func keyPrefix(of region: String) -> ShortBytes {
         var key = keyPrefix
         key.write(region)
         return key

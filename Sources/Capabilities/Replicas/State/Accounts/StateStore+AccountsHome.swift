@@ -1,5 +1,5 @@
 import ByteCodec
-import LMDB
+package import LMDB
 package import State
 
 extension StateStore {
@@ -13,12 +13,12 @@ extension StateStore {
 
     // MARK: Within a transaction
 
-    func accountsHome(in txn: borrowing some Transaction & ~Copyable) throws -> AccountsHome? {
+    package func accountsHome(in txn: borrowing some Transaction & ~Copyable) throws -> AccountsHome? {
         guard let row = try open(tables.regions, key: StateKeys.accountsHome.span.bytes, in: txn) else { return nil }
         return try decode(tables.regions) { try AccountsHome(decoding: row.span.bytes) }
     }
 
-    func accountSyncStates(in txn: borrowing some Transaction & ~Copyable) throws -> [(
+    package func accountSyncStates(in txn: borrowing some Transaction & ~Copyable) throws -> [(
         account: AccountID, syncState: AccountSyncState
     )] {
         try regionRows(prefix: StateKeys.accountSyncStates, in: txn).map { key, row in

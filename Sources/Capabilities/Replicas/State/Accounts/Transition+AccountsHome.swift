@@ -1,5 +1,5 @@
 import ByteCodec
-import LMDB
+package import LMDB
 import State
 
 /// Applies the commands that determine the home region of the accounts.
@@ -56,7 +56,9 @@ extension Transition {
     }
 
     /// Makes all accounts follow the target of a switch-over, which has confirmed that it has them.
-    mutating func handOverAccounts(to name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction) throws {
+    package mutating func handOverAccounts(to name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction)
+        throws
+    {
         let otherRegions = try store.accountsHome(in: txn)?.sharedWithRegions.filter { $0 != name } ?? []
         try stopSharingAllAccounts(in: &txn)
         try save(
@@ -66,7 +68,9 @@ extension Transition {
         for account in try allAccounts(in: txn) { try save(.follows, of: account, in: &txn) }
     }
 
-    mutating func takeOverAccounts(from name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction) throws {
+    package mutating func takeOverAccounts(from name: String, promotionEpoch: UInt32, in txn: inout WriteTransaction)
+        throws
+    {
         guard let formerHome = try store.accountsHome(in: txn), formerHome.region == name else { return }
         let pairedRegions = try store.regions(in: txn).map(\.region.name)
         let recipientRegions = pairedRegions.filter { $0 == name || formerHome.sharedWithRegions.contains($0) }.prefix(

@@ -1,7 +1,7 @@
 import ByteCodec
 import Crypto
 import Keyring
-import LMDB
+package import LMDB
 package import Secrets
 package import State
 
@@ -12,7 +12,7 @@ package import State
 /// Its versions and values stay in their own tables.
 package struct ReplacedSecret: Equatable, Sendable {
     /// Matches the default recovery window of DeleteSecret.
-    static let recoveryWindowDays = 30
+    package static let recoveryWindowDays = 30
     /// The recovery window of a rule's replica that has no history of its own.
     static let standbyRecoveryWindowDays = 7
 
@@ -104,7 +104,9 @@ extension StateStore {
 
     /// Returns the first `limit` replaced secrets whose names have the prefix, ordered by deletion date, and the number
     /// of further matches.
-    func replacedSecrets(namePrefix: String, limit: Int) throws -> (secrets: [ReplacedSecret], omittedCount: Int) {
+    package func replacedSecrets(namePrefix: String, limit: Int) throws -> (
+        secrets: [ReplacedSecret], omittedCount: Int
+    ) {
         try environment.read { txn in
             var secrets: [ReplacedSecret] = []
             var matchCount = 0
@@ -125,7 +127,7 @@ extension StateStore {
     /// Returns the replaced secrets with that ARN.
     ///
     /// - Parameter time: If set, only those whose recovery window has ended by then, and at most one of format 1.
-    func replacedSecrets(
+    package func replacedSecrets(
         _ secret: SecretReference, of account: AccountID, expiredBy time: Timestamp? = nil,
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> [ReplacedSecret] {

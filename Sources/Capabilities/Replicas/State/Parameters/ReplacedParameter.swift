@@ -1,49 +1,56 @@
-internal import ByteCodec
+package import ByteCodec
 internal import Keyring
-internal import LMDB
+package import LMDB
 internal import Logging
-internal import ParameterStore
-internal import State
+package import ParameterStore
+package import State
 
 /// A parameter whose primary was deleted, or whose history has diverged, kept for a recovery window. It is invisible to
 /// API calls.
 ///
 /// Its sealed row is in the table `regions`: `format | region | time | deletion date | parameter`.
-struct ReplacedParameter: Equatable, Sendable {
+package struct ReplacedParameter: Equatable, Sendable {
     /// Rows sort by the end of their recovery window.
-    struct Key: Equatable, Sendable {
+    package struct Key: Equatable, Sendable {
         static var prefix: ShortBytes { ShortBytes { $0.write(UInt8(22)) } }
 
-        var deletionDate: Timestamp
+        package var deletionDate: Timestamp
         var number: UInt64
 
-        var bytes: ShortBytes {
+        package var bytes: ShortBytes {
             var key = Self.prefix
             write(to: &key)
             return key
         }
 
-        func write(to writer: inout some ByteWriter) {
+        package func write(to writer: inout some ByteWriter) {
             writer.write(deletionDate)
             writer.write(number)
         }
     }
 
     /// The recovery window of a replica whose primary was deleted.
-    static let removedRecoveryWindowDays = 7
+    package static let removedRecoveryWindowDays = 7
     /// The recovery window of a parameter with versions that may exist nowhere else.
-    static let divergedRecoveryWindowDays = 30
+    package static let divergedRecoveryWindowDays = 30
     private static let format: UInt8 = 1
 
     /// The region of the parameter's primary.
-    var region: String
-    var replacedAt: Timestamp
-    var deletionDate: Timestamp
-    var parameter: ArchivedParameter
+    package var region: String
+    package var replacedAt: Timestamp
+    package var deletionDate: Timestamp
+    package var parameter: ArchivedParameter
 
-    var key: Key { Key(deletionDate: deletionDate, number: parameter.number) }
+    package init(region: String, replacedAt: Timestamp, deletionDate: Timestamp, parameter: ArchivedParameter) {
+        self.region = region
+        self.replacedAt = replacedAt
+        self.deletionDate = deletionDate
+        self.parameter = parameter
+    }
 
-    func encode(to bytes: inout [UInt8]) {
+    package var key: Key { Key(deletionDate: deletionDate, number: parameter.number) }
+
+    package func encode(to bytes: inout [UInt8]) {
         bytes.write(Self.format)
         bytes.write(region)
         bytes.write(replacedAt)
@@ -53,13 +60,13 @@ struct ReplacedParameter: Equatable, Sendable {
 }
 
 extension ReplacedParameter.Key {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         self.init(deletionDate: try reader.timestamp(), number: try reader.number())
     }
 }
 
 extension ReplacedParameter {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return ReplacedParameter(
@@ -71,7 +78,7 @@ extension ReplacedParameter {
 
 extension StateStore {
     /// Visits the replaced parameters by deletion date, skipping those whose date is not after `start`.
-    func forEachReplacedParameter(after start: Timestamp? = nil, _ body: (ReplacedParameter) -> Step) throws {
+    package func forEachReplacedParameter(after start: Timestamp? = nil, _ body: (ReplacedParameter) -> Step) throws {
         let prefix = ReplacedParameter.Key.prefix
         let from: Start<[UInt8]> =
             start.map { .after(ReplacedParameter.Key(deletionDate: $0, number: .max).bytes.array) } ?? .edge
@@ -84,7 +91,7 @@ extension StateStore {
     }
 
     /// Returns replaced parameters whose recovery window has ended.
-    func expiredReplacedParameters(after start: Timestamp? = nil, by time: Timestamp, limit: Int) throws
+    package func expiredReplacedParameters(after start: Timestamp? = nil, by time: Timestamp, limit: Int) throws
         -> [ReplacedParameter]
     {
         var expired: [ReplacedParameter] = []

@@ -1,11 +1,11 @@
-internal import ByteCodec
-internal import Crypto
+package import ByteCodec
+package import Crypto
 internal import KMS
 internal import LMDB
-internal import State
+package import State
 
 /// How the standby's key with an alias compares with the primary's. Raw values are stored and sent.
-enum KeyComparison: UInt8, Sendable {
+package enum KeyComparison: UInt8, Sendable {
     case matches = 1
     /// The standby has no enabled key with the alias.
     case unusable = 2
@@ -18,29 +18,46 @@ enum KeyComparison: UInt8, Sendable {
     case tagsDiffer = 7
 }
 
-struct KeyDifference: Equatable, Sendable {
-    var account: AccountID
-    var alias: String
-    var comparison: KeyComparison
+package struct KeyDifference: Equatable, Sendable {
+    package var account: AccountID
+    package var alias: String
+    package var comparison: KeyComparison
+
+    package init(account: AccountID, alias: String, comparison: KeyComparison) {
+        self.account = account
+        self.alias = alias
+        self.comparison = comparison
+    }
 }
 
 /// The result of the last comparison of keys between a primary and its standby. Both store it, sealed, in the table
 /// `regions`. Since ``FeatureLevel/v0_10``.
-struct KeyReport: Equatable, Sendable {
-    static let differencesMax = 20
+package struct KeyReport: Equatable, Sendable {
+    package static let differencesMax = 20
     private static let format: UInt8 = 1
 
     /// The hash of the rules that selected the compared accounts.
-    var rulesDigest: Digest
+    package var rulesDigest: Digest
     /// The hash of the keys' aliases and states for which the primary has requeued its replicas.
-    var aliasStatesDigest: Digest
-    var differences: [KeyDifference] = []
+    package var aliasStatesDigest: Digest
+    package var differences: [KeyDifference] = []
     /// The number of differences beyond ``differencesMax``.
-    var omittedCount: UInt64 = 0
+    package var omittedCount: UInt64 = 0
     /// The first ``differencesMax`` identity policies whose Deny of `kms:Decrypt` would not hold after a promotion.
-    var regionalDenies: [String] = []
+    package var regionalDenies: [String] = []
 
-    static func rowKey(_ direction: StandbyRecord.Direction, of region: String) -> ShortBytes {
+    package init(
+        rulesDigest: Digest, aliasStatesDigest: Digest, differences: [KeyDifference] = [], omittedCount: UInt64 = 0,
+        regionalDenies: [String] = []
+    ) {
+        self.rulesDigest = rulesDigest
+        self.aliasStatesDigest = aliasStatesDigest
+        self.differences = differences
+        self.omittedCount = omittedCount
+        self.regionalDenies = regionalDenies
+    }
+
+    package static func rowKey(_ direction: StandbyRecord.Direction, of region: String) -> ShortBytes {
         ShortBytes {
             $0.write(UInt8(23))
             $0.write(direction.rawValue)
@@ -48,13 +65,13 @@ struct KeyReport: Equatable, Sendable {
         }
     }
 
-    static func digest(of rules: [StandbyRule]) -> Digest {
+    package static func digest(of rules: [StandbyRule]) -> Digest {
         var bytes: [UInt8] = []
         bytes.write(rules)
         return SHA256.hash(bytes.span.bytes)
     }
 
-    func encode(to writer: inout [UInt8]) {
+    package func encode(to writer: inout [UInt8]) {
         writer.write(Self.format)
         writer.write(rulesDigest)
         writer.write(aliasStatesDigest)
@@ -69,7 +86,7 @@ struct KeyReport: Equatable, Sendable {
 }
 
 extension KeyReport {
-    init(from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
         self.init(rulesDigest: try reader.digest(), aliasStatesDigest: try reader.digest())
         differences = try reader.list(max: Self.differencesMax) { reader throws(DecodingFailure) in
@@ -85,11 +102,21 @@ extension KeyReport {
 }
 
 extension StateStore {
-    func keyReport(_ direction: StandbyRecord.Direction, of region: String) throws -> KeyReport? {
+    package func keyReport(_ direction: StandbyRecord.Direction, of region: String) throws -> KeyReport? {
         let key = KeyReport.rowKey(direction, of: region)
         return try environment.read { txn -> KeyReport? in
             guard let row = try open(tables.regions, key: key.span.bytes, in: txn) else { return nil }
             return try decode(tables.regions) { try ByteReader.decode(row.span.bytes, KeyReport.init(from:)) }
         }
+    }
+}
+
+extension Transition {
+    /// Stores an empty report if there is none, so that ``StandbyKeysChannel`` runs for a region without a rule.
+    mutating func enableKeyComparison(with region: String, in txn: inout WriteTransaction) throws {
+        let key = KeyReport.rowKey(.outgoing, of: region)
+        guard try !tables.regions.raw.contains(key.span.bytes, in: txn) else { return }
+        let report = KeyReport(rulesDigest: KeyReport.digest(of: []), aliasStatesDigest: SHA256.hash(RawSpan()))
+        try seal(tables.regions, key: key.span.bytes, in: &txn) { report.encode(to: &$0) }
     }
 }

@@ -1,12 +1,12 @@
 internal import API
-internal import AuditRecords
-internal import ByteCodec
-internal import Crypto
-internal import LMDB
-internal import State
+package import AuditRecords
+package import ByteCodec
+package import Crypto
+package import LMDB
+package import State
 
 /// Commands for standby rules. They ignore the mutation's account.
-enum StandbyCommand: Equatable, Sendable {
+package enum StandbyCommand: Equatable, Sendable {
     /// Adds the rules that are new, and restarts the backfill, which also retries failed replicas.
     case addRules(region: String, [StandbyRule])
     /// Removes these rules, or all if the list is empty. Their replicas keep following their primaries.
@@ -22,7 +22,7 @@ enum StandbyCommand: Equatable, Sendable {
 }
 
 extension Command {
-    static func standby(_ command: StandbyCommand) -> Command { Command(command) }
+    package static func standby(_ command: StandbyCommand) -> Command { Command(command) }
 }
 
 /// Encoded as `37 | case | region | members`.
@@ -37,9 +37,9 @@ extension StandbyCommand: StateCommand {
         case rejoin = 6
     }
 
-    static let tags = [37]
+    package static let tags = [37]
 
-    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         let kind: Case = try reader.enumCase()
         let region = try reader.regionName()
         self =
@@ -55,7 +55,7 @@ extension StandbyCommand: StateCommand {
             }
     }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         func writeHeader(_ kind: Case, _ region: String) {
             bytes.write(UInt8(Self.tags[0]))
             bytes.write(kind.rawValue)
@@ -83,10 +83,10 @@ extension StandbyCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { .v0_10 }
-    var requiresConfirmedTime: Bool { true }
+    package var level: FeatureLevel { .v0_10 }
+    package var requiresConfirmedTime: Bool { true }
 
-    var lowDiskExemption: Revocation? {
+    package var lowDiskExemption: Revocation? {
         switch self {
         case .removeRules: .policy
         case .storeIncomingRules: .pairedLink
@@ -94,20 +94,20 @@ extension StandbyCommand: StateCommand {
         }
     }
 
-    func effects(in schema: Schema) -> CommandEffects {
+    package func effects(in schema: Schema) -> CommandEffects {
         CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
     }
 
-    func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
-    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
         return .done
     }
 
-    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
-    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ByteReader {
@@ -117,23 +117,23 @@ extension ByteReader {
 }
 
 /// Why a ``StandbyCommand`` is refused. Encoded as `41 | case`.
-enum StandbyFailure: UInt8, StateRefusal {
+package enum StandbyFailure: UInt8, StateRefusal {
     /// The region has not reported ``FeatureLevel/v0_10``.
     case regionNeedsUpgrade = 1
     case accountsNotShared = 2
     case tooManyRules = 3
     case ruleNotFound = 4
 
-    static let tags = [41]
+    package static let tags = [41]
 
-    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.enumCase() }
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.enumCase() }
 
-    func write(to bytes: inout [UInt8]) {
+    package func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))
         bytes.write(rawValue)
     }
 
-    var asFailure: StoreFailure { .refusal(self) }
+    package var asFailure: StoreFailure { .refusal(self) }
 }
 
 extension StandbyFailure: APIRefusal {

@@ -1,29 +1,29 @@
-internal import KMS
+package import KMS
 internal import Keyring
-internal import LMDB
+package import LMDB
 internal import ParameterStore
-internal import Secrets
-internal import State
+package import Secrets
+package import State
 
 /// The key of a rule's replica: the standby's key with the same alias as the primary's key.
-struct StandbyKey: Equatable {
+package struct StandbyKey: Equatable {
     /// The alias; nil for the default key. With a ``refusal``, it is a name that no other region resolves, so the
     /// replica waits instead of falling back to the default key.
-    var name: String?
+    package var name: String?
     /// Why no key of the standby may be used.
-    var refusal: DeliveryResult?
+    package var refusal: DeliveryResult?
 }
 
 /// Chooses the keys of a rule's replicas. It caches each account's aliases, so use it within one transaction only.
-struct StandbyKeyResolver {
-    let store: StateStore
+package struct StandbyKeyResolver {
+    package let store: StateStore
     private var aliasesByAccount: [AccountID: [KeyID: [String]]] = [:]
 
-    init(store: StateStore) { self.store = store }
+    package init(store: StateStore) { self.store = store }
 
     /// - Parameter text: The name that the resource has for the key. It is preferred among several aliases.
     /// - Parameter account: The resource's account.
-    mutating func key(
+    package mutating func key(
         matching key: KeyID, named text: String?, for account: AccountID,
         in txn: borrowing some Transaction & ~Copyable
     ) throws -> StandbyKey {
@@ -41,7 +41,9 @@ struct StandbyKeyResolver {
     }
 
     /// A replica has one key for all its versions, so the secret and its labelled versions must agree on it.
-    mutating func key(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> StandbyKey {
+    package mutating func key(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> StandbyKey
+    {
         var keys: Set<KeyID?> = []
         for version in record.versions {
             guard let value = try store.encryptedValue(of: version, in: txn) else { continue }
@@ -61,7 +63,7 @@ struct StandbyKeyResolver {
 
 extension StateStore {
     /// Returns ``StandbyKey/name`` for a single use of a customer's key.
-    func standbyKeyName(
+    package func standbyKeyName(
         of key: KeyID, named text: String?, for account: AccountID, in txn: borrowing some Transaction & ~Copyable
     ) throws -> String {
         var resolver = StandbyKeyResolver(store: self)
@@ -69,7 +71,7 @@ extension StateStore {
     }
 
     /// Returns nil for a secret under the default key, and for one whose alias was deleted.
-    func ownKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> KeyID? {
+    package func ownKey(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> KeyID? {
         guard record.hasOwnKey, let text = record.kmsKeyID else { return nil }
         return try keyID(named: text, for: record.account, in: txn)
     }
@@ -83,7 +85,8 @@ extension StateStore {
         return true
     }
 
-    func hasWithheldValues(_ resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable) throws
+    package func hasWithheldValues(_ resource: ReplicatedResource, in txn: borrowing some Transaction & ~Copyable)
+        throws
         -> Bool
     {
         switch resource {

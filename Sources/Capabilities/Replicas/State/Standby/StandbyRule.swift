@@ -1,21 +1,26 @@
-internal import ByteCodec
+package import ByteCodec
 internal import LMDB
 internal import ParameterStore
 internal import Secrets
-internal import State
+package import State
 
 /// Selects the present and future resources that are replicated to a standby region. Since ``FeatureLevel/v0_10``.
-struct StandbyRule: Equatable, Sendable {
+package struct StandbyRule: Equatable, Sendable {
     /// Maximum number of rules for one region.
-    static let countMax = 200
-    static let prefixBytesMax = 512
+    package static let countMax = 200
+    package static let prefixBytesMax = 512
 
     /// Nil for all accounts.
-    var account: AccountID?
+    package var account: AccountID?
     /// The start of the names; empty for all names.
-    var prefix: String
+    package var prefix: String
 
-    func covers(_ resource: ReplicatedResource) -> Bool {
+    package init(account: AccountID? = nil, prefix: String) {
+        self.account = account
+        self.prefix = prefix
+    }
+
+    package func covers(_ resource: ReplicatedResource) -> Bool {
         switch resource {
         case .secret(let key, _): covers(.secret, named: key.name.rawValue, in: key.account)
         case .parameter(let id, _): covers(.parameter, named: id.name.path, in: id.account)
@@ -23,7 +28,7 @@ struct StandbyRule: Equatable, Sendable {
     }
 
     /// As everywhere else, a parameter's name matches with or without its leading slash.
-    func covers(_ kind: ReplicatedResource.Kind, named name: String, in owner: AccountID) -> Bool {
+    package func covers(_ kind: ReplicatedResource.Kind, named name: String, in owner: AccountID) -> Bool {
         guard account == nil || account == owner else { return false }
         return name.utf8.starts(with: prefix.utf8)
             || kind == .parameter && name.utf8.dropFirst().starts(with: prefix.utf8)
@@ -31,9 +36,9 @@ struct StandbyRule: Equatable, Sendable {
 }
 
 /// A region's rules, and how far they have been applied to existing resources. Sealed, in the table `regions`.
-struct StandbyRecord: Equatable, Sendable {
+package struct StandbyRecord: Equatable, Sendable {
     /// The first byte of the row's key, which the region's name follows.
-    enum Direction: UInt8 {
+    package enum Direction: UInt8 {
         /// The named region is a standby of this one.
         case outgoing = 19
         /// This region is a standby of the named one, which has announced these rules.
@@ -49,24 +54,35 @@ struct StandbyRecord: Equatable, Sendable {
     }
 
     /// The position of the scan that enrolls existing resources.
-    struct Backfill: Equatable, Sendable {
+    package struct Backfill: Equatable, Sendable {
         var kind = ReplicatedResource.Kind.secret
         /// The row key of the last resource of that kind that was visited.
         var lastKey: [UInt8]?
-        var visitedCount: UInt64 = 0
+        package var visitedCount: UInt64 = 0
     }
 
-    var region: String
-    var rules: [StandbyRule] = []
+    package var region: String
+    package var rules: [StandbyRule] = []
     /// Nil once all existing resources are enrolled, and for incoming rules.
-    var backfill: Backfill?
+    package var backfill: Backfill?
     /// Whether a takeover has added rules without enrolling the existing resources.
-    var hasSkippedBackfill = false
+    package var hasSkippedBackfill = false
     /// The subset of ``rules`` that the region adopted when it took over from this one. Each stays in force here, but
     /// ends with the switch-over back if that region has removed it.
     var handedOverRules: [StandbyRule] = []
 
-    func covers(_ resource: ReplicatedResource) -> Bool { rules.contains { $0.covers(resource) } }
+    package init(
+        region: String, rules: [StandbyRule] = [], backfill: Backfill? = nil, hasSkippedBackfill: Bool = false,
+        handedOverRules: [StandbyRule] = []
+    ) {
+        self.region = region
+        self.rules = rules
+        self.backfill = backfill
+        self.hasSkippedBackfill = hasSkippedBackfill
+        self.handedOverRules = handedOverRules
+    }
+
+    package func covers(_ resource: ReplicatedResource) -> Bool { rules.contains { $0.covers(resource) } }
 
     /// Formats 2 and 4 mean ``hasSkippedBackfill``. Formats 3 and 4 include ``handedOverRules``.
     func encode(to writer: inout [UInt8]) {
@@ -101,7 +117,7 @@ extension StandbyRecord {
 }
 
 extension ByteWriter {
-    mutating func write(_ rules: [StandbyRule]) {
+    package mutating func write(_ rules: [StandbyRule]) {
         write(list: rules) {
             $0.write(optional: $1.account) { $0.write($1) }
             $0.write($1.prefix)
@@ -110,7 +126,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    mutating func standbyRules() throws(DecodingFailure) -> [StandbyRule] {
+    package mutating func standbyRules() throws(DecodingFailure) -> [StandbyRule] {
         try list(max: StandbyRule.countMax) { reader throws(DecodingFailure) in
             StandbyRule(
                 account: try reader.flag() ? try reader.account() : nil,

@@ -1,14 +1,15 @@
 internal import ByteCodec
-internal import LMDB
-internal import State
+package import LMDB
+package import State
 
 /// Queries about standby rules.
 extension StateStore {
-    func standbyRecords(_ direction: StandbyRecord.Direction) throws -> [StandbyRecord] {
+    package func standbyRecords(_ direction: StandbyRecord.Direction) throws -> [StandbyRecord] {
         try environment.read { txn in try standbyRecords(direction, in: txn) }
     }
 
-    func standbyRecords(_ direction: StandbyRecord.Direction, in txn: borrowing some Transaction & ~Copyable) throws
+    package func standbyRecords(_ direction: StandbyRecord.Direction, in txn: borrowing some Transaction & ~Copyable)
+        throws
         -> [StandbyRecord]
     {
         try regionRows(prefix: direction.keyPrefix, in: txn).map { _, row in
@@ -17,7 +18,7 @@ extension StateStore {
     }
 
     /// Returns a record without rules if none is stored.
-    func standbyRecord(
+    package func standbyRecord(
         _ direction: StandbyRecord.Direction, of region: String, in txn: borrowing some Transaction & ~Copyable
     ) throws -> StandbyRecord {
         try standbyRecords(direction, in: txn).first { $0.region == region } ?? StandbyRecord(region: region)
@@ -31,13 +32,15 @@ extension StateStore {
     }
 
     /// Whether this region's operator has agreed to have the same accounts as `region`.
-    func sharesAccounts(with region: String, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+    package func sharesAccounts(with region: String, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
         guard let home = try accountsHome(in: txn), !home.isSuperseded else { return false }
         return home.region == region || home.sharedWithRegions.contains(region)
     }
 
     /// Whether the account is one that this region has in common with `region`, and not just one with the same number.
-    func isAccount(_ account: AccountID, sharedWith region: String, in txn: borrowing some Transaction & ~Copyable)
+    package func isAccount(
+        _ account: AccountID, sharedWith region: String, in txn: borrowing some Transaction & ~Copyable
+    )
         throws -> Bool
     {
         guard try sharesAccounts(with: region, in: txn) else { return false }
@@ -47,7 +50,7 @@ extension StateStore {
 
     /// Whether a rule must not send a new replica, because the account is not shared with the replica's region. Existing
     /// replicas keep following their primaries.
-    func isAccountUnshared(
+    package func isAccountUnshared(
         _ account: AccountID, for replica: SecretReplication.Replica, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
         guard replica.isByRule, replica.deliveredUpToValueNumber == nil, replica.conflictPolicy != .takeOver else {

@@ -1,15 +1,16 @@
-internal import ByteCodec
-internal import Rotation
-internal import State
+package import ByteCodec
+package import LMDB
+package import Rotation
+package import State
 
 /// A planned move of this region's primaries to another region. Since ``FeatureLevel/v0_10``.
 ///
 /// The source first fences writes and drains its deliveries. It then demotes its primaries to replicas, and only
 /// afterwards names them to the target, which promotes exactly those. So a resource never has two primaries, whatever
 /// is lost or repeated on the way. A cluster stores one switch-over, sealed, in the table `regions`.
-struct SwitchOver: Equatable, Sendable {
+package struct SwitchOver: Equatable, Sendable {
     /// Numbers are never reused.
-    enum Phase: UInt8, Sendable {
+    package enum Phase: UInt8, Sendable {
         /// No rotation starts, and running ones finish.
         case quiescing = 1
         /// Writes are refused, and pending changes drain.
@@ -21,37 +22,55 @@ struct SwitchOver: Equatable, Sendable {
     }
 
     /// The target's answer to ``SwitchOverMessage/prepare``.
-    struct TargetReport: Equatable, Sendable {
+    package struct TargetReport: Equatable, Sendable {
         /// The target's history ID. If it changes, the target may have lost what it had confirmed.
-        var historyID: UInt64
-        var highestEpoch: UInt32
-        var refusalReason: TargetRefusalReason?
+        package var historyID: UInt64
+        package var highestEpoch: UInt32
+        package var refusalReason: TargetRefusalReason?
+
+        package init(historyID: UInt64, highestEpoch: UInt32, refusalReason: TargetRefusalReason? = nil) {
+            self.historyID = historyID
+            self.highestEpoch = highestEpoch
+            self.refusalReason = refusalReason
+        }
     }
 
     private static let format: UInt8 = 1
-    static var key: ShortBytes { ShortBytes { $0.write(UInt8(24)) } }
+    package static var key: ShortBytes { ShortBytes { $0.write(UInt8(24)) } }
 
-    var target: String
-    var id: UInt64
-    var startedAt: Timestamp
-    var phase = Phase.quiescing
+    package var target: String
+    package var id: UInt64
+    package var startedAt: Timestamp
+    package var phase = Phase.quiescing
     /// What moves. Counted at the start, and again when the handover begins.
-    var scope = SwitchOverScope()
+    package var scope = SwitchOverScope()
     /// Cleared when writes are fenced, so that the handover depends on a later answer.
-    var report: TargetReport?
+    package var report: TargetReport?
     /// The epoch of the target's promotion; 0 before the handover.
-    var epoch: UInt32 = 0
-    var demotedCount: UInt64 = 0
+    package var epoch: UInt32 = 0
+    package var demotedCount: UInt64 = 0
     /// The demoted resources that the target did not take over, because it had deleted or detached their replicas.
-    var refusedCount: UInt64 = 0
+    package var refusedCount: UInt64 = 0
 
-    var hasBegunHandover: Bool { phase == .handover || phase == .completed }
-
-    func handover(of resources: [ReplicatedResource]) -> Handover {
-        Handover(epoch: epoch, historyID: report?.historyID ?? 0, movesHome: scope.movesHome, resources: resources)
+    package init(
+        target: String, id: UInt64, startedAt: Timestamp, phase: Phase = .quiescing,
+        scope: SwitchOverScope = SwitchOverScope(), report: TargetReport? = nil, epoch: UInt32 = 0,
+        demotedCount: UInt64 = 0, refusedCount: UInt64 = 0
+    ) {
+        self.target = target
+        self.id = id
+        self.startedAt = startedAt
+        self.phase = phase
+        self.scope = scope
+        self.report = report
+        self.epoch = epoch
+        self.demotedCount = demotedCount
+        self.refusedCount = refusedCount
     }
 
-    func encode(to writer: inout [UInt8]) {
+    package var hasBegunHandover: Bool { phase == .handover || phase == .completed }
+
+    package func encode(to writer: inout [UInt8]) {
         writer.write(Self.format)
         writer.write(target)
         writer.write(id)
@@ -85,18 +104,27 @@ extension SwitchOver {
 }
 
 /// What a switch-over moves.
-struct SwitchOverScope: Equatable, Sendable {
-    var secretCount: UInt64 = 0
-    var parameterCount: UInt64 = 0
-    var movesHome = false
+package struct SwitchOverScope: Equatable, Sendable {
+    package var secretCount: UInt64 = 0
+    package var parameterCount: UInt64 = 0
+    package var movesHome = false
     /// Third regions that have replicas or accounts from the source, and must follow the target.
-    var followingRegions: [String] = []
+    package var followingRegions: [String] = []
+
+    package init(
+        secretCount: UInt64 = 0, parameterCount: UInt64 = 0, movesHome: Bool = false, followingRegions: [String] = []
+    ) {
+        self.secretCount = secretCount
+        self.parameterCount = parameterCount
+        self.movesHome = movesHome
+        self.followingRegions = followingRegions
+    }
 
     var isEmpty: Bool { secretCount == 0 && parameterCount == 0 && !movesHome }
 }
 
 /// Why the target cannot take over.
-enum TargetRefusalReason: Equatable, Sendable {
+package enum TargetRefusalReason: Equatable, Sendable {
     case hasOwnSwitchOver
     /// The target has paused the source, as after a restore.
     case isPaused
@@ -111,20 +139,25 @@ enum TargetRefusalReason: Equatable, Sendable {
 }
 
 /// Notes in the target that a switch-over is under way. Used only for the finding.
-struct IncomingSwitchOver: Equatable, Sendable {
+package struct IncomingSwitchOver: Equatable, Sendable {
     private static let format: UInt8 = 1
-    static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(25)) } }
+    package static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(25)) } }
 
-    var source: String
-    var startedAt: Timestamp
+    package var source: String
+    package var startedAt: Timestamp
 
-    static func key(of source: String) -> ShortBytes {
+    package init(source: String, startedAt: Timestamp) {
+        self.source = source
+        self.startedAt = startedAt
+    }
+
+    package static func key(of source: String) -> ShortBytes {
         var key = keyPrefix
         key.write(source)
         return key
     }
 
-    func encode(to writer: inout [UInt8]) {
+    package func encode(to writer: inout [UInt8]) {
         writer.write(Self.format)
         writer.write(source)
         writer.write(startedAt)
@@ -132,7 +165,7 @@ struct IncomingSwitchOver: Equatable, Sendable {
 }
 
 extension IncomingSwitchOver {
-    init(decoding bytes: RawSpan) throws(DecodingFailure) {
+    package init(decoding bytes: RawSpan) throws(DecodingFailure) {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return IncomingSwitchOver(source: try reader.regionName(), startedAt: try reader.timestamp())
@@ -143,20 +176,20 @@ extension IncomingSwitchOver {
 extension SecretReplication.Origin {
     /// The request index of a primary that a switch-over has demoted, until the new primary's first delivery. Unlike a
     /// rejoined primary, whose index is 0, it has all of the new primary's data, so a promotion can take it back.
-    static let demotedRequestIndex = UInt64.max
+    package static let demotedRequestIndex = UInt64.max
 
-    var isDemoted: Bool { requestIndex == Self.demotedRequestIndex }
+    package var isDemoted: Bool { requestIndex == Self.demotedRequestIndex }
 }
 
 extension SecretReplication {
-    func isDemoted(to region: String) -> Bool {
+    package func isDemoted(to region: String) -> Bool {
         guard case .replica(let origin) = self else { return false }
         return origin.region == region && origin.isDemoted
     }
 }
 
 extension [UInt8] {
-    mutating func write(_ report: SwitchOver.TargetReport) {
+    package mutating func write(_ report: SwitchOver.TargetReport) {
         write(report.historyID)
         write(report.highestEpoch)
         switch report.refusalReason {
@@ -181,7 +214,7 @@ extension [UInt8] {
 }
 
 extension ByteReader {
-    mutating func targetReport() throws(DecodingFailure) -> SwitchOver.TargetReport {
+    package mutating func targetReport() throws(DecodingFailure) -> SwitchOver.TargetReport {
         var report = SwitchOver.TargetReport(historyID: try number(), highestEpoch: try number())
         switch try number(UInt8.self) {
         case 0: break
@@ -198,7 +231,35 @@ extension ByteReader {
     }
 
     /// Reads a list of region names. The number of pairings has no limit, so only the input's size bounds it.
-    mutating func pairedRegionNames() throws(DecodingFailure) -> [String] {
+    package mutating func pairedRegionNames() throws(DecodingFailure) -> [String] {
         try list(max: Int(UInt16.max)) { reader throws(DecodingFailure) in try reader.regionName() }
+    }
+}
+
+extension StateStore {
+    /// Returns the switch-over that is under way, if any.
+    package func activeSwitchOver() throws -> SwitchOver? {
+        try environment.read { txn in try activeSwitchOver(in: txn) }
+    }
+
+    package func activeSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
+        try lastSwitchOver(in: txn).flatMap { $0.phase == .completed ? nil : $0 }
+    }
+
+    package func lastSwitchOver(in txn: borrowing some Transaction & ~Copyable) throws -> SwitchOver? {
+        try open(tables.regions, key: SwitchOver.key.span.bytes, in: txn).map { row in
+            try decode(tables.regions) { try SwitchOver(decoding: row.span.bytes) }
+        }
+    }
+
+    /// Returns the resource's replica in `target` if a switch-over moves its primary there.
+    ///
+    /// Neither secret of a cross-account pair moves, since only this region knows their link and enforces it.
+    package func movingReplica(
+        of number: UInt64, _ replication: SecretReplication?, to target: String,
+        in txn: borrowing some Transaction & ~Copyable
+    ) throws -> SecretReplication.Replica? {
+        guard let replica = replication?.replicas.first(where: { $0.region == target }) else { return nil }
+        return try tables.regions.raw.contains(AccountLink.key(number).span.bytes, in: txn) ? nil : replica
     }
 }

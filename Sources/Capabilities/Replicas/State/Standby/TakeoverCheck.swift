@@ -1,27 +1,27 @@
-internal import ByteCodec
-internal import LMDB
+package import ByteCodec
+package import LMDB
 internal import State
 
 /// Records whether a standby region has confirmed, since a node last started, that it has not taken over. It uses log
 /// indices, so it depends on no clock. Sealed, in the table `regions`.
-struct TakeoverCheck: Equatable, Sendable {
+package struct TakeoverCheck: Equatable, Sendable {
     private static let format: UInt8 = 1
 
     /// The log index of the latest ``StandbyRotationCommand/requestTakeoverCheck``.
-    var requestedIndex: UInt64 = 0
+    package var requestedIndex: UInt64 = 0
     /// The latest request that preceded a confirmation.
-    var confirmedIndex: UInt64 = 0
+    package var confirmedIndex: UInt64 = 0
     /// Whether the region's latest answer was that it has taken over.
-    var hasTakenOver = false
+    package var hasTakenOver = false
 
-    static func key(of region: String) -> ShortBytes {
+    package static func key(of region: String) -> ShortBytes {
         ShortBytes {
             $0.write(UInt8(27))
             $0.write(region)
         }
     }
 
-    func encode(to writer: inout [UInt8]) {
+    package func encode(to writer: inout [UInt8]) {
         writer.write(Self.format)
         writer.write(requestedIndex)
         writer.write(confirmedIndex)
@@ -42,7 +42,7 @@ extension TakeoverCheck {
 
 extension StateStore {
     /// The regions that may hold replicas under a rule. Those replicas outlive their rule, and so does the key report.
-    func regionsWithRuleReplicas(in txn: borrowing some Transaction & ~Copyable) throws -> [String] {
+    package func regionsWithRuleReplicas(in txn: borrowing some Transaction & ~Copyable) throws -> [String] {
         var names = try standbyRecords(.outgoing, in: txn).map(\.region)
         for name in try regions(in: txn).map(\.region.name) where !names.contains(name) {
             if try tables.regions.raw.contains(KeyReport.rowKey(.outgoing, of: name).span.bytes, in: txn) {
@@ -52,11 +52,13 @@ extension StateStore {
         return names
     }
 
-    func takeoverCheck(with region: String) throws -> TakeoverCheck {
+    package func takeoverCheck(with region: String) throws -> TakeoverCheck {
         try environment.read { txn in try takeoverCheck(with: region, in: txn) }
     }
 
-    func takeoverCheck(with region: String, in txn: borrowing some Transaction & ~Copyable) throws -> TakeoverCheck {
+    package func takeoverCheck(with region: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> TakeoverCheck
+    {
         guard let row = try open(tables.regions, key: TakeoverCheck.key(of: region).span.bytes, in: txn) else {
             return TakeoverCheck()
         }

@@ -1,5 +1,6 @@
 internal import ByteCodec
-internal import LMDB
+package import LMDB
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -61,7 +62,7 @@ extension Transition {
 
     /// Reverses the rules of a region that this one takes over from, so that it becomes the standby when it returns.
     /// Starts no backfill, since only this region's operator may export the resources that it already had.
-    mutating func adoptStandbyRules(of region: String, in txn: inout WriteTransaction) throws {
+    package mutating func adoptStandbyRules(of region: String, in txn: inout WriteTransaction) throws {
         let rules = try store.adoptableRules(of: region, in: txn)
         let existingRecord = try store.standbyRecord(.outgoing, of: region, in: txn)
         var record = try outgoingRecord(of: region, adding: rules, in: txn)
@@ -74,7 +75,7 @@ extension Transition {
     }
 
     /// Records which of this region's rules `region` adopts by taking over.
-    mutating func handOverStandbyRules(
+    package mutating func handOverStandbyRules(
         to region: String, where isAdopted: (StandbyRule) -> Bool, in txn: inout WriteTransaction
     ) throws {
         var record = try store.standbyRecord(.outgoing, of: region, in: txn)
@@ -85,7 +86,7 @@ extension Transition {
 
     /// Removes the handed-over rules that `region` no longer has. Only a switch-over does this: before a promotion,
     /// that region may have been lost or restored without announcing the rules that it had adopted.
-    mutating func removeStandbyRules(removedBy region: String, in txn: inout WriteTransaction) throws {
+    package mutating func removeStandbyRules(removedBy region: String, in txn: inout WriteTransaction) throws {
         var record = try store.standbyRecord(.outgoing, of: region, in: txn)
         let currentRules = try store.standbyRecord(.incoming, of: region, in: txn).rules
         let removedRules = record.handedOverRules.filter { !currentRules.contains($0) }
@@ -96,7 +97,7 @@ extension Transition {
     }
 
     mutating func removeStandbyRows(of region: String, in txn: inout WriteTransaction) throws {
-        for author in StoredFacts.Author.allCases { try deleteRegionRows(author.rowKey(of: region), in: &txn) }
+        for author in FactsAuthor.allCases { try deleteRegionRows(author.rowKey(of: region), in: &txn) }
         for direction in [StandbyRecord.Direction.outgoing, .incoming] {
             try save(StandbyRecord(region: region), direction, in: &txn)
             try deleteRegionRows(KeyReport.rowKey(direction, of: region), in: &txn)
@@ -199,5 +200,32 @@ extension Transition {
     ) throws {
         guard replica.isByRule, case .failed = replica.status else { return }
         try enqueueDelivery(replica, of: resource, in: &txn)
+    }
+
+    mutating func removeRotationRows(of region: String, in txn: inout WriteTransaction) throws {
+        try deleteRegionRows(TakeoverCheck.key(of: region), in: &txn)
+        try removeUnusedFunctionCopies(from: region, in: &txn)
+    }
+
+    /// Returns the secret if its rotation must become dormant, which applies only to secrets under a rule, and to
+    /// primaries that are taken back from a switch-over. A replica qualifies only by a takeover: after
+    /// StopReplicationToReplica, the original goes on rotating.
+    func secretToMarkDormant(
+        _ resource: LocalResource, movingTo replication: SecretReplication, isPromotion: Bool,
+        in txn: borrowing WriteTransaction
+    ) throws -> (record: SecretRecord, role: Dormancy.Role)? {
+        guard mutation.level >= .v0_10, let key = resource.id.secret?.key,
+            try store.rotation(of: resource.number, in: txn)?.isEnabledOrDormant == true
+        else { return nil }
+        let previous = try store.replication(of: resource.number, in: txn)
+        let isSuperseded = replication.successor != nil
+        guard isSuperseded || isPromotion && (replication.promotionEpoch > 0 || previous?.successor != nil),
+            let follower = isSuperseded ? replication : previous, let region = follower.primaryRegion,
+            try follower.isRuleReplica || follower.isDemoted(to: region)
+                || store.standbyRecord(.incoming, of: region, in: txn).covers(resource.id)
+                || store.standbyRecord(.outgoing, of: region, in: txn).covers(resource.id),
+            let record = try store.record(key, in: txn)
+        else { return nil }
+        return (record, isSuperseded ? .superseded : .primary)
     }
 }

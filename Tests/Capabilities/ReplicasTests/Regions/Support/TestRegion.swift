@@ -14,6 +14,9 @@ import Testing
 import struct Raft.Message
 import struct Raft.NodeID
 
+@testable import Regions
+@testable import Standby
+@testable import RegionLinks
 @testable import API
 
 @testable import Crypto
@@ -80,7 +83,9 @@ final class TestRegion: Sendable {
         let record = try #require(try store.clusterRecord())
         let identity = try NodeIdentity(
             first: NodeID(1), key: key, of: record, keyring: keyring, now: Self.now.millisecondsSince1970 / 1_000)
-        home = LocalClusterContext(secrets, clock: { Self.now }) { identity.credential }
+        home = LocalClusterContext(secrets, channelTypes: StandbyRegistry.channelTypes, clock: { Self.now }) {
+            identity.credential
+        }
         listener = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         self.loop = loop

@@ -1,0 +1,24 @@
+package import RegionLinks
+package import State
+
+/// What standby regions add to the replicated state and to delivery sessions.
+package enum StandbyRegistry {
+    package static let commands: [any StateCommand.Type] = [
+        ParameterReplicaCommand.self,
+        StandbyRotationCommand.self,
+        StandbyKeysCommand.self,
+        SwitchOverCommand.self,
+        ReadinessCommand.self,
+    ]
+
+    /// In the order in which they send.
+    package static let channelTypes: [any DeliveryChannel.Type] = [
+        StandbyRulesChannel.self,
+        ParameterChannel.self,
+        TakeoverCheckChannel.self,
+        FunctionChannel.self,
+        StandbyKeysChannel.self,
+        SwitchOverChannel.self,
+        ReadinessChannel.self,
+    ]
+}
