@@ -1,6 +1,4 @@
-internal import AuditRecords
 internal import ByteCodec
-internal import Crypto
 internal import LMDB
 internal import Replicas
 internal import State
@@ -18,7 +16,7 @@ enum StandbyKeysCommand: Equatable, Sendable {
 }
 
 /// Encoded as `42 | case | region | members`.
-extension StandbyKeysCommand: StateCommand {
+extension StandbyKeysCommand: StandbyStateCommand {
     /// Numbers are never reused.
     private enum Case: UInt8 {
         case storeOutgoingReport = 1
@@ -75,7 +73,6 @@ extension StandbyKeysCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { .v0_10 }
     var requiresConfirmedTime: Bool { false }
     /// A refusal would end the delivery session, which also carries revocations.
     var lowDiskExemption: Revocation? { .pairedLink }
@@ -87,15 +84,11 @@ extension StandbyKeysCommand: StateCommand {
     }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
         return .done
     }
-
-    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
-    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension Transition {

@@ -1,6 +1,5 @@
-package import AuditRecords
+internal import AuditRecords
 package import ByteCodec
-package import Crypto
 package import LMDB
 package import ParameterStore
 package import Replicas
@@ -27,7 +26,7 @@ extension Command {
 }
 
 /// Encoded as `38 | case | members`.
-extension ParameterReplicaCommand: StateCommand {
+extension ParameterReplicaCommand: StandbyStateCommand {
     /// Numbers are never reused.
     private enum Case: UInt8 {
         case deliver = 1
@@ -85,7 +84,6 @@ extension ParameterReplicaCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel { .v0_10 }
     package var requiresConfirmedTime: Bool { true }
 
     package var lowDiskExemption: Revocation? {
@@ -111,8 +109,6 @@ extension ParameterReplicaCommand: StateCommand {
         return copies.flatMap { $0.content?.wrappedKeys(of: $0.id) ?? [] }
     }
 
-    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         switch self {
         case .deliver(let region, let session, let copies):
@@ -133,8 +129,6 @@ extension ParameterReplicaCommand: StateCommand {
                 .replicationReceived, on: copy.resource, region: region, error: result == .done ? nil : "\(result)")
         }
     }
-
-    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ParameterCopy {

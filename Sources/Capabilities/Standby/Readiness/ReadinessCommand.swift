@@ -1,6 +1,4 @@
-internal import AuditRecords
 internal import ByteCodec
-internal import Crypto
 internal import LMDB
 internal import Replicas
 internal import State
@@ -20,7 +18,7 @@ package struct ReadinessCommand: Equatable, Sendable {
 }
 
 /// Encoded as `41 | region | optional session | JSON`.
-extension ReadinessCommand: StateCommand {
+extension ReadinessCommand: StandbyStateCommand {
     static let tags = [41]
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
@@ -36,17 +34,13 @@ extension ReadinessCommand: StateCommand {
         bytes.write(field: json)
     }
 
-    var level: FeatureLevel { .v0_10 }
     var requiresConfirmedTime: Bool { false }
     /// A refusal would end the delivery session, which also carries revocations.
     var lowDiskExemption: Revocation? { .pairedLink }
 
-    func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
-    }
+    func effects(in schema: Schema) -> CommandEffects { .none }
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         if let session {
@@ -59,7 +53,4 @@ extension ReadinessCommand: StateCommand {
         try transition.seal(transition.tables.regions, key: key.span.bytes, in: &txn) { row.encode(to: &$0) }
         return .done
     }
-
-    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
-    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

@@ -1,6 +1,4 @@
-internal import AuditRecords
 internal import ByteCodec
-internal import Crypto
 internal import LMDB
 internal import Replicas
 internal import Rotation
@@ -23,7 +21,7 @@ enum StandbyRotationCommand: Equatable, Sendable {
 }
 
 /// Encoded as `39 | case | members`.
-extension StandbyRotationCommand: StateCommand {
+extension StandbyRotationCommand: StandbyStateCommand {
     /// Numbers are never reused.
     private enum Case: UInt8 {
         case requestTakeoverCheck = 1
@@ -87,7 +85,6 @@ extension StandbyRotationCommand: StateCommand {
         }
     }
 
-    var level: FeatureLevel { .v0_10 }
     var requiresConfirmedTime: Bool { true }
 
     var lowDiskExemption: Revocation? {
@@ -99,13 +96,9 @@ extension StandbyRotationCommand: StateCommand {
 
     func effects(in schema: Schema) -> CommandEffects { .none }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
         return .done
     }
-
-    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
-    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

@@ -1,6 +1,4 @@
-package import AuditRecords
 package import ByteCodec
-package import Crypto
 package import LMDB
 internal import ParameterStore
 package import Replicas
@@ -50,7 +48,7 @@ extension Command {
 }
 
 /// Encoded as `40 | case | members`.
-extension SwitchOverCommand: StateCommand {
+extension SwitchOverCommand: StandbyStateCommand {
     /// Numbers are never reused.
     private enum Case: UInt8 {
         case begin = 1
@@ -135,7 +133,6 @@ extension SwitchOverCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel { .v0_10 }
     package var requiresConfirmedTime: Bool { true }
 
     /// A low disk keeps a switch-over from starting, but not from ending, since its fence also blocks revocations.
@@ -167,14 +164,10 @@ extension SwitchOverCommand: StateCommand {
     }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
     }
-
-    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
-    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension [UInt8] {

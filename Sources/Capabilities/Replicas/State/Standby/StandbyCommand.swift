@@ -1,7 +1,5 @@
 internal import API
-package import AuditRecords
 package import ByteCodec
-package import Crypto
 package import LMDB
 package import State
 
@@ -26,7 +24,7 @@ extension Command {
 }
 
 /// Encoded as `37 | case | region | members`.
-extension StandbyCommand: StateCommand {
+extension StandbyCommand: StandbyStateCommand {
     /// Numbers are never reused.
     private enum Case: UInt8 {
         case addRules = 1
@@ -83,7 +81,6 @@ extension StandbyCommand: StateCommand {
         }
     }
 
-    package var level: FeatureLevel { .v0_10 }
     package var requiresConfirmedTime: Bool { true }
 
     package var lowDiskExemption: Revocation? {
@@ -94,20 +91,14 @@ extension StandbyCommand: StateCommand {
         }
     }
 
-    package func effects(in schema: Schema) -> CommandEffects {
-        CommandEffects(resource: nil, otherResources: [], permissions: .unchanged, commit: .batched)
-    }
+    package func effects(in schema: Schema) -> CommandEffects { .none }
 
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
-    package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         try transition.execute(self, in: &txn)
         return .done
     }
-
-    package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
-    package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
 
 extension ByteReader {
