@@ -116,7 +116,7 @@ struct ReplicaFindings: Sendable {
             var findings: [Finding] = []
             for (group, entries) in index.entries {
                 switch group {
-                case .superseded, .demoted, .failedByRule(_, .nameTaken): break
+                case .superseded, .demoted, .failedRuleReplica(_, .nameTaken): break
                 case .nameConflict:
                     findings += try truncatedFindings(entries.lazy.map(\.key)) { key in
                         try store.replicationRow(at: key, in: txn).flatMap {
@@ -137,7 +137,7 @@ struct ReplicaFindings: Sendable {
                                 "The region is back, and still serves its old values of the secrets and parameters that this region took over: \(entries.count). "
                                 + "Run the command on a node of \(region). If this region is paused there, also run 'conclave region resume \(store.scope.region)'.",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
-                case .failedByRule(let region, let result):
+                case .failedRuleReplica(let region, let result):
                     findings.append(.failedStandbyReplicas(count: entries.count, in: region, result))
                     findings += try store.standbyKeyFindings(
                         for: result, in: region, rows: entries.lazy.map(\.key), txn)

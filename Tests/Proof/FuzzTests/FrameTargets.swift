@@ -73,7 +73,7 @@ extension FuzzTarget {
         let content = SecretCopy<SecretBytes>.Content(
             requestIndex: 1, conflictPolicy: .replace, description: "a", tags: [], policy: "{}", versions: [version])
         var ruleContent = content
-        ruleContent.isByRule = true
+        ruleContent.isRuleReplica = true
         ruleContent.deletion = SecretRecord.Deletion(requestedAt: version.createdAt, date: version.createdAt)
         let changes: [SecretCopy<SecretBytes>.Change] = [
             .stored(content), .stored(ruleContent),

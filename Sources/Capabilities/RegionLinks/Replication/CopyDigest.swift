@@ -70,7 +70,7 @@ extension StateStore {
             content.requestIndex = origin.requestIndex
             content.promotionEpoch = origin.promotionEpoch
             content.otherReplicas = origin.otherReplicas
-            content.isByRule = origin.isByRule
+            content.isRuleReplica = origin.isRuleReplica
             return CopyDigest(record.account, record.reference, content) == remoteDigest ? .done : .incomplete
         }
     }

@@ -25,7 +25,7 @@ package struct DeliveryBackoff: Sendable {
 
     package mutating func remove(_ number: UInt64) { backoffByResourceNumber[number] = nil }
 
-    package func isBackingOff(_ secretNumber: UInt64, at logIndex: UInt64) -> Bool {
-        backoffByResourceNumber[secretNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false
+    package func isBackingOff(_ resourceNumber: UInt64, at logIndex: UInt64) -> Bool {
+        backoffByResourceNumber[resourceNumber].map { $0.logIndex == logIndex && $0.until > .now } ?? false
     }
 }

@@ -130,7 +130,7 @@ package struct PendingDelivery: Sendable {
     /// Why the overwrite was denied, if it was.
     var overwriteRefusal: DeliveryResult?
     /// Whether the delivery changes a replica that a ``StandbyRule`` has created.
-    var isByRule = false
+    var isRuleReplica = false
     /// Why a rule's replica has no key. The copy then names a key that the standby cannot find, and has no values.
     package var keyRefusal: DeliveryResult?
     /// Whether the delivery fails unsent, because the two regions do not share the secret's account.
@@ -141,7 +141,7 @@ package struct PendingDelivery: Sendable {
     var deletion: SecretRecord.Deletion?
 
     /// Whether only a region at ``FeatureLevel/v0_10`` understands the delivery.
-    package var requiresStandbySupport: Bool { isByRule || deletion != nil || copy.level >= .v0_10 }
+    package var requiresStandbySupport: Bool { isRuleReplica || deletion != nil || copy.level >= .v0_10 }
 
     /// The copy to send instead if the values cannot be delivered.
     package var withoutValues: SecretCopy<SecretBytes>? {
@@ -155,7 +155,7 @@ package struct PendingDelivery: Sendable {
 
 /// The result of a delivery, as recorded in the sender's log. The other fields are those of the ``PendingDelivery``.
 package struct Settlement: Equatable, Sendable {
-    package var secretNumber: UInt64
+    package var resourceNumber: UInt64
     package var logIndex: UInt64
     package var isFinalPart: Bool
     package var requestIndex: UInt64
@@ -163,7 +163,7 @@ package struct Settlement: Equatable, Sendable {
     package var result: DeliveryResult
 
     package init(_ delivery: PendingDelivery, _ result: DeliveryResult) {
-        secretNumber = delivery.secretNumber
+        resourceNumber = delivery.secretNumber
         logIndex = delivery.logIndex
         isFinalPart = delivery.isFinalPart
         requestIndex = delivery.requestIndex
@@ -172,10 +172,10 @@ package struct Settlement: Equatable, Sendable {
     }
 
     package init(
-        secretNumber: UInt64, logIndex: UInt64, isFinalPart: Bool, requestIndex: UInt64,
+        resourceNumber: UInt64, logIndex: UInt64, isFinalPart: Bool, requestIndex: UInt64,
         deliveredUpToValueNumber: UInt64?, result: DeliveryResult
     ) {
-        self.secretNumber = secretNumber
+        self.resourceNumber = resourceNumber
         self.logIndex = logIndex
         self.isFinalPart = isFinalPart
         self.requestIndex = requestIndex
@@ -186,7 +186,7 @@ package struct Settlement: Equatable, Sendable {
 
 extension ByteWriter {
     mutating func write(_ settlement: Settlement) {
-        write(settlement.secretNumber)
+        write(settlement.resourceNumber)
         write(settlement.logIndex)
         write(settlement.isFinalPart)
         write(settlement.requestIndex)
@@ -198,7 +198,7 @@ extension ByteWriter {
 extension ByteReader {
     mutating func settlement() throws(DecodingFailure) -> Settlement {
         Settlement(
-            secretNumber: try number(), logIndex: try number(), isFinalPart: try flag(), requestIndex: try number(),
+            resourceNumber: try number(), logIndex: try number(), isFinalPart: try flag(), requestIndex: try number(),
             deliveredUpToValueNumber: try optional { reader throws(DecodingFailure) in try reader.number() },
             result: try deliveryResult())
     }

@@ -155,7 +155,7 @@ extension ByteWriter {
     package mutating func write(_ targets: [ReplicaRequest.Target]) {
         write(list: targets) {
             $0.write($1.region)
-            if $1.isByRule { $0.write(ruleTargetTag) } else { $0.write(optional: $1.kmsKeyID) { $0.write($1) } }
+            if $1.isRuleReplica { $0.write(ruleTargetTag) } else { $0.write(optional: $1.kmsKeyID) { $0.write($1) } }
         }
     }
 }
@@ -250,7 +250,7 @@ extension ByteReader {
             var lookahead = reader
             if allowsRules, try lookahead.number(UInt8.self) == ruleTargetTag {
                 reader = lookahead
-                return ReplicaRequest.Target(region: region, isByRule: true)
+                return ReplicaRequest.Target(region: region, isRuleReplica: true)
             }
             return ReplicaRequest.Target(
                 region: region, kmsKeyID: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax))

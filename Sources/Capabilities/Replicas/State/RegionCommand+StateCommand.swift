@@ -178,7 +178,7 @@ extension SecretCopy {
     fileprivate func isAudited(with result: DeliveryResult) -> Bool {
         switch change {
         case .read, .attributesAndDeletion: false
-        case .stored(let content): !content.isByRule || result.isAuditedByReceiver
+        case .stored(let content): !content.isRuleReplica || result.isAuditedByReceiver
         default: true
         }
     }

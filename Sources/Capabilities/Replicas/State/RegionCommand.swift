@@ -82,11 +82,11 @@ package struct ReplicaRequest: Equatable, Sendable {
         package var kmsKeyID: String?
         /// Whether this entry of ``SecretReplication/Origin/otherReplicas`` is a rule's replica, whose key is matched by
         /// alias. Since ``FeatureLevel/v0_10``.
-        var isByRule: Bool
+        var isRuleReplica: Bool
 
-        package init(region: String, kmsKeyID: String? = nil, isByRule: Bool = false) {
+        package init(region: String, kmsKeyID: String? = nil, isRuleReplica: Bool = false) {
             self.region = region
-            self.isByRule = isByRule
+            self.isRuleReplica = isRuleReplica
             self.kmsKeyID = kmsKeyID
         }
     }

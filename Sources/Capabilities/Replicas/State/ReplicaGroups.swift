@@ -15,8 +15,8 @@ package enum ReplicationGroup: RowGroup {
     /// A replica in another region has failed for any other reason.
     case failed(AccountID)
     /// A replica that a rule has created in the region has failed.
-    case failedByRule(in: String, DeliveryResult)
-    /// A standby has its own resource with the same name. These rows are also in ``failedByRule(in:_:)``.
+    case failedRuleReplica(in: String, DeliveryResult)
+    /// A standby has its own resource with the same name. These rows are also in ``failedRuleReplica(in:_:)``.
     case nameConflict(AccountID)
     /// A rule's replica whose primary no longer exists.
     case orphaned(AccountID)
@@ -43,8 +43,9 @@ package enum ReplicationGroup: RowGroup {
                 groups.append(.awaitingRejoin(by: replica.region))
             } else {
                 groups.append(
-                    replica.isByRule ? .failedByRule(in: replica.region, result) : .failed(row.resource.account))
-                if replica.isByRule, result == .nameTaken { groups.append(.nameConflict(row.resource.account)) }
+                    replica.isRuleReplica
+                        ? .failedRuleReplica(in: replica.region, result) : .failed(row.resource.account))
+                if replica.isRuleReplica, result == .nameTaken { groups.append(.nameConflict(row.resource.account)) }
             }
         }
         return groups.reduce(into: [:]) { $0[$1] = Timestamp(millisecondsSince1970: 0) }
@@ -92,7 +93,7 @@ extension StateStore {
     package func failedStandbyReplicaCount(in region: String) throws -> Int {
         try withIndex(ReplicationGroup.self) { index, _ in
             var count = 0
-            for case (.failedByRule(region, _), let entries) in index.entries { count += entries.count }
+            for case (.failedRuleReplica(region, _), let entries) in index.entries { count += entries.count }
             return count
         }
     }

@@ -56,7 +56,7 @@ extension EncryptedValue {
 extension SecretCopy.Content {
     /// Whether the receiver's existing secret keeps its own KMS key. A former primary may use a key that the region
     /// that took over does not know.
-    var keepsExistingKey: Bool { kmsKeyID == nil && promotionEpoch > 0 && !isByRule }
+    var keepsExistingKey: Bool { kmsKeyID == nil && promotionEpoch > 0 && !isRuleReplica }
 }
 
 extension DeliveryResult {

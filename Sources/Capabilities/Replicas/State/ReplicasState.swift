@@ -34,10 +34,10 @@ extension TableDescription {
     /// Row type byte, then the row's name -> sealed ``RegionRecord``, ``RegionTokenRecord``, ``AccountLink``,
     /// ``ReplacedSecret`` and others.
     static let regions = TableDescription("regions", snapshotOrder: 14, sweep: .regionRows, verify: nil)
-    /// Secret number -> sealed ``SecretReplication``.
+    /// Resource number -> sealed ``SecretReplication``.
     package static let replication = TableDescription(
         "replication", snapshotOrder: 15, sweep: .sealed(.replication), verify: nil)
-    /// Region, secret number -> ``DeliveryRow``.
+    /// Region, resource number -> ``DeliveryRow``.
     static let deliveries = TableDescription("deliveries", snapshotOrder: 16, sweep: nil, verify: nil)
 }
 
@@ -94,7 +94,7 @@ extension StateKeys {
     /// The key prefix of a region's deliveries.
     package static func deliveries(to region: String) -> ShortBytes { ShortBytes { $0.write(region) } }
 
-    package static func delivery(to region: String, secret number: UInt64) -> ShortBytes {
+    package static func delivery(to region: String, resource number: UInt64) -> ShortBytes {
         var key = deliveries(to: region)
         key.write(number)
         return key

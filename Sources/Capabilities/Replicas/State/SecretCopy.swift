@@ -51,8 +51,8 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         var rotation: ReplicatedRotation?
         /// The `overwriteDigest` of the existing secret that the caller may overwrite. Since ``FeatureLevel/v0_9``.
         var expectedDigest: Digest?
-        /// See ``SecretReplication/Replica/isByRule``. Since ``FeatureLevel/v0_10``.
-        package var isByRule = false
+        /// See ``SecretReplication/Replica/isRuleReplica``. Since ``FeatureLevel/v0_10``.
+        package var isRuleReplica = false
         /// The primary's scheduled deletion. Since ``FeatureLevel/v0_10``.
         var deletion: SecretRecord.Deletion?
 
@@ -60,7 +60,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
         func claim(of region: String) -> PrimaryClaim {
             let origin = SecretReplication.Origin(
                 region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch,
-                otherReplicas: otherReplicas, isByRule: isByRule)
+                otherReplicas: otherReplicas, isRuleReplica: isRuleReplica)
             return PrimaryClaim(origin: origin, conflictPolicy: conflictPolicy)
         }
     }
@@ -94,7 +94,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
     var level: FeatureLevel {
         switch change {
         case .stored(let content):
-            content.isByRule || content.deletion != nil || content.rotation?.isDormant == true
+            content.isRuleReplica || content.deletion != nil || content.rotation?.isDormant == true
                 ? .v0_10 : content.expectedDigest == nil ? .v0_5 : .v0_9
         case .values, .removed, .detached, .resendRequested: .v0_5
         case .read: .v0_7
@@ -166,7 +166,8 @@ extension SecretCopy {
                         kmsKeyID: content.kmsKeyID, description: content.description, type: content.type,
                         tags: content.tags, policy: content.policy,
                         versions: try map(content.versions), rotation: content.rotation,
-                        expectedDigest: content.expectedDigest, isByRule: content.isByRule, deletion: content.deletion))
+                        expectedDigest: content.expectedDigest, isRuleReplica: content.isRuleReplica,
+                        deletion: content.deletion))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
             case .primaryDeleted(let claim): .primaryDeleted(claim)
@@ -210,7 +211,7 @@ extension ByteWriter {
         case .stored(let content):
             write((content.expectedDigest == nil ? CopyTag.stored : .storedOverwriting).rawValue)
             write(content.requestIndex)
-            let flags = (content.isByRule ? standbyRuleBit : 0) | (content.deletion == nil ? 0 : deletionBit)
+            let flags = (content.isRuleReplica ? standbyRuleBit : 0) | (content.deletion == nil ? 0 : deletionBit)
             write(content.conflictPolicy.rawValue | flags)
             write(content.promotionEpoch)
             write(content.otherReplicas)
@@ -288,7 +289,7 @@ extension ByteReader {
                 kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax),
                 description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
             )
-            content.isByRule = flags & standbyRuleBit != 0
+            content.isRuleReplica = flags & standbyRuleBit != 0
             let attributes = try copiedAccessAttributes()
             content.type = attributes.type
             content.tags = attributes.tags

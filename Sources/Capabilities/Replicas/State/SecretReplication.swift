@@ -41,7 +41,7 @@ package enum SecretReplication: Equatable, Sendable {
         var requester: [UInt8]?
         /// Whether a ``StandbyRule`` created the replica, and no caller has requested it. The API does not show such a
         /// replica. Since ``FeatureLevel/v0_10``.
-        package var isByRule = false
+        package var isRuleReplica = false
     }
 
     /// What happens to an existing secret that has the replica's name in the target region. Raw values are stored and
@@ -74,15 +74,16 @@ package enum SecretReplication: Equatable, Sendable {
         /// Versions up to this ``SecretVersion/valueNumber`` predate a promotion or a restore, so the primary may not
         /// have them. They are kept even without a label. Since ``FeatureLevel/v0_9``.
         package var retainedUpToValueNumber: UInt64?
-        /// See ``Replica/isByRule``. Stored only for a replica, not for a former primary.
-        package var isByRule = false
+        /// See ``Replica/isRuleReplica``. Stored only for a replica, not for a former primary.
+        package var isRuleReplica = false
         /// Whether the primary's region has answered that it has no such replica, as after a restore of either region.
         /// Stored only for a rule's replica, and cleared by the next delivery.
         package var isOrphaned = false
 
         package init(
             region: String, requestIndex: UInt64, promotionEpoch: UInt32 = 0,
-            otherReplicas: [ReplicaRequest.Target] = [], retainedUpToValueNumber: UInt64? = nil, isByRule: Bool = false,
+            otherReplicas: [ReplicaRequest.Target] = [], retainedUpToValueNumber: UInt64? = nil,
+            isRuleReplica: Bool = false,
             isOrphaned: Bool = false
         ) {
             self.region = region
@@ -90,7 +91,7 @@ package enum SecretReplication: Equatable, Sendable {
             self.promotionEpoch = promotionEpoch
             self.otherReplicas = otherReplicas
             self.retainedUpToValueNumber = retainedUpToValueNumber
-            self.isByRule = isByRule
+            self.isRuleReplica = isRuleReplica
             self.isOrphaned = isOrphaned
         }
 
@@ -117,7 +118,7 @@ package enum SecretReplication: Equatable, Sendable {
 
     /// Whether the resource is a rule's replica, or a former primary whose successor was one.
     package var isRuleReplica: Bool {
-        if case .replica(let origin) = self { origin.isByRule } else { successor?.isByRule == true }
+        if case .replica(let origin) = self { origin.isRuleReplica } else { successor?.isRuleReplica == true }
     }
 
     package var retainedUpToValueNumber: UInt64? {
@@ -138,7 +139,7 @@ package enum SecretReplication: Equatable, Sendable {
     }
 
     /// The replicas that callers have requested, which are the only ones that the API shows.
-    package var requestedReplicas: [Replica] { replicas.filter { !$0.isByRule } }
+    package var requestedReplicas: [Replica] { replicas.filter { !$0.isRuleReplica } }
 
     /// The `PrimaryRegion` that the API shows in `localRegion`; nil for a primary that only rules replicate.
     package func visiblePrimaryRegion(in localRegion: String) -> String? {
@@ -210,7 +211,7 @@ extension SecretReplication {
                 if hasAccessedDays { writer.write(optional: replica.lastAccessedDay) { $0.write($1) } }
             }
             writer.write(optional: former) { $0.write($1) }
-        case .replica(let origin) where origin.isByRule:
+        case .replica(let origin) where origin.isRuleReplica:
             writer.write(UInt8(origin.isOrphaned ? 6 : 5))
             writer.write(origin)
             writer.write(optional: origin.retainedUpToValueNumber) { $0.write($1) }
@@ -228,7 +229,7 @@ extension SecretReplication {
 
 extension ReplicaRequest.Target {
     package init(_ replica: SecretReplication.Replica) {
-        self.init(region: replica.region, kmsKeyID: replica.kmsKeyID, isByRule: replica.isByRule)
+        self.init(region: replica.region, kmsKeyID: replica.kmsKeyID, isRuleReplica: replica.isRuleReplica)
     }
 }
 
@@ -274,7 +275,7 @@ extension ByteWriter {
     fileprivate mutating func write(_ replica: SecretReplication.Replica) {
         write(replica.region)
         write(optional: replica.kmsKeyID) { $0.write($1) }
-        let flags = (replica.requester == nil ? 0 : requesterBit) | (replica.isByRule ? standbyRuleBit : 0)
+        let flags = (replica.requester == nil ? 0 : requesterBit) | (replica.isRuleReplica ? standbyRuleBit : 0)
         write(replica.conflictPolicy.rawValue | flags)
         if let requester = replica.requester { write(field: requester) }
         write(replica.requestIndex)
@@ -311,7 +312,7 @@ extension ByteReader {
         case let tag where tag == 5 || tag == 6:
             var origin = try origin()
             origin.isOrphaned = tag == 6
-            origin.isByRule = true
+            origin.isRuleReplica = true
             if try flag() { origin.retainedUpToValueNumber = try number(UInt64.self) }
             return .replica(origin)
         case 4:
@@ -334,7 +335,7 @@ extension ByteReader {
         return SecretReplication.Replica(
             region: region, kmsKeyID: kmsKeyID, conflictPolicy: conflictPolicy, requestIndex: try number(),
             deliveredUpToValueNumber: try optional { reader throws(DecodingFailure) in try reader.number() },
-            status: try replicaStatus(), requester: requester, isByRule: byte & standbyRuleBit != 0)
+            status: try replicaStatus(), requester: requester, isRuleReplica: byte & standbyRuleBit != 0)
     }
 
     private mutating func replicaStatus() throws(DecodingFailure) -> SecretReplication.Status {

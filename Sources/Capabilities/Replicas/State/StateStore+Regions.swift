@@ -146,11 +146,11 @@ extension StateStore {
     }
 
     /// Returns a secret's replication state, or nil if it was never replicated.
-    package func replication(of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+    package func replication(of resourceNumber: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
         -> SecretReplication?
     {
         var buffer: [UInt8] = []
-        return try replication(of: secretNumber, in: txn, opening: &buffer)
+        return try replication(of: resourceNumber, in: txn, opening: &buffer)
     }
 
     /// Like ``replication(of:in:)``, but with the resource that the row names.
@@ -172,11 +172,11 @@ extension StateStore {
 
     /// Like ``replication(of:in:)``, but decrypts into the reusable `buffer`, replacing its contents.
     func replication(
-        of secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable, opening buffer: inout [UInt8]
+        of resourceNumber: UInt64, in txn: borrowing some Transaction & ~Copyable, opening buffer: inout [UInt8]
     )
         throws -> SecretReplication?
     {
-        let key = StateKeys.number(secretNumber)
+        let key = StateKeys.number(resourceNumber)
         guard let sealed = try tables.replication.raw.get(key.span.bytes, in: txn) else { return nil }
         try keyring.openRecord(sealed, table: tables.replication.name, key: key.span.bytes, into: &buffer)
         let plaintext = buffer
@@ -184,25 +184,27 @@ extension StateStore {
     }
 
     /// Like ``replication(of:in:)``, but also fills in each replica's `pendingSince`.
-    func replicationWithPendingTimes(of secretNumber: UInt64, in txn: borrowing ReadTransaction) throws
+    func replicationWithPendingTimes(of resourceNumber: UInt64, in txn: borrowing ReadTransaction) throws
         -> SecretReplication?
     {
-        guard let replication = try replication(of: secretNumber, in: txn) else { return nil }
+        guard let replication = try replication(of: resourceNumber, in: txn) else { return nil }
         guard case .primary(var replicas, let formerPrimary) = replication else { return replication }
         for index in replicas.indices {
-            replicas[index].pendingSince = try deliveryRow(to: replicas[index].region, secretNumber, in: txn)?
+            replicas[index].pendingSince = try deliveryRow(to: replicas[index].region, resourceNumber, in: txn)?
                 .pendingSince
         }
         return .primary(replicas, former: formerPrimary)
     }
 
-    package func deliveryRow(to region: String, _ secretNumber: UInt64, in txn: borrowing some Transaction & ~Copyable)
+    package func deliveryRow(
+        to region: String, _ resourceNumber: UInt64, in txn: borrowing some Transaction & ~Copyable
+    )
         throws
         -> DeliveryRow?
     {
         guard
             let row = try tables.deliveries.raw.get(
-                StateKeys.delivery(to: region, secret: secretNumber).span.bytes, in: txn)
+                StateKeys.delivery(to: region, resource: resourceNumber).span.bytes, in: txn)
         else { return nil }
         return try decode(tables.deliveries) { try DeliveryRow(decoding: row) }
     }
@@ -214,7 +216,7 @@ extension StateStore {
         _ body: (UInt64, DeliveryRow) throws -> Step
     ) throws {
         let prefix = StateKeys.deliveries(to: region)
-        let start = StateKeys.delivery(to: region, secret: number)
+        let start = StateKeys.delivery(to: region, resource: number)
         try tables.deliveries.raw.forEach(prefix: prefix.span.bytes, from: .after(start.array), in: txn) { key, row in
             guard let number = StateKeys.number(decoding: key.extracting(droppingFirst: prefix.count)) else {
                 throw StoreError.corrupted(table: tables.deliveries.name)
@@ -273,22 +275,23 @@ extension StateStore {
             if case .behind(let deliveredUpToValueNumber) = row.kind {
                 replica.deliveredUpToValueNumber = deliveredUpToValueNumber
             }
-            let standbyKey = replica.isByRule ? try keys.key(of: record, in: txn) : nil
+            let standbyKey = replica.isRuleReplica ? try keys.key(of: record, in: txn) : nil
             var content = try copyContent(of: record, in: txn) {
                 standbyKey?.refusal == nil && $0.valueNumber > replica.deliveredUpToValueNumber ?? 0
             }
             content.requestIndex = replica.requestIndex
             content.conflictPolicy = replica.conflictPolicy
             content.promotionEpoch = replication.promotionEpoch
-            content.isByRule = replica.isByRule
-            content.kmsKeyID = replica.isByRule ? standbyKey?.name : replica.kmsKeyID
+            content.isRuleReplica = replica.isRuleReplica
+            content.kmsKeyID = replica.isRuleReplica ? standbyKey?.name : replica.kmsKeyID
             if content.rotation?.isDormant == true, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10 {
                 content.rotation?.isDormant = false
             }
             for otherReplica in replication.replicas where otherReplica.region != region {
                 var target = ReplicaRequest.Target(otherReplica)
                 // A release without rules gets the key's name, so that its takeover cannot select the default key.
-                if target.isByRule, !replica.isByRule, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10 {
+                if target.isRuleReplica, !replica.isRuleReplica, try level(ofRegion: region, in: txn) ?? .v0_1 < .v0_10
+                {
                     target = ReplicaRequest.Target(
                         region: target.region, kmsKeyID: try keys.key(of: record, in: txn).name)
                 }
@@ -298,7 +301,7 @@ extension StateStore {
             delivery.deliveredUpToValueNumber = max(
                 replica.deliveredUpToValueNumber ?? 0, record.versions.last?.valueNumber ?? 0)
             delivery.requester = replica.requester
-            delivery.isByRule = replica.isByRule
+            delivery.isRuleReplica = replica.isRuleReplica
             delivery.isAccountUnshared = try isAccountUnshared(key.account, for: replica, in: txn)
             delivery.keyRefusal = standbyKey?.refusal
             delivery.deletion = content.deletion

@@ -16,6 +16,6 @@ extension StateStore {
         if case .replica? = link { return .replica }
         if replication?.primaryRegion != nil { return .replica }
         // A standby rule replicates a restored secret again by itself.
-        return link != nil || replication?.replicas.contains { !$0.isByRule } == true ? .primary : .unreplicated
+        return link != nil || replication?.replicas.contains { !$0.isRuleReplica } == true ? .primary : .unreplicated
     }
 }

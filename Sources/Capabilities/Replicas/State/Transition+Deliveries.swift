@@ -137,7 +137,8 @@ extension Transition {
             else { return .nameTaken }
         }
         let existingReplica = relation != .unrelated && isSameSecret ? localRecord : nil
-        if origin.isByRule, existingReplica == nil, try !store.isAccount(key.account, sharedWith: region, in: txn) {
+        if origin.isRuleReplica, existingReplica == nil, try !store.isAccount(key.account, sharedWith: region, in: txn)
+        {
             return .noAccount
         }
         var record =
@@ -153,12 +154,12 @@ extension Transition {
                 try setAccessAttributes(
                     content.accessAttributes, deletion: deletion(in: content, for: existingReplica),
                     of: existingReplica, in: &txn),
-                content.isByRule, result == .keyNotFound
+                content.isRuleReplica, result == .keyNotFound
             {
                 recordDeliveryEvent(.replicationReceived, on: arn(existingReplica), region: region, result)
             }
             // The replica's values may be under a previous key, which may allow more callers.
-            if origin.isByRule, existingReplica != nil,
+            if origin.isRuleReplica, existingReplica != nil,
                 try previousRecord.kmsKeyID != content.kmsKeyID
                     || !store.isEncryptedUnderOwnKey(previousRecord, in: txn)
             {

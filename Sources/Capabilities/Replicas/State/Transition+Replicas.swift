@@ -64,7 +64,7 @@ extension Transition {
                 replica.conflictPolicy = .none
             }
             replica.requester = request.requester
-            replica.isByRule = false
+            replica.isRuleReplica = false
             replica.kmsKeyID = target.kmsKeyID?.nonEmpty
             replica.status = .inProgress
             if let replicaIndex { replicas[replicaIndex] = replica } else { replicas.append(replica) }
@@ -88,7 +88,7 @@ extension Transition {
         for replicaIndex in replicas.indices {
             let region = replicas[replicaIndex].region
             guard regions.contains(region), standbyRegions.contains(region) else { continue }
-            replicas[replicaIndex].isByRule = true
+            replicas[replicaIndex].isRuleReplica = true
             replicas[replicaIndex].kmsKeyID = nil
             replicas[replicaIndex].requester = nil
             if replicas[replicaIndex].conflictPolicy == .replace { replicas[replicaIndex].conflictPolicy = .none }
@@ -117,7 +117,7 @@ extension Transition {
         switch try store.replication(of: resource.number, in: txn) {
         case nil: throw RegionFailure.notReplica.asFailure
         case .primary(let replicas, _)?:
-            throw (replicas.allSatisfy(\.isByRule) ? RegionFailure.notReplica : .isPrimary).asFailure
+            throw (replicas.allSatisfy(\.isRuleReplica) ? RegionFailure.notReplica : .isPrimary).asFailure
         case .superseded(let successor, _)?:
             guard try store.region(successor.region, in: txn) != nil else { break }
             try enqueueDelivery(
@@ -127,7 +127,7 @@ extension Transition {
                 origin.rank.nextPromotionEpoch, try store.region(origin.region, in: txn)?.lastPromotion?.epoch ?? 0)
             formerPrimary = SecretReplication.Origin(
                 region: origin.region, requestIndex: origin.requestIndex, promotionEpoch: epoch)
-            for target in [ReplicaRequest.Target(region: origin.region, isByRule: origin.isByRule)]
+            for target in [ReplicaRequest.Target(region: origin.region, isRuleReplica: origin.isRuleReplica)]
                 + origin.otherReplicas
             {
                 guard try store.region(target.region, in: txn) != nil,
@@ -138,8 +138,8 @@ extension Transition {
                         region: target.region, kmsKeyID: target.kmsKeyID, conflictPolicy: .takeOver,
                         requestIndex: index,
                         status: .inProgress,
-                        isByRule: target.isByRule))
-                if target.isByRule { try enableKeyComparison(with: target.region, in: &txn) }
+                        isRuleReplica: target.isRuleReplica))
+                if target.isRuleReplica { try enableKeyComparison(with: target.region, in: &txn) }
             }
             try enqueueDeliveries(replicas, of: resource, in: &txn)
         case .replica(let origin)?:
@@ -179,7 +179,7 @@ extension Transition {
     ) throws {
         for replica in try store.replication(of: resource.number, in: txn)?.replicas ?? [] {
             try delete(
-                tables.deliveries, key: StateKeys.delivery(to: replica.region, secret: resource.number).span.bytes,
+                tables.deliveries, key: StateKeys.delivery(to: replica.region, resource: resource.number).span.bytes,
                 in: &txn)
         }
         try movePrimary(resource, to: .superseded(by: successor, promotion: promotionEpoch), in: &txn)
@@ -222,7 +222,7 @@ extension Transition {
             let origin = SecretReplication.Origin(
                 region: region, requestIndex: 0, promotionEpoch: row.replication.promotionEpoch,
                 retainedUpToValueNumber: keepingHistory ? lastValueNumber : nil,
-                isByRule: row.replication.successor?.isByRule == true)
+                isRuleReplica: row.replication.successor?.isRuleReplica == true)
             try save(.replica(origin), of: row.resource, in: &txn)
             try enqueueDelivery(region, .resendRequested, of: row.resource, in: &txn)
         }
@@ -294,11 +294,11 @@ extension Transition {
             in: &txn)
     }
 
-    mutating func save(_ row: DeliveryRow, to region: String, of secretNumber: UInt64, in txn: inout WriteTransaction)
+    mutating func save(_ row: DeliveryRow, to region: String, of resourceNumber: UInt64, in txn: inout WriteTransaction)
         throws
     {
         try put(
-            tables.deliveries, key: StateKeys.delivery(to: region, secret: secretNumber).span.bytes,
+            tables.deliveries, key: StateKeys.delivery(to: region, resource: resourceNumber).span.bytes,
             value: row.encode().span.bytes, in: &txn)
     }
 
@@ -309,7 +309,7 @@ extension Transition {
         // A secret that only rules have replicated must then look as if it had never been replicated.
         if replication == .primary([], former: nil), resource.id.kind == .secret,
             let replicas = try store.replication(of: resource.number, in: txn)?.replicas, !replicas.isEmpty,
-            replicas.allSatisfy(\.isByRule)
+            replicas.allSatisfy(\.isRuleReplica)
         {
             return try delete(tables.replication, key: StateKeys.number(resource.number).span.bytes, in: &txn)
         }

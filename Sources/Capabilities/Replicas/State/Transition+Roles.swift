@@ -145,7 +145,9 @@ extension Transition {
             return hasTakenOver || comparesEpochs && localEpoch > claim.origin.promotionEpoch ? .takenOver : .detached
         }
         // A rule also enrolls a resource that was detached on purpose. That entry has never been delivered.
-        let hasReplicated = replica.map { !$0.isByRule || $0.status == .inSync || $0.deliveredUpToValueNumber != nil }
+        let hasReplicated = replica.map {
+            !$0.isRuleReplica || $0.status == .inSync || $0.deliveredUpToValueNumber != nil
+        }
         let isRankDecisive = comparesEpochs && hasReplicated == true && localEpoch != claim.origin.promotionEpoch
         // Only a region that was given a replica can take over.
         if let replica, claim.conflictPolicy == .takeOver || hasTakenOver || isRankDecisive {
@@ -157,7 +159,7 @@ extension Transition {
             return .superseded
         }
         // A rule's entry stays unless the secret is overwritten, so that both regions report the name conflict.
-        if replica?.isByRule == true, claim.conflictPolicy == .none { return nil }
+        if replica?.isRuleReplica == true, claim.conflictPolicy == .none { return nil }
         try removeReplicaEntry(of: resource, in: region, &replication, in: &txn)
         return nil
     }
@@ -173,7 +175,8 @@ extension Transition {
         let updatedReplication = SecretReplication.primary(replicas, former: formerPrimary)
         replication = updatedReplication
         try save(updatedReplication, of: resource, in: &txn)
-        try delete(tables.deliveries, key: StateKeys.delivery(to: region, secret: resource.number).span.bytes, in: &txn)
+        try delete(
+            tables.deliveries, key: StateKeys.delivery(to: region, resource: resource.number).span.bytes, in: &txn)
     }
 
     /// What the local resource with a delivered resource's name is to the region that sent it.

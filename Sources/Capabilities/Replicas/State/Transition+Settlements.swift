@@ -10,7 +10,7 @@ extension Transition {
     mutating func settle(_ settlements: [Settlement], region: String, in txn: inout WriteTransaction) throws -> Outcome
     {
         for settlement in settlements {
-            let key = StateKeys.delivery(to: region, secret: settlement.secretNumber)
+            let key = StateKeys.delivery(to: region, resource: settlement.resourceNumber)
             if try isRoutineSettlement(settlement, at: key, in: txn) {
                 try delete(tables.deliveries, key: key.span.bytes, in: &txn)
             } else {
@@ -32,7 +32,7 @@ extension Transition {
     }
 
     private mutating func settle(_ settlement: Settlement, region: String, in txn: inout WriteTransaction) throws {
-        guard let originalRow = try store.deliveryRow(to: region, settlement.secretNumber, in: txn) else { return }
+        guard let originalRow = try store.deliveryRow(to: region, settlement.resourceNumber, in: txn) else { return }
         let isFinal =
             settlement.result == .done
             ? settlement.isFinalPart : settlement.result != .incomplete && !settlement.result.isRetryable
@@ -50,7 +50,7 @@ extension Transition {
             }
         }
         if originalRow.kind == .resendRequested, settlement.result == .detached {
-            try markOrphaned(settlement.secretNumber, from: region, in: &txn)
+            try markOrphaned(settlement.resourceNumber, from: region, in: &txn)
         }
         var row = originalRow
         if case .behind(let valueNumber) = originalRow.kind {
@@ -63,15 +63,15 @@ extension Transition {
         if isFinal { row.pendingSince = mutation.at }
         if isFinal, settlement.logIndex == row.logIndex {
             try delete(
-                tables.deliveries, key: StateKeys.delivery(to: region, secret: settlement.secretNumber).span.bytes,
+                tables.deliveries, key: StateKeys.delivery(to: region, resource: settlement.resourceNumber).span.bytes,
                 in: &txn)
         } else if isFinal || row != originalRow {
-            try save(row, to: region, of: settlement.secretNumber, in: &txn)
+            try save(row, to: region, of: settlement.resourceNumber, in: &txn)
         }
         if case .behind = row.kind { return }
         try settleReplica(settlement, region: region, originalRow, in: &txn)
         // Once a former primary knows that its replica is independent, this region's rules apply to the resource.
-        if case .detached = row.kind, let current = try replicationRow(settlement.secretNumber, in: txn) {
+        if case .detached = row.kind, let current = try replicationRow(settlement.resourceNumber, in: txn) {
             try enroll(current.resource, in: &txn)
         }
     }
@@ -79,7 +79,7 @@ extension Transition {
     /// Records that a rule's replica has no primary in `region` any more.
     private mutating func markOrphaned(_ number: UInt64, from region: String, in txn: inout WriteTransaction) throws {
         guard let row = try replicationRow(number, in: txn), case .replica(var origin) = row.replication,
-            origin.region == region, origin.isByRule
+            origin.region == region, origin.isRuleReplica
         else { return }
         origin.isOrphaned = true
         try save(.replica(origin), of: row.resource, in: &txn)
@@ -90,8 +90,8 @@ extension Transition {
         throws -> Bool
     {
         guard settlement.result != .done else { return false }
-        return try store.replication(of: settlement.secretNumber, in: txn)?.replicas.contains {
-            $0.region == region && $0.isByRule && $0.status == .failed(settlement.result)
+        return try store.replication(of: settlement.resourceNumber, in: txn)?.replicas.contains {
+            $0.region == region && $0.isRuleReplica && $0.status == .failed(settlement.result)
         } ?? false
     }
 
@@ -101,14 +101,14 @@ extension Transition {
     ) throws {
         guard
             case .primary(var replicas, let formerPrimary)? = try store.replication(
-                of: settlement.secretNumber, in: txn),
+                of: settlement.resourceNumber, in: txn),
             let replicaIndex = replicas.firstIndex(where: {
                 $0.region == region && $0.requestIndex == settlement.requestIndex
             })
         else { return }
         let originalReplicas = replicas
         if case .behind(let valueNumber) = row.kind { replicas[replicaIndex].deliveredUpToValueNumber = valueNumber }
-        let resource = LocalResource(number: settlement.secretNumber, id: row.resource)
+        let resource = LocalResource(number: settlement.resourceNumber, id: row.resource)
         if settlement.result == .takenOver {
             return try markSuperseded(
                 resource, by: replicas[replicaIndex], promotionEpoch: formerPrimary?.promotionEpoch ?? 0, in: &txn)
@@ -116,7 +116,7 @@ extension Transition {
         if settlement.result == .detached {
             replicas.remove(at: replicaIndex)
             try delete(
-                tables.deliveries, key: StateKeys.delivery(to: region, secret: settlement.secretNumber).span.bytes,
+                tables.deliveries, key: StateKeys.delivery(to: region, resource: settlement.resourceNumber).span.bytes,
                 in: &txn)
         } else {
             replicas[replicaIndex].settle(settlement)

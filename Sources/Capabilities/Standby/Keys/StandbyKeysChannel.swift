@@ -230,7 +230,7 @@ extension StateStore {
                 guard let number = StateKeys.number(decoding: key.span.bytes) else { continue }
                 lastNumber = number
                 guard let row = try replicationRow(of: number, in: txn),
-                    let replica = row.replication.replicas.first(where: { $0.region == region && $0.isByRule })
+                    let replica = row.replication.replicas.first(where: { $0.region == region && $0.isRuleReplica })
                 else { continue }
                 if case .failed(let result) = replica.status, result.isKeyProblem {
                     numbers.append(number)

@@ -105,7 +105,7 @@ extension Transition {
         case .requeue(let region, let numbers):
             for number in numbers {
                 guard let row = try store.replicationRow(of: number, in: txn),
-                    let replica = row.replication.replicas.first(where: { $0.region == region && $0.isByRule })
+                    let replica = row.replication.replicas.first(where: { $0.region == region && $0.isRuleReplica })
                 else { continue }
                 try enqueueDelivery(replica, of: LocalResource(number: number, id: row.resource), in: &txn)
             }

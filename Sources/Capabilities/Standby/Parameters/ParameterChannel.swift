@@ -97,7 +97,7 @@ struct ParameterChannel: DeliveryChannel {
         guard case .parameter(let id, let suffix) = row.resource else { return nil }
         var sent = SentCopy(
             settlement: Settlement(
-                secretNumber: number, logIndex: row.logIndex, isFinalPart: true, requestIndex: 0,
+                resourceNumber: number, logIndex: row.logIndex, isFinalPart: true, requestIndex: 0,
                 deliveredUpToValueNumber: nil, result: .done))
         do {
             let change: ParameterCopy<SecretBytes>.Change =
@@ -127,7 +127,7 @@ struct ParameterChannel: DeliveryChannel {
         -> ParameterCopy<SecretBytes>.Change
     {
         let store = localCluster.store
-        let number = sent.settlement.secretNumber
+        let number = sent.settlement.resourceNumber
         var transfer = transfers[number] ?? HistoryTransfer()
         guard let replication = try store.replication(of: number, in: txn),
             let replica = replication.replicas.first(where: { $0.region == region }),
@@ -169,7 +169,7 @@ struct ParameterChannel: DeliveryChannel {
     /// Returns the copy's settlement, and a second one if the current version is stored but older ones are blocked.
     private mutating func settle(_ sent: SentCopy, by receipt: ParameterReceipt) -> [Settlement] {
         var settlement = sent.settlement
-        let number = settlement.secretNumber
+        let number = settlement.resourceNumber
         settlement.result = receipt.result
         settlement.isFinalPart = receipt.missingVersions.isEmpty
         var settlements = [settlement]

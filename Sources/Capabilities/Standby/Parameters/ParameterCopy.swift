@@ -72,7 +72,7 @@ struct ParameterClaim: Equatable, Sendable {
     func primaryClaim(from region: String) -> PrimaryClaim {
         let origin = SecretReplication.Origin(
             region: region, requestIndex: requestIndex, promotionEpoch: promotionEpoch, otherReplicas: otherReplicas,
-            isByRule: true)
+            isRuleReplica: true)
         return PrimaryClaim(origin: origin, conflictPolicy: isTakeOver ? .takeOver : .none)
     }
 

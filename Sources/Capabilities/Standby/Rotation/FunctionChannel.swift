@@ -111,7 +111,7 @@ struct FunctionChannel: DeliveryChannel {
             let row = try ReplicationRow(decoding: plaintext.span.bytes)
             if isSwitchingOver, try store.movesRotation(of: number, row, to: region, in: txn) { return true }
             return row.replication.replicas.contains {
-                $0.region == region && ($0.isByRule || rules?.covers(row.resource) == true)
+                $0.region == region && ($0.isRuleReplica || rules?.covers(row.resource) == true)
             }
         }
         return try keys.compactMap { key in try export(key).map { .init(key: key, version: $0.export.version) } }

@@ -24,7 +24,7 @@ package final class StandbyGate: RotationGate {
             guard let record = try store.record(secret, in: txn) else { return nil }
             for replica in try store.replication(of: record.number, in: txn)?.replicas ?? []
             where awaitedRegions.contains(replica.region) {
-                if try replica.isByRule
+                if try replica.isRuleReplica
                     || store.standbyRecord(.outgoing, of: replica.region, in: txn).covers(record.localResource.id)
                 {
                     return replica.region

@@ -55,7 +55,8 @@ extension Finding {
 extension StateStore {
     /// Returns nil unless a standby has another resource with the row's name.
     package func nameConflictFinding(_ row: ReplicationRow, in txn: borrowing ReadTransaction) throws -> Finding? {
-        let regions = row.replication.replicas.filter { $0.isByRule && $0.status == .failed(.nameTaken) }.map(\.region)
+        let regions = row.replication.replicas.filter { $0.isRuleReplica && $0.status == .failed(.nameTaken) }.map(
+            \.region)
         guard let region = regions.first else { return nil }
         let arn = row.resource.arn(in: scope)
         let isSecret = row.resource.kind == .secret

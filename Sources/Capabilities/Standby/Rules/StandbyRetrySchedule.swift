@@ -25,7 +25,7 @@ struct StandbyRetrySchedule {
             var batches: [(region: String, numbers: [UInt64])] = []
             for (group, entries) in index.entries {
                 // The outbox itself retries a change that stays pending.
-                guard case .failedByRule(let region, let result) = group, !result.isRetryable else { continue }
+                guard case .failedRuleReplica(let region, let result) = group, !result.isRetryable else { continue }
                 var retry = retries[group] ?? Retry(dueAt: now + Self.delayMin)
                 if retry.remainingNumbers.isEmpty, retry.dueAt <= now {
                     retry.remainingNumbers = entries.compactMap { StateKeys.number(decoding: $0.key.span.bytes) }[...]

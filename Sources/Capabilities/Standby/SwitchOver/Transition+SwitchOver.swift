@@ -101,7 +101,7 @@ extension Transition {
             region: target, requestIndex: SecretReplication.Origin.demotedRequestIndex,
             promotionEpoch: switchOver.epoch,
             otherReplicas: otherReplicas.map { ReplicaRequest.Target($0) },
-            retainedUpToValueNumber: lastValueNumber, isByRule: replica.isByRule)
+            retainedUpToValueNumber: lastValueNumber, isRuleReplica: replica.isRuleReplica)
         let rotation = try store.rotation(of: resource.number, in: txn)?.replicatedRotation
         try movePrimary(resource, to: .replica(origin), in: &txn)
         // Keeps the rotation settings as any replica does, so that a promotion here finds them.
@@ -109,7 +109,7 @@ extension Transition {
             try setRotation(rotation, ofReplica: record, in: &txn)
         }
         for replica in replication.replicas {
-            let key = StateKeys.delivery(to: replica.region, secret: resource.number)
+            let key = StateKeys.delivery(to: replica.region, resource: resource.number)
             try delete(tables.deliveries, key: key.span.bytes, in: &txn)
         }
         return true

@@ -56,7 +56,7 @@ struct StandbyKeyFormatTests {
 
     @Test("a rule's entry among the other replicas has a 2 in place of its optional key")
     func otherReplicas() throws {
-        let targets = [ReplicaRequest.Target(region: "a", isByRule: true), ReplicaRequest.Target(region: "b")]
+        let targets = [ReplicaRequest.Target(region: "a", isRuleReplica: true), ReplicaRequest.Target(region: "b")]
         var bytes: [UInt8] = []
         bytes.write(targets)
         #expect(bytes == [2, 1, 0x61, 2, 1, 0x62, 0])

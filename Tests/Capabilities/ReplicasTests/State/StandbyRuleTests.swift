@@ -174,7 +174,7 @@ struct StandbyRuleTests {
         let deletion = SecretRecord.Deletion(
             requestedAt: Timestamp(millisecondsSince1970: 5), date: Timestamp(millisecondsSince1970: 6))
         let content = SecretCopy<Bool>.Content(
-            requestIndex: 9, conflictPolicy: .none, versions: [], isByRule: true, deletion: deletion)
+            requestIndex: 9, conflictPolicy: .none, versions: [], isRuleReplica: true, deletion: deletion)
         let changes: [(SecretCopy<Bool>.Change, [[UInt8]])] = [
             (.stored(content), [[1], uint64(9), [0x60], [UInt8](repeating: 0, count: 12), uint64(5), uint64(6)]),
             (.attributesAndDeletion(CopiedAccessAttributes(), deletion), [[9, 0, 0, 0, 1], uint64(5), uint64(6)]),

@@ -139,7 +139,7 @@ extension Transition {
         association.result = result
         try saveLink(pair.primary, .primary(association), in: &txn)
         // The result determines the `DeliveryGroup` of the pending row, so mark the row as changed.
-        let deliveryKey = StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number)
+        let deliveryKey = StateKeys.delivery(to: AccountLink.queueName, resource: pair.primary.number)
         tables.deliveries.changedRows.recordChange(deliveryKey.span.bytes, at: index)
         let primaryARN = arn(pair.primary)
         let error = result == .done ? nil : "\(result)"
@@ -187,6 +187,6 @@ extension Transition {
     private mutating func clearPendingCopy(_ pair: AccountPair, in txn: inout WriteTransaction) throws {
         try delete(
             tables.deliveries,
-            key: StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number).span.bytes, in: &txn)
+            key: StateKeys.delivery(to: AccountLink.queueName, resource: pair.primary.number).span.bytes, in: &txn)
     }
 }

@@ -53,7 +53,7 @@ extension StateStore {
     package func isAccountUnshared(
         _ account: AccountID, for replica: SecretReplication.Replica, in txn: borrowing some Transaction & ~Copyable
     ) throws -> Bool {
-        guard replica.isByRule, replica.deliveredUpToValueNumber == nil, replica.conflictPolicy != .takeOver else {
+        guard replica.isRuleReplica, replica.deliveredUpToValueNumber == nil, replica.conflictPolicy != .takeOver else {
             return false
         }
         return try !isAccount(account, sharedWith: replica.region, in: txn)

@@ -131,7 +131,7 @@ extension Transition {
         throws -> Bool
     {
         guard mutation.level >= .v0_10, case .replica(let origin)? = replication else { return false }
-        return try origin.isByRule
+        return try origin.isRuleReplica
             || store.standbyRecord(.incoming, of: origin.region, in: txn).covers(record.localResource.id)
     }
 
@@ -151,7 +151,7 @@ extension Transition {
             // The removal replaces an undelivered takeover, and so must carry its claim.
             let needsClaim =
                 try replica.conflictPolicy == .takeOver
-                && (replica.isByRule || store.level(ofRegion: replica.region, in: txn) ?? .v0_1 >= .v0_10)
+                && (replica.isRuleReplica || store.level(ofRegion: replica.region, in: txn) ?? .v0_1 >= .v0_10)
             let claim = TakeoverClaim(
                 requestIndex: replica.requestIndex, promotionEpoch: replication?.promotionEpoch ?? 0)
             try enqueueDelivery(replica.region, needsClaim ? .primaryDeleted(claim) : .removed, of: resource, in: &txn)
@@ -189,7 +189,7 @@ extension Transition {
         guard replicas.count < StateLimits.replicasPerSecretMax else { return }
         replicas.append(
             SecretReplication.Replica(
-                region: region, conflictPolicy: .none, requestIndex: index, status: .inProgress, isByRule: true))
+                region: region, conflictPolicy: .none, requestIndex: index, status: .inProgress, isRuleReplica: true))
         // Notifies all replicas, since each stores the list of the other replicas.
         try enqueueDeliveries(replicas, of: resource, in: &txn)
         try save(.primary(replicas, former: formerPrimary), of: resource, in: &txn)
@@ -198,7 +198,7 @@ extension Transition {
     private mutating func retryIfFailed(
         _ replica: SecretReplication.Replica, of resource: LocalResource, in txn: inout WriteTransaction
     ) throws {
-        guard replica.isByRule, case .failed = replica.status else { return }
+        guard replica.isRuleReplica, case .failed = replica.status else { return }
         try enqueueDelivery(replica, of: resource, in: &txn)
     }
 
