@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from datetime import datetime
+from pathlib import Path
 
 import pytest
 
@@ -291,3 +292,20 @@ def test_advice_follows_the_steps_of_a_failover(regions: Regions) -> None:
     assert resume in wait_for_findings(away, "region-not-rejoined", 1)[0]["text"]
     regions.region_command(home, "resume", AWAY)
     wait_for(lambda: secret_value(home, "db") == "2", ARRIVES_SECONDS, "the former primary to follow")
+
+
+def test_no_switch_over_is_suggested_from_a_paused_or_restored_primary(regions: Regions, tmp_path: Path) -> None:
+    home = regions.home
+    away = regions.away
+    switch_over = f"conclave region switch-over --to {AWAY}"
+    create(home, "db", "1")
+    wait_for_values(away, "db", "1")
+    snapshot = tmp_path / "snapshot"
+    assert conclave("operator", "snapshot", "save", snapshot, "--data-dir", home.data).returncode == 0
+    wait_for(lambda: switch_over in promotion_plan(regions), ARRIVES_SECONDS, "the suggestion", every=0.3)
+    regions.region_command(away, "pause", HOME)
+    assert switch_over not in promotion_plan(regions)
+    regions.region_command(away, "resume", HOME)
+    regions.restore(home, snapshot)
+    plan = promotion_plan(regions)
+    assert "This is plan" in plan and switch_over not in plan

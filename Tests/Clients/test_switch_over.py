@@ -424,6 +424,61 @@ def test_a_removed_rule_stays_removed(standby: Regions, is_promoted: bool) -> No
 
 
 @LONG
+def test_a_rejoin_names_a_rule_that_the_new_primary_has_removed(standby: Regions) -> None:  # noqa: F811
+    home = standby.home
+    away = standby.away
+
+    def prefixes(node: Node, primary: str) -> list[str]:
+        rules = standby.region_json(node, "standby", "list")["rules"]
+        return sorted(rule["prefix"] for rule in rules if rule["primary"] == primary)
+
+    def plan() -> str:
+        return conclave("region", "rejoin", AWAY, "--data-dir", home.data).stdout
+
+    standby.region_command(home, "standby", "add", AWAY, "--prefix", "kept/")
+    add_rule(standby, "prod/db")
+    wait_for(lambda: prefixes(away, HOME) == ["kept/", "prod/"], ARRIVES_SECONDS, "the rules")
+    standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
+    standby.region_command(away, "standby", "remove", HOME, "--prefix", "prod/")
+    wait_for(lambda: prefixes(home, AWAY) == ["kept/"], ARRIVES_SECONDS, "the removal")
+    wait_for(lambda: "prod/db" in plan(), ARRIVES_SECONDS, "the takeover", every=0.3)
+    commands = [line.split() for line in plan().splitlines() if "standby remove" in line]
+    assert commands == [["conclave", "region", "standby", "remove", AWAY, "--prefix=prod/"]]
+    standby.region_command(home, *commands[0][2:])
+    assert prefixes(home, HOME) == ["kept/"]
+    assert "standby remove" not in plan()
+
+
+@LONG
+def test_an_unusable_function_of_an_ordinary_replica_aborts_the_switch_over(standby: Regions) -> None:  # noqa: F811
+    home = standby.home
+    away = standby.away
+
+    def assert_aborted(*texts: str) -> None:
+        done = switch_over(home, away)
+        assert done.returncode == 1 and "Writes are stopped" not in done.stdout, done.stdout
+        assert all(text in done.stderr for text in ("is aborted", "the function f of", *texts)), done.stderr
+
+    role = make_role(home, resources=f"arn:aws:secretsmanager:{HOME}:*")
+    home.client().create_secret(Name="db", AddReplicaRegions=[{"Region": AWAY}])
+    enable_rotation(home, "db", register(home, FunctionName="f", Role=role))
+    standby.wait_until_delivered(home)
+    assert "can check only once the switch-over begins: 1." in switch_over(home, away, "--dry-run").stdout
+    assert_aborted(f"its role {role} is not allowed", "Allow the role")
+
+    allowed_role = make_role(home)
+    home.client(service="lambda").update_function_configuration(FunctionName="f", Role=allowed_role)
+    standby.wait_until_delivered(home)
+    register(away, FunctionName="f", Role=allowed_role, variables={"AB": "1"})
+    assert_aborted("own function differs", "delete-function")
+
+    away.client(service="lambda").delete_function(FunctionName="f")
+    done = switch_over(home, away)
+    assert done.returncode == 0, done.stderr
+    assert away.client().describe_secret(SecretId="db")["RotationEnabled"]
+
+
+@LONG
 def test_a_held_rotation_does_not_move(standby: Regions, tmp_path: Path) -> None:  # noqa: F811
     home = standby.home
     add_rule(standby, "prod/other")

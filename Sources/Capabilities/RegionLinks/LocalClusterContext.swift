@@ -6,6 +6,7 @@ package import Logging
 internal import NIOCore
 package import Replicas
 package import Requests
+package import Rotation
 package import State
 
 /// This node's own cluster, as seen by the code that talks to other regions. Thread-safe.
@@ -16,6 +17,8 @@ package struct LocalClusterContext: Sendable {
     let channelTypes: [any DeliveryChannel.Type]
     /// If nil, no forced replica overwrites a secret that might be protected.
     let overwriteAuthorizer: (any OverwriteAuthorizer)?
+    /// Checks the functions that a switch-over moves here. Nil only in tests that have no API services.
+    package let functionCheck: StandbyFunctionCheck?
     /// Proposes changes to this cluster's log.
     package private(set) var handle: StateHandle
     private let credentialProvider: @Sendable () async throws -> Credential
@@ -26,11 +29,12 @@ package struct LocalClusterContext: Sendable {
     /// - Parameter credential: Returns the TLS credential that this node currently presents to other nodes.
     package init(
         _ state: ReplicatedState, channelTypes: [any DeliveryChannel.Type],
-        overwriteAuthorizer: (any OverwriteAuthorizer)? = nil,
+        overwriteAuthorizer: (any OverwriteAuthorizer)? = nil, functionCheck: StandbyFunctionCheck? = nil,
         clock: @escaping @Sendable () -> Timestamp,
         credential: @escaping @Sendable () async throws -> Credential
     ) {
         self.overwriteAuthorizer = overwriteAuthorizer
+        self.functionCheck = functionCheck
         self.state = state
         self.channelTypes = channelTypes
         self.clock = clock

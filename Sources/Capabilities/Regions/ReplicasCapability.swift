@@ -7,6 +7,7 @@ package import Operator
 internal import Processes
 package import RegionLinks
 internal import Replicas
+internal import Rotation
 internal import Standby
 package import State
 internal import Telemetry
@@ -63,7 +64,8 @@ package struct ReplicasCapability: Capability {
         let clock = node.member.node.clock
         let localCluster = LocalClusterContext(
             services.state, channelTypes: StandbyRegistry.channelTypes,
-            overwriteAuthorizer: ReplicationAuthorizer(services), clock: { clock.now }
+            overwriteAuthorizer: ReplicationAuthorizer(services), functionCheck: StandbyFunctionCheck(services),
+            clock: { clock.now }
         ) { try await member.credential() }
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)

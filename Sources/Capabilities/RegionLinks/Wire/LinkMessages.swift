@@ -1,6 +1,6 @@
 package import ByteCodec
 internal import Crypto
-internal import Encodings
+package import Encodings
 package import NIOCore
 internal import PeerLinks
 internal import Replicas
@@ -12,8 +12,8 @@ package import State
 package struct GreetingResponse: Equatable {
     /// Whether the responding region dials the caller's region. If not, the caller fetches the pending changes.
     var dialsCaller: Bool
-    /// The addresses of the responder's nodes; empty if it does not report them.
-    var endpoints: [NodeAddress]
+    /// The addresses of the responder's nodes; empty if it does not report them, or has paused the caller.
+    package var endpoints: [NodeAddress]
     /// The responder's membership. ``GreetingRequest`` carries this and the following fields for the caller's region.
     var members: RegionMembership
     package var level: FeatureLevel

@@ -41,6 +41,9 @@ struct RegionRejoin: RegionPlan, Sendable {
     var localRegion: String?
     /// This region's last takeover from the other one.
     var lastPromotion: RegionList.Row.Takeover?
+    /// This region's standby rules that the new primary has not announced. The rejoin keeps them, since it cannot tell
+    /// a rule that was removed there from one that never arrived.
+    var unmatchedRules: [RegionPromotion.Rule]?
 
     /// Reads every replaced secret and parameter, so it blocks the calling thread.
     init(_ rejoin: RejoinPlan, region: String, isDone: Bool, in store: StateStore) throws {
@@ -64,11 +67,27 @@ struct RegionRejoin: RegionPlan, Sendable {
         isPaused = record?.isPaused
         localRegion = store.scope.region
         lastPromotion = record?.lastPromotion.map { .init($0) }
+        let announcedRules = try store.standbyRecords(.incoming).first { $0.region == region }?.rules ?? []
+        let localRules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        unmatchedRules = localRules.filter { !isEmpty && !announcedRules.contains($0) }
+            .map { .init(account: $0.account?.description, prefix: $0.prefix) }
     }
 
-    var text: String {
-        let isEmpty = secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty
-        return (isEmpty ? emptyPlanText : planText) + deletedText + pausedText
+    private var isEmpty: Bool { secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty }
+
+    var text: String { (isEmpty ? emptyPlanText : planText) + deletedText + unmatchedRulesText + pausedText }
+
+    private var unmatchedRulesText: String {
+        guard let unmatchedRules, !unmatchedRules.isEmpty else { return "" }
+        let commands = unmatchedRules.map { rule in
+            let options =
+                (rule.account.map { " --account \($0)" } ?? "")
+                + (rule.prefix.isEmpty ? "" : " --prefix=\(rule.prefix.asShellWord)")
+            let note = options.isEmpty ? "  # the rule for all names; this also removes the other rules here" : ""
+            return "  conclave region standby remove \(region)\(options)\(note)\n"
+        }
+        return "Warning: This region has standby rules that \(region) does not have. They stay in force, and a "
+            + "switch-over can bring them back to \(region). To remove them, run here:\n" + commands.joined()
     }
 
     private var emptyPlanText: String {

@@ -99,7 +99,7 @@ struct RegionPromotion: RegionPlan, Sendable {
     var endsSwitchOver: Bool?
     /// This region's last takeover from the lost region, if nothing is left to take over.
     var lastPromotion: RegionList.Row.Takeover?
-    /// This region's name, if it is the standby of a region that still answers.
+    /// This region's name, if it is the standby of a region that still answers, and neither has paused the other.
     var switchOverTarget: String?
 
     var isEmpty: Bool { replicas == 0 && parameters ?? 0 == 0 && !movesHome }
@@ -166,8 +166,9 @@ struct RegionPromotion: RegionPlan, Sendable {
         lines += (warnings ?? []).map { "Warning: \($0.asOneLine)" }
         if let switchOverTarget {
             lines.append(
-                "Region \(region) still answers. If it can take writes, a switch-over loses nothing. "
-                    + "Run this there instead: conclave region switch-over --to \(switchOverTarget)")
+                "Region \(region) still answers. If it can take writes, and was not restored or recovered, "
+                    + "a switch-over also moves its last changes. Run this there instead: conclave region switch-over --to \(switchOverTarget)"
+            )
         }
         return (readiness.map { "What this region lacks:\n\($0.details.plainText)\n" } ?? "")
             + lines.map { $0 + "\n" }.joined()

@@ -38,6 +38,9 @@ extension RegionHandler {
             return try status(of: switchOver)
         }
         if try store.level(ofRegion: target) ?? .v0_1 < .v0_10 { try await refreshLevel(of: record.region) }
+        let uncopiedFunctionCount =
+            try store.functions(toCopyTo: target, isSwitchingOver: true).count
+            - store.functions(toCopyTo: target, isSwitchingOver: false).count
         return try store.environment.read { txn in
             let scan = try store.scanSwitchOver(to: target, in: txn)
             if let blocker = try store.pairingBlocker(to: target, in: txn) ?? scan.blocker {
@@ -47,7 +50,8 @@ extension RegionHandler {
             if scan.scope.movesHome, scan.scope.secretCount + scan.scope.parameterCount == 0, rules.rules.isEmpty {
                 throw failure("nothing is replicated to \(target); run: conclave region standby add \(target)")
             }
-            let plan = SwitchOverStatus(to: target, .planned, scan.scope, try store.rotationBlocker(target, in: txn))
+            var plan = SwitchOverStatus(to: target, .planned, scan.scope, try store.rotationBlocker(target, in: txn))
+            plan.uncheckedFunctions = max(0, uncopiedFunctionCount)
             return try withOtherStandbys(plan, in: txn)
         }
     }

@@ -6,6 +6,7 @@ package import NIOCore
 internal import ParameterStore
 package import RegionLinks
 package import Replicas
+internal import Requests
 package import State
 
 /// Runs the operator's `conclave region` commands. Works on any node. Thread-safe.
@@ -200,7 +201,14 @@ package struct RegionHandler: Sendable {
                 try localCluster.store.level() >= .v0_9 ? plannedCommand : .rejoin(region: region))
             if outcome == .failed(.accessChanged) { continue }
             try requireSuccess(outcome, "nothing follows region '\(region)'")
-            try await rejoinRemainingResources(of: plan, region: region)
+            if try localCluster.store.level() >= .v0_10 {
+                try await Self.rejoinRemainingResources(plan.resourceNumbers) { numbers in
+                    let command = StandbyCommand.rejoin(
+                        region: region, keepsHistory: plan.keepsHistory, resourceNumbers: numbers)
+                    try requireSuccess(
+                        try await localCluster.handle.proposeAndWait(.standby(command)), "a batch was refused")
+                }
+            }
             localCluster.logger.notice(
                 "an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])
             return plan
@@ -211,16 +219,20 @@ package struct RegionHandler: Sendable {
     }
 
     /// Rejoins the resources after the first batch, which ``RegionCommand/rejoinAsPlanned`` has handled.
-    private func rejoinRemainingResources(of plan: RejoinPlan, region: String) async throws {
-        guard try localCluster.store.level() >= .v0_10 else { return }
+    ///
+    /// - Throws: ``RegionAdminFailure`` that says how many have rejoined.
+    static func rejoinRemainingResources(_ numbers: [UInt64], rejoinBatch: ([UInt64]) async throws -> Void) async throws
+    {
         let batchSize = StateLimits.deliveriesPerBatchMax
-        for start in stride(from: batchSize, to: plan.resourceNumbers.count, by: batchSize) {
-            let numbers = Array(plan.resourceNumbers[start...].prefix(batchSize))
-            let command = StandbyCommand.rejoin(
-                region: region, keepsHistory: plan.keepsHistory, resourceNumbers: numbers)
-            try requireSuccess(
-                try await localCluster.handle.proposeAndWait(.standby(command)),
-                "some secrets and parameters do not follow region '\(region)' yet")
+        for start in stride(from: batchSize, to: numbers.count, by: batchSize) {
+            do {
+                try await rejoinBatch(Array(numbers[start...].prefix(batchSize)))
+            } catch {
+                let count = error as? ProposalFailure == .outcomeUnknown ? "at least \(start)" : "\(start)"
+                throw RegionAdminFailure(
+                    description: "\(count) of \(numbers.count) secrets and parameters have rejoined; "
+                        + "run the command again for a new plan (\(error))")
+            }
         }
     }
 

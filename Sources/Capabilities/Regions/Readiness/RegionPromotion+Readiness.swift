@@ -19,12 +19,16 @@ extension RegionPromotion {
             readiness = reports.first { $0.primary == region }
             readiness?.fillIn(dataDirectory: node.directory.path, endpoint: nil)
             warnings = try await runBlocking { try store.standbyPolicyWarnings(for: region) }
-            guard !isEmpty, endsSwitchOver != true, let remote = try store.region(region)?.region else { return }
-            let dialer = RegionDialer(localCluster: handler.localCluster, region: remote, group: handler.group)
-            switchOverTarget = await NodeContext.withTimeout(Self.probeTimeout) {
-                _ = try await dialer.connect()
-                return store.scope.region
+            guard !isEmpty, endsSwitchOver != true, let record = try store.region(region), !record.isPaused else {
+                return
             }
+            let dialer = RegionDialer(localCluster: handler.localCluster, region: record.region, group: handler.group)
+            // A restored region answers too, but stays paused and reports no endpoints. Resuming it for a switch-over
+            // would roll this region back.
+            let isActive = await NodeContext.withTimeout(Self.probeTimeout) {
+                try await !dialer.connect().greeting.endpoints.isEmpty
+            }
+            if isActive == true { switchOverTarget = store.scope.region }
         } catch {
             warnings = ["What this promotion loses could not be checked: \(error)"]
         }

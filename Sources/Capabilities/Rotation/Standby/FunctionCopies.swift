@@ -97,26 +97,28 @@ extension StateStore {
     /// Reports the copies from `region` that a promotion could not use.
     package func functionCopyFindings(from region: String) throws -> [Finding] {
         let keys = try environment.read { txn in try functionCopyKeys(from: region, in: txn) }
-        return try keys.compactMap { key in
-            let source = RegionalFunctionKey(region: region, key: key)
-            guard let copy = try environment.read({ txn in try functionCopy(source, in: txn) }) else { return nil }
-            let subject = "\(copy.arn) from \(region)"
-            if let ownFunction = try function(copy.arn), !ownFunction.isUnchangedCopy(from: region) {
-                guard try !hasSameCodeAndSettings(ownFunction, copy) else { return nil }
-                return Finding(
-                    "standby-function-conflict", .warning, subject: subject, owner: .account(key.account),
-                    text:
-                        "This region's own function differs from the one of that name in \(region). After a promotion, its rotations would stay dormant.",
-                    advice: "Make the two functions equal, or delete this region's: "
-                        + AWSCommand.text("lambda", "delete-function", "--function-name", copy.arn.description))
-            }
-            return try unusableKeyName(of: copy).map { keyName in
-                Finding(
-                    "standby-function-key-missing", .warning, subject: subject, owner: .account(key.account),
-                    text:
-                        "The copy of the function cannot use its variables, which need the KMS key \(keyName). Its rotations could not resume after a promotion.",
-                    advice: "Give an enabled KMS key the same alias in both regions.", gracePeriod: .seconds(8))
-            }
+        return try keys.compactMap { try functionCopyFinding(for: RegionalFunctionKey(region: region, key: $0)) }
+    }
+
+    func functionCopyFinding(for source: RegionalFunctionKey) throws -> Finding? {
+        let (region, key) = (source.region, source.key)
+        guard let copy = try environment.read({ txn in try functionCopy(source, in: txn) }) else { return nil }
+        let subject = "\(copy.arn) from \(region)"
+        if let ownFunction = try function(copy.arn), !ownFunction.isUnchangedCopy(from: region) {
+            guard try !hasSameCodeAndSettings(ownFunction, copy) else { return nil }
+            return Finding(
+                "standby-function-conflict", .warning, subject: subject, owner: .account(key.account),
+                text:
+                    "This region's own function differs from the one of that name in \(region). After a takeover, its rotations would stay dormant.",
+                advice: "Make the two functions equal, or delete this region's: "
+                    + AWSCommand.text("lambda", "delete-function", "--function-name", copy.arn.description))
+        }
+        return try unusableKeyName(of: copy).map { keyName in
+            Finding(
+                "standby-function-key-missing", .warning, subject: subject, owner: .account(key.account),
+                text:
+                    "The copy of the function cannot use its variables, which need the KMS key \(keyName). Its rotations could not resume after a takeover.",
+                advice: "Give an enabled KMS key the same alias in both regions.", gracePeriod: .seconds(8))
         }
     }
 

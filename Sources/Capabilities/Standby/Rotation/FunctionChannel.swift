@@ -5,7 +5,7 @@ internal import NIOCore
 internal import Processes
 internal import RegionLinks
 internal import Replicas
-internal import Rotation
+package import Rotation
 internal import State
 
 /// Copies the functions that rotate a rule's secrets to the standby. It sends the list of their versions, and then the
@@ -99,21 +99,10 @@ struct FunctionChannel: DeliveryChannel {
         resendAt = .now + (try store.activeSwitchOver()?.target == region ? Self.scanIntervalMin : Self.resendInterval)
     }
 
-    /// Lists the functions that the standby must have: those of a rule's secrets, and of any that a switch-over moves.
+    /// Lists the functions that the standby must have now, with their versions.
     func scan() throws -> [FunctionRequest.Entry] {
-        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }
-        let isSwitchingOver = try store.activeSwitchOver()?.target == region
-        let keys = try store.functions { number, txn in
-            guard
-                let plaintext = try store.open(
-                    store.tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
-            else { return false }
-            let row = try ReplicationRow(decoding: plaintext.span.bytes)
-            if isSwitchingOver, try store.movesRotation(of: number, row, to: region, in: txn) { return true }
-            return row.replication.replicas.contains {
-                $0.region == region && ($0.isRuleReplica || rules?.covers(row.resource) == true)
-            }
-        }
+        let keys = try store.functions(
+            toCopyTo: region, isSwitchingOver: try store.activeSwitchOver()?.target == region)
         return try keys.compactMap { key in try export(key).map { .init(key: key, version: $0.export.version) } }
     }
 
@@ -130,5 +119,23 @@ struct FunctionChannel: DeliveryChannel {
     ) async throws -> ByteBuffer {
         let receiver = FunctionReceiver(region: region, session: session, localCluster: localCluster)
         return ByteBuffer(bytes: try await receiver.answer(try FunctionRequest(decoding: request.bytes)).encode())
+    }
+}
+
+extension StateStore {
+    /// Lists the functions of a rule's secrets and, for a switch-over, those of all secrets that it moves.
+    package func functions(toCopyTo region: String, isSwitchingOver: Bool) throws -> [FunctionKey] {
+        let rules = try standbyRecords(.outgoing).first { $0.region == region }
+        return try functions { number, txn in
+            guard
+                let plaintext = try open(
+                    tables.replication, key: StateKeys.number(number).span.bytes, in: txn)
+            else { return false }
+            let row = try ReplicationRow(decoding: plaintext.span.bytes)
+            if isSwitchingOver, try movesRotation(of: number, row, to: region, in: txn) { return true }
+            return row.replication.replicas.contains {
+                $0.region == region && ($0.isRuleReplica || rules?.covers(row.resource) == true)
+            }
+        }
     }
 }

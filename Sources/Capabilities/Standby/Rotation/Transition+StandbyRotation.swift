@@ -72,19 +72,18 @@ extension Transition {
 
 extension StateStore {
     /// Returns the functions of which this region stores copies: those in an account that a rule of `region` covers,
-    /// those that rotate a removed rule's replicas, which keep following, and those that a switch-over is moving here.
+    /// those that rotate a removed rule's replicas, which keep following. During a switch-over from `region` it accepts
+    /// all, since a scan of the rotations for each function would block `apply` for too long.
     func acceptedFunctions(
         among keys: [FunctionKey], from region: String, in txn: borrowing some Transaction & ~Copyable
     )
         throws -> Set<FunctionKey>
     {
+        if try tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn) { return Set(keys) }
         let rules = try standbyRecord(.incoming, of: region, in: txn).rules
-        let isSwitchingOver = try tables.regions.raw.contains(IncomingSwitchOver.key(of: region).span.bytes, in: txn)
         let unused = try unusedFunctions(among: Set(keys.filter { !rules.covers($0.account) }), of: region, in: txn) {
             number in
-            try replication(of: number, in: txn).map {
-                $0.primaryRegion == region && ($0.isRuleReplica || isSwitchingOver)
-            } == true
+            try replication(of: number, in: txn).map { $0.primaryRegion == region && $0.isRuleReplica } == true
         }
         return Set(keys).subtracting(unused)
     }

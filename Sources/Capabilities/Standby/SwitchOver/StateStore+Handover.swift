@@ -106,6 +106,12 @@ extension StateStore {
     /// Adds the refusal reasons that need the state of both regions.
     func report(for switchOver: SwitchOver, from target: SwitchOverTargetState) throws -> SwitchOver.TargetReport {
         var report = target.report
+        // A change to the function's role may still be on its way.
+        if case .functionUnusable(let key, _)? = report.refusalReason,
+            try pendingAccounts(for: switchOver.target).contains(where: { $0.account == key.account })
+        {
+            report.refusalReason = .accountBehind(key.account)
+        }
         guard report.refusalReason == nil else { return report }
         let homeRegion = try accountsHome()?.region
         if homeRegion != target.homeRegion {

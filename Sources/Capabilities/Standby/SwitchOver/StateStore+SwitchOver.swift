@@ -1,4 +1,5 @@
 internal import ByteCodec
+internal import CommandLine
 package import LMDB
 package import Replicas
 internal import Rotation
@@ -190,6 +191,10 @@ extension TargetRefusalReason {
         switch self {
         case .accountBehind(let account): return .waiting(for: "account \(account) to reach region \(target)")
         case .functionBehind(let key): return .waiting(for: "the function \(key.name) to reach region \(target)")
+        case .functionUnusable(let key, let problem):
+            text =
+                "region \(target) cannot rotate with the function \(key.name) of account \(key.account), "
+                + "and reports: \(problem.asOneLine)"
         case .hasOwnSwitchOver: text = "region \(target) has a switch-over of its own; finish or abort that one first"
         case .isPaused: text = "region \(target) has paused this one; run there: conclave region resume \(source)"
         case .accountsNotShared:

@@ -5,6 +5,7 @@ internal import NIOCore
 internal import Processes
 internal import RegionLinks
 internal import Replicas
+internal import Rotation
 internal import State
 
 /// Asks the target of a switch-over whether it can take over and, once the operator's command has begun the handover, hands
@@ -80,8 +81,10 @@ struct SwitchOverChannel: DeliveryChannel {
         let page = Array(uncheckedFunctions.prefix(StateLimits.deliveriesPerBatchMax))
         uncheckedFunctions.removeFirst(page.count)
         return .prepare(
-            page, needsAccounts: uncheckedFunctions.isEmpty && switchOver.phase == .fenced && switchOver.scope.movesHome
-        )
+            page,
+            needsAccounts: uncheckedFunctions.isEmpty && switchOver.phase == .fenced && switchOver.scope.movesHome,
+            // The check reads every rotated replica, so it would prolong the fence.
+            checksFunctions: switchOver.phase == .quiescing)
     }
 
     mutating func handleResponse(_ response: ByteBuffer) async throws {
@@ -94,8 +97,9 @@ struct SwitchOverChannel: DeliveryChannel {
                 return
             }
             uncheckedFunctions = []
-            if case .functionBehind? = targetState.report.refusalReason {
-                // Leaves most of the session's time to the channel that copies the functions.
+            let isFunctionBehind = if case .functionBehind? = targetState.report.refusalReason { true } else { false }
+            if isFunctionBehind || switchOver.phase == .quiescing {
+                // Leaves most of the session's time to the channels that copy functions and changes.
                 let delay = (ContinuousClock.now - functionPassStartedAt) * 10
                 retryAt = .now + min(max(delay, Self.retryInterval), Self.functionRetryIntervalMax)
             }
@@ -140,13 +144,23 @@ struct SwitchOverChannel: DeliveryChannel {
         }
         switch message {
         case .idle: return ByteBuffer()
-        case .prepare(let functions, let needsAccounts):
+        case .prepare(let functions, let needsAccounts, let checksFunctions):
             try await localCluster.handle.catchUp()
             guard let source = try store.region(region), source.session == session else {
                 throw RegionRefusal.sessionEnded
             }
             let state = try await runBlocking {
-                try store.switchOverTargetState(for: source, needing: functions, withAccounts: needsAccounts)
+                var state = try store.switchOverTargetState(
+                    for: source, needing: functions, withAccounts: needsAccounts)
+                if checksFunctions, state.report.refusalReason == nil,
+                    let (key, problem) = try localCluster.functionCheck?.firstProblem(
+                        among: functions.map(\.key), from: region)
+                {
+                    // Leaves room for the replacement of a character that is cut.
+                    let bytes = problem.utf8.prefix(TargetRefusalReason.problemBytesMax - 4)
+                    state.report.refusalReason = .functionUnusable(key, problem: String(decoding: bytes, as: UTF8.self))
+                }
+                return state
             }
             return ByteBuffer(bytes: state.encode())
         case .handOver(let handover):

@@ -11,20 +11,23 @@ enum SwitchOverMessage: Equatable, Sendable {
     /// The sender has no switch-over to this region. The response is empty.
     case idle
     /// Lists rotation functions that the target must have. The response is a ``SwitchOverTargetState``.
-    case prepare([FunctionRequest.Entry], needsAccounts: Bool)
+    ///
+    /// - Parameter checksFunctions: Whether the target also checks that it could rotate with them.
+    case prepare([FunctionRequest.Entry], needsAccounts: Bool, checksFunctions: Bool)
     /// The response has one ``DeliveryResult`` per resource.
     case handOver(Handover)
 
     func encode() -> [UInt8] {
         switch self {
         case .idle: return [1]
-        case .prepare(let functions, let needsAccounts):
+        case .prepare(let functions, let needsAccounts, let checksFunctions):
             var bytes: [UInt8] = [2]
             bytes.write(list: functions) {
                 $0.write($1.key)
                 $0.write($1.version)
             }
             bytes.write(needsAccounts)
+            bytes.write(checksFunctions)
             return bytes
         case .handOver(let handover):
             var bytes: [UInt8] = [3]
@@ -41,7 +44,7 @@ enum SwitchOverMessage: Equatable, Sendable {
                 .prepare(
                     try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
                         FunctionRequest.Entry(key: try reader.functionKey(), version: try reader.versionID())
-                    }, needsAccounts: try reader.flag())
+                    }, needsAccounts: try reader.flag(), checksFunctions: try reader.flag())
             case 3: .handOver(try reader.handover())
             default: throw .unknownValue
             }

@@ -1,6 +1,7 @@
-import Regions
+@testable import Regions
 import Keyring
 import MemoryLog
+import Requests
 import Testing
 
 import struct Raft.NodeID
@@ -71,6 +72,19 @@ struct ReplicationTests {
             try await replicate(secret, from: there, to: here)
             await eventually("the value is here") { try here.read(secret) == "from there" }
             await eventually("nothing waits") { try there.store.backlog(of: here.name).count == 0 }
+        }
+    }
+
+    @Test("an interrupted rejoin says how far it got", arguments: [ProposalFailure.unavailable, .outcomeUnknown])
+    func interruptedRejoin(failure: ProposalFailure) async {
+        let count = failure == .outcomeUnknown ? "at least 512" : "512"
+        let expected = RegionAdminFailure(
+            description: "\(count) of 600 secrets and parameters have rejoined; "
+                + "run the command again for a new plan (\(failure))")
+        await #expect(throws: expected) {
+            try await RegionHandler.rejoinRemainingResources(Array(1...600)) { batch in
+                if batch.contains(600) { throw failure }
+            }
         }
     }
 

@@ -1,10 +1,12 @@
 import RegionLinks
 import ByteCodec
+import LMDB
 import SeededRandom
 import Testing
 
 @testable import Standby
 @testable import Replicas
+@testable import Rotation
 @testable import Secrets
 @testable import SecretsSupport
 @testable import State
@@ -222,6 +224,38 @@ struct SwitchOverTests {
         #expect(try a.store.report(for: switchOver, from: state).refusalReason == nil)
     }
 
+    @Test("a function that the target cannot use prevents the fence")
+    func unusableFunction() throws {
+        try a.apply(switchOver: .begin(target: "b"))
+        let switchOver = try #require(try a.store.activeSwitchOver())
+        var state = try b.store.switchOverTargetState(
+            for: try #require(try b.store.region("a")), needing: [], withAccounts: false)
+        state.report.refusalReason = .functionUnusable(
+            FunctionKey(account: StoreFixture.account, name: "f"), problem: "Fix the role.")
+        let bytes = state.encode()
+        let decoded = try SwitchOverTargetState(decoding: bytes.span.bytes)
+        #expect(decoded == state)
+        let report = try a.store.report(for: switchOver, from: state)
+        try a.apply(switchOver: .storeReport(id: switchOver.id, phase: .quiescing, report))
+        #expect(try a.apply(switchOver: .fence(id: switchOver.id)).failure == Self.refused)
+        let stored = try #require(try a.store.activeSwitchOver())
+        let blocker = try a.store.environment.read { txn in try a.store.blocker(of: stored, in: txn) }
+        #expect(blocker?.isTransient == false && blocker?.text.hasSuffix("Fix the role.") == true)
+    }
+
+    @Test("a function's copy needs no rotation that names it, but only during a switch-over")
+    func functionCopyDuringSwitchOver() throws {
+        let key = FunctionKey(account: StoreFixture.account, name: "f")
+        let session = try TestDelivery(from: a, to: b).session
+        for isActive in [true, false] {
+            try b.apply(switchOver: .setIncoming(isActive, source: "a", session: session))
+            let accepted = try b.store.environment.read { txn in
+                try b.store.acceptedFunctions(among: [key], from: "a", in: txn)
+            }
+            #expect(accepted.contains(key) == isActive)
+        }
+    }
+
     @Test("the stored and sent bytes are fixed")
     func formats() throws {
         func number(_ value: UInt64) -> [UInt8] {
@@ -258,8 +292,9 @@ struct SwitchOverTests {
             #expect(decoded == command)
         }
         #expect(
-            [SwitchOverMessage.idle, .prepare([], needsAccounts: true), .handOver(handover)].map { $0.encode() } == [
-                [1], [2, 0, 1], [3] + handoverBytes,
+            [SwitchOverMessage.idle, .prepare([], needsAccounts: true, checksFunctions: false), .handOver(handover)].map
+            { $0.encode() } == [
+                [1], [2, 0, 1, 0], [3] + handoverBytes,
             ])
 
         let switchOver = SwitchOver(

@@ -65,6 +65,8 @@ struct SwitchOverStatus: Codable, Sendable {
     var otherStandbys: [String] = []
     /// The target's last reported findings about the rotation functions that it would run.
     var functionWarnings: [String] = []
+    /// In a plan, the number of functions that the target gets, and can check, only once the switch-over begins.
+    var uncheckedFunctions = 0
     /// The number of demoted resources that the target did not take over.
     var refused: UInt64 = 0
     /// Whether this region may have been restored from a snapshot, after which the switch-over went on.
@@ -119,6 +121,14 @@ struct SwitchOverStatus: Codable, Sendable {
                     + "rule of \(region). Run there: conclave region standby add \($0)"
             }
             lines += functionWarnings.map { "Warning: \($0)" }
+            if uncheckedFunctions > 0 {
+                lines.append(
+                    "Rotation functions that \(region) can check only once the switch-over begins: \(uncheckedFunctions)."
+                )
+            }
+            if !isDone, uncheckedFunctions > 0 || !functionWarnings.isEmpty {
+                lines.append("If \(region) cannot rotate with a function, the switch-over aborts before writes stop.")
+            }
             if let waitingFor { lines.append("The switch-over would first wait for \(waitingFor).") }
             if isDone, movesHome {
                 lines.append(

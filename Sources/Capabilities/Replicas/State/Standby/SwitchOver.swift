@@ -136,9 +136,14 @@ package enum TargetRefusalReason: Equatable, Sendable {
     case notPaired(with: String)
     /// The target lacks a rotation function, or its last change.
     case functionBehind(FunctionKey)
+    /// The function's rotations would fail or stay dormant in the target. The text has the cause and the fix.
+    case functionUnusable(FunctionKey, problem: String)
+
+    package static let problemBytesMax = 8_192
 }
 
-/// Notes in the target that a switch-over is under way. Used only for the finding.
+/// Notes in the target that a switch-over is under way. The target then reports a finding, and accepts the
+/// functions of ordinary replicas.
 package struct IncomingSwitchOver: Equatable, Sendable {
     private static let format: UInt8 = 1
     package static var keyPrefix: ShortBytes { ShortBytes { $0.write(UInt8(25)) } }
@@ -209,6 +214,10 @@ extension [UInt8] {
         case .functionBehind(let key):
             write(UInt8(7))
             write(key)
+        case .functionUnusable(let key, let problem):
+            write(UInt8(8))
+            write(key)
+            write(problem)
         }
     }
 }
@@ -225,6 +234,9 @@ extension ByteReader {
         case 5: report.refusalReason = .accountBehind(try account())
         case 6: report.refusalReason = .notPaired(with: try regionName())
         case 7: report.refusalReason = .functionBehind(try functionKey())
+        case 8:
+            report.refusalReason = .functionUnusable(
+                try functionKey(), problem: try text(max: TargetRefusalReason.problemBytesMax))
         default: throw .unknownValue
         }
         return report
