@@ -6,6 +6,7 @@ import json
 import subprocess
 import sys
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -443,6 +444,97 @@ def test_a_deny_on_the_primarys_key_holds_until_a_promotion(standby: Regions) ->
 
     standby.region_command(away, "promote", "--from", HOME, "--accept-data-loss")
     assert errors(away, "by-key") == {None}
+
+
+def create_denied_user(regions: Regions, name: str, **deny: Any) -> dict:
+    """Creates a user who may read and decrypt everything, except for a Deny of kms:Decrypt with these members."""
+    allow = {"Effect": "Allow", "Action": "kms:Decrypt", "Resource": "*"}
+    return create_user(regions, name, ALLOW_ALL, allow, {**allow, "Effect": "Deny", **deny})
+
+
+def read_errors(node: Node, user: dict, name: str) -> set[str | None]:
+    """Reads the secret and the parameter with this name."""
+    return {
+        error_code(client_with_credentials(node, user).get_secret_value, SecretId=name),
+        error_code(client_with_credentials(node, user, "ssm").get_parameter, Name=name, WithDecryption=True),
+    }
+
+
+def create_encrypted(regions: Regions, name: str) -> None:
+    """Creates a secret and a parameter under alias/prod, and waits for their replicas."""
+    regions.home.client().create_secret(Name=name, SecretString="1", KmsKeyId="alias/prod")
+    regions.home.client(service="ssm").put_parameter(Name=name, Value="1", Type="SecureString", KeyId="alias/prod")
+    wait_for_read(regions.away, name, None)
+    wait_for_decryption(regions.away, name, None)
+
+
+@LONG
+def test_a_deny_on_the_primarys_key_prevents_detaching(standby: Regions) -> None:  # noqa: F811
+    home, away = standby.home, standby.away
+    key = create_key(home, "alias/prod")
+    create_key(away, "alias/prod")
+    denied = create_denied_user(standby, "denied", Resource=f"arn:aws:kms:*:*:key/{key}")
+    allowed = create_denied_user(standby, "allowed", Resource=f"arn:aws:kms:*:*:key/{create_key(home)}")
+    standby.region_command(home, "standby", "add", AWAY)
+    create_encrypted(standby, "db")
+
+    with pytest.raises(ClientError, match="AccessDeniedException.*Access to KMS is not allowed"):
+        client_with_credentials(away, denied).stop_replication_to_replica(SecretId="db")
+    assert read_errors(away, denied, "db") == {"AccessDeniedException"}
+    client_with_credentials(away, allowed).stop_replication_to_replica(SecretId="db")
+    assert away.client().describe_secret(SecretId="db").get("PrimaryRegion") != HOME
+
+
+@LONG
+def test_a_deny_on_an_alias_that_only_the_primary_has_holds_and_is_reported(standby: Regions) -> None:  # noqa: F811
+    home, away = standby.home, standby.away
+    key = create_key(home, "alias/prod")
+    standby_key = create_key(away, "alias/prod")
+    kms = home.client(service="kms")
+    kms.create_alias(AliasName="alias/restricted", TargetKeyId=key)
+    condition = {"ForAnyValue:StringEquals": {"kms:ResourceAliases": "alias/restricted"}}
+    user = create_denied_user(standby, "app", Condition=condition)
+    warnings = standby.region_json(home, "standby", "add", AWAY)["warnings"]
+    assert any("alias/prod" in warning and "different aliases" in warning for warning in warnings)
+    create_encrypted(standby, "db")
+    assert read_errors(away, user, "db") == read_errors(home, user, "db") == {"AccessDeniedException"}
+
+    code = "standby-key-policy-differs"
+    assert "different aliases" in wait_for_finding(home, code)["text"]
+    kms.delete_alias(AliasName="alias/restricted")
+    wait_for(lambda: read_errors(away, user, "db") == {None}, ARRIVES_SECONDS, "the Deny to end")
+    wait_for(lambda: not findings_with_code(home, code), ARRIVES_SECONDS, "the finding to end", every=0.5)
+
+    away.client(service="kms").create_alias(AliasName="alias/extra", TargetKeyId=standby_key)
+    assert "different aliases" in wait_for_finding(home, code)["text"]
+
+
+@LONG
+@pytest.mark.parametrize("service", ["secretsmanager", "ssm"])
+def test_a_moved_alias_reaches_the_standby_before_new_values(standby: Regions, service: str) -> None:  # noqa: F811
+    home, away = standby.home, standby.away
+    for node in standby.nodes:
+        create_key(node, "alias/prod")
+    # Several moves, since the periodic comparison of keys may arrive first by chance.
+    keys = [create_key(home) for _ in range(4)]
+    users = [create_denied_user(standby, key, Resource=f"arn:aws:kms:*:*:key/{key}") for key in keys]
+    standby.region_command(home, "standby", "add", AWAY)
+    writer = home.client(service=service)
+
+    for key, user in zip(keys, users, strict=True):
+        name = f"db-{key[:8]}"
+        root = away.client(service=service)
+        reader = client_with_credentials(away, user, service)
+        home.client(service="kms").update_alias(AliasName="alias/prod", TargetKeyId=key)
+        if service == "ssm":
+            writer.put_parameter(Name=name, Value="1", Type="SecureString", KeyId="alias/prod")
+            operation, members = "get_parameter", {"Name": name, "WithDecryption": True}
+        else:
+            writer.create_secret(Name=name, SecretString="1", KmsKeyId="alias/prod")
+            operation, members = "get_secret_value", {"SecretId": name}
+        read_as_root = partial(error_code, getattr(root, operation), **members)
+        wait_for(lambda read=read_as_root: read() is None, ARRIVES_SECONDS, "the replica", every=0.01)
+        assert error_code(getattr(reader, operation), **members) == "AccessDeniedException"
 
 
 @LONG

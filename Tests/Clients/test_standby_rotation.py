@@ -290,6 +290,19 @@ def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(reg
 
 
 @LONG
+def test_a_generated_roles_pattern_follows_the_functions_name_in_other_regions(regions: Regions) -> None:
+    home, away = regions.home, regions.away
+    role = make_role(home)
+    created = command(home, "function", "create", "f", "--kind", "generated", "--secret", "team/*")
+    assert created.returncode == 0, created.stderr
+    wait_for_copies(regions)
+    for name in "fg":
+        rotated_secret(away, f"team/{name}", register(away, FunctionName=name, Role=role))
+    assert explain(away, f"role/f@{HOME}", READ, "team/f")["decision"] == "allowed"
+    assert explain(away, f"role/f@{HOME}", READ, "team/g")["decision"] != "allowed"
+
+
+@LONG
 def test_a_role_that_would_fail_in_the_standby_is_reported(regions: Regions) -> None:
     home, away = regions.home, regions.away
     for node in (home, away):

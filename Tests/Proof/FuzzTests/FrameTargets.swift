@@ -1,3 +1,4 @@
+import KMS
 import ByteCodec
 import Keyring
 import NIOCore
@@ -129,8 +130,8 @@ extension FuzzTarget {
             regionalDenies: ["p"])
         let key = KeySummary(
             account: account, alias: "alias/k", keyID: "k", isEnabled: true, policyDigest: digest,
-            swappedPolicyDigest: digest, grantsDigest: digest, tagsDigest: digest)
-        let remoteKey = RemoteKey(account: account, alias: "alias/k", keyID: "k")
+            swappedPolicyDigest: digest, grantsDigest: digest, tagsDigest: digest, aliases: ["alias/k"])
+        let remoteKey = RemoteKey(account: account, alias: "alias/k", target: .init(keyID: "k", aliases: ["alias/k"]))
         let writers: [(inout [UInt8]) -> Void] = [
             {
                 FunctionRequest.list([.init(key: function, version: export.version)], after: nil, isLast: true).write(

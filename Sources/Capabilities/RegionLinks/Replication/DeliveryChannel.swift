@@ -14,6 +14,10 @@ package protocol DeliveryChannel: Sendable {
     /// Returns nil if there is nothing to send. Called before each batch of secrets, and at least every second.
     mutating func nextRequest() async throws -> SecretBytes?
 
+    /// Returns the requests that the region must process before it receives a batch of secrets or parameters. Called
+    /// after the batch was read, so it sees every change that the batch depends on. The responses are discarded.
+    mutating func requestsBeforeValues() async throws -> [SecretBytes]
+
     /// Processes the response to the last request.
     mutating func handleResponse(_ response: ByteBuffer) async throws
 
@@ -22,4 +26,8 @@ package protocol DeliveryChannel: Sendable {
         _ request: SecretBytes, from region: String, session: UInt64, in localCluster: LocalClusterContext
     )
         async throws -> ByteBuffer
+}
+
+extension DeliveryChannel {
+    package func requestsBeforeValues() -> [SecretBytes] { [] }
 }

@@ -65,6 +65,8 @@ package struct Outbox: Sendable {
     /// Whether a channel has sent a request in this pass. It may have more, so the next round starts without a delay.
     private var isChannelBusy = false
     private var state = State.idle
+    /// The channels' remaining ``DeliveryChannel/requestsBeforeValues()``, and last the batch that waits for them.
+    private var queuedDeliveries: [Delivery] = []
     /// The number of the last secret read in this round; 0 between rounds. A round sends each secret once, so a
     /// constantly written secret cannot starve the others.
     private var cursor: UInt64 = 0
@@ -108,6 +110,22 @@ package struct Outbox: Sendable {
     /// Returns the next batch with plaintext values, or nil if nothing is pending. Sleeps before each round, so that
     /// changes made meanwhile are sent together and cost each cluster one log entry.
     mutating func nextDelivery() async throws -> Delivery? {
+        if queuedDeliveries.isEmpty {
+            guard let delivery = try await advance() else { return nil }
+            guard delivery.kind == .secrets || delivery.kind == .parameters else { return delivery }
+            for index in channels.indices {
+                let kind = type(of: channels[index]).kind
+                for request in try await channels[index].requestsBeforeValues() {
+                    queuedDeliveries.append(Delivery(session: session, kind: kind, batch: request))
+                }
+            }
+            queuedDeliveries.append(delivery)
+        }
+        return queuedDeliveries.removeFirst()
+    }
+
+    /// Takes the next step of the protocol.
+    private mutating func advance() async throws -> Delivery? {
         switch state {
         case .idle:
             if cursor == 0 { try await waitForNextRound() }
@@ -233,6 +251,7 @@ package struct Outbox: Sendable {
 
     /// Processes the response to the last delivery.
     mutating func handleResponse(_ response: ByteBuffer) async throws {
+        guard queuedDeliveries.isEmpty else { return }
         switch state {
         case .awaitingAccountsResponse:
             try accountsOutbox.handleResponse(response)

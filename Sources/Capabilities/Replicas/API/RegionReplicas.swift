@@ -1,5 +1,6 @@
 package import API
 internal import JSON
+internal import LMDB
 package import Policies
 package import Secrets
 internal import State
@@ -116,7 +117,17 @@ enum StopReplicationToReplica: SecretOperation {
                 return try call.change(secret) { .accountReplica(.promote($0)) }
             }
             guard record.replication != nil else { throw RegionFailure.notReplica.apiError }
-            return try call.change(secret) { .region(.promote($0)) }
+            let store = call.services.state.store
+            let primaryRegion = try store.runQuery { store in
+                try store.environment.read { txn in try store.accessAttributes(of: record, in: txn) }
+            }.standbyPrimaryRegion
+            guard let primaryRegion else { return try call.change(secret) { .region(.promote($0)) } }
+            return try call.whenCurrent().flatMap { call throws(APIError) in
+                // Without this check, detaching a rule's replica would bypass a Deny on the primary's key.
+                try call.require(
+                    try ReplicationKeyPermission.decrypting(record, call.services), primaryRegion: primaryRegion)
+                return try call.change(secret) { .region(.promote($0)) }
+            }
         }.map { outcome throws(APIError) in Output(arn: try SecretOutput(outcome).arn) }
     }
 }

@@ -53,10 +53,11 @@ struct ReplicationKeyPermission {
 }
 
 extension Call {
-    func require(_ permissions: [ReplicationKeyPermission]) throws(APIError) {
+    func require(_ permissions: [ReplicationKeyPermission], primaryRegion: String? = nil) throws(APIError) {
         for permission in permissions {
             try requireKeyAccessViaSecret(
-                [permission.action], permission.key, secret: permission.secret, version: permission.version)
+                [permission.action], permission.key, secret: permission.secret, version: permission.version,
+                primaryRegion: primaryRegion)
         }
     }
 }

@@ -66,7 +66,8 @@ struct RotationRole {
                 service: "kms", actions: keyActions, resources: ["*"],
                 condition: .viaLocalService),
         ]
-        // A name or pattern may match another region's own secrets, so there it covers only what this function rotates.
+        // A name or pattern may match another region's own secrets, so there it covers only what a function of this
+        // name rotates. That includes an unrelated function: its ARN cannot be told from that of an activated copy.
         let namePatterns = resources(rotating.filter { replicaPatterns[$0] == nil }).map(inAnyRegion)
         if !namePatterns.isEmpty {
             let functionARN = "arn:\(fields[1]):lambda:*:\(fields[3]):function:\(function)"

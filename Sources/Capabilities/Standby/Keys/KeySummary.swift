@@ -17,6 +17,8 @@ struct KeySummary: Equatable, Sendable {
     var swappedPolicyDigest: Digest
     var grantsDigest: Digest
     var tagsDigest: Digest
+    /// All aliases of the key, sorted.
+    var aliases: [String]
 }
 
 /// The standby's answer to one ``KeySummary``.
@@ -42,6 +44,7 @@ struct KeyComparisonRequest: Equatable, Sendable {
             $0.write($1.keyID)
             $0.write($1.isEnabled)
             for digest in [$1.policyDigest, $1.swappedPolicyDigest, $1.grantsDigest, $1.tagsDigest] { $0.write(digest) }
+            $0.write(list: $1.aliases) { $0.write($1) }
         }
         bytes.write(optional: report) { $1.encode(to: &$0) }
         return bytes
@@ -57,7 +60,7 @@ extension KeyComparisonRequest {
                     keyID: try reader.text(max: RemoteKey.idBytesMax), isEnabled: try reader.flag(),
                     policyDigest: try reader.digest(),
                     swappedPolicyDigest: try reader.digest(), grantsDigest: try reader.digest(),
-                    tagsDigest: try reader.digest())
+                    tagsDigest: try reader.digest(), aliases: try reader.keyAliasNames())
             }
             return KeyComparisonRequest(keys: keys, report: try reader.optional(KeyReport.init(from:)))
         }
@@ -65,7 +68,7 @@ extension KeyComparisonRequest {
 }
 
 extension StateStore {
-    func summary(of key: KeyRecord, alias: String, for otherRegion: String) throws -> KeySummary {
+    func summary(of key: KeyRecord, alias: String, aliases: [String], for otherRegion: String) throws -> KeySummary {
         func digest(_ text: String) -> Digest { SHA256.hash(text.utf8.span.bytes) }
         func swapRegions(in text: String) -> String {
             // Splits at the longer name, since it may contain the shorter one.
@@ -83,22 +86,38 @@ extension StateStore {
             account: key.id.account, alias: alias, keyID: key.id.uuid, isEnabled: key.state == .enabled,
             policyDigest: digest(PolicyText.canonicalForm(of: key.policy)),
             swappedPolicyDigest: digest(PolicyText.canonicalForm(of: swapRegions(in: key.policy))),
-            grantsDigest: digest(Set(grants).sorted().joined(separator: "\n")), tagsDigest: SHA256.hash(tags.span.bytes)
-        )
+            grantsDigest: digest(Set(grants).sorted().joined(separator: "\n")),
+            tagsDigest: SHA256.hash(tags.span.bytes),
+            aliases: aliases)
     }
 
-    /// Finds this region's key for a key of the primary `region`. Keys of accounts that are not shared stay hidden.
-    func match(_ remote: KeySummary, of region: String) throws -> KeyMatch {
+    /// Returns the sorted aliases of each of the account's keys.
+    func aliasesByKey(of account: AccountID) throws -> [KeyID: [String]] {
+        let aliases = try environment.read { txn in try self.aliases(of: account, in: txn) }
+        return Dictionary(grouping: aliases, by: \.key).mapValues { $0.map(\.name).sorted() }
+    }
+
+    /// Finds this region's keys for keys of the primary `region`. Keys of accounts that are not shared stay hidden.
+    func matches(for remoteKeys: [KeySummary], of region: String) throws -> [KeyMatch] {
+        var aliases: [AccountID: [KeyID: [String]]] = [:]
+        for account in Set(remoteKeys.map(\.account)) { aliases[account] = try aliasesByKey(of: account) }
+        return try remoteKeys.map { try match($0, of: region, localAliases: aliases[$0.account] ?? [:]) }
+    }
+
+    private func match(_ remote: KeySummary, of region: String, localAliases: [KeyID: [String]]) throws -> KeyMatch {
         guard try environment.read({ txn in try isAccount(remote.account, sharedWith: region, in: txn) }),
             let key = try key(.alias(remote.account, remote.alias))?.record
         else { return KeyMatch(keyID: nil, comparison: .unusable) }
-        return KeyMatch(keyID: key.id.uuid, comparison: try compare(key, with: remote, of: region))
+        let comparison = try compare(key, aliases: localAliases[key.id] ?? [], with: remote, of: region)
+        return KeyMatch(keyID: key.id.uuid, comparison: comparison)
     }
 
-    private func compare(_ key: KeyRecord, with remote: KeySummary, of region: String) throws -> KeyComparison {
+    private func compare(_ key: KeyRecord, aliases: [String], with remote: KeySummary, of region: String) throws
+        -> KeyComparison
+    {
         guard key.state == .enabled else { return .unusable }
         guard remote.isEnabled else { return .enabledOnlyInStandby }
-        let local = try summary(of: key, alias: remote.alias, for: region)
+        let local = try summary(of: key, alias: remote.alias, aliases: aliases, for: region)
         if local.policyDigest != remote.swappedPolicyDigest {
             guard local.policyDigest == remote.policyDigest else { return .policyDiffers }
             if (try? Policy(stored: key.policy, for: .key))?.distinguishes(region, from: scope.region) ?? true {
@@ -106,7 +125,8 @@ extension StateStore {
             }
         }
         guard local.grantsDigest == remote.grantsDigest else { return .grantsDiffer }
-        return local.tagsDigest == remote.tagsDigest ? .matches : .tagsDiffer
+        guard local.tagsDigest == remote.tagsDigest else { return .tagsDiffer }
+        return local.aliases == remote.aliases ? .matches : .aliasesDiffer
     }
 
     func sharedAccounts(with region: String) throws -> [AccountID] {

@@ -15,7 +15,7 @@ struct RemoteKey: Equatable, Sendable {
 
     var account: AccountID
     var alias: String
-    var keyID: String
+    var target: RemoteAliasTarget
 
     /// Hashes the alias, since row keys are not encrypted.
     static func rowKey(ofAlias alias: String, of account: AccountID, in region: String) -> ShortBytes {
@@ -32,7 +32,8 @@ struct RemoteKey: Equatable, Sendable {
         writer.write(Self.format)
         writer.write(account)
         writer.write(alias)
-        writer.write(keyID)
+        writer.write(target.keyID)
+        writer.write(list: target.aliases) { $0.write($1) }
     }
 }
 
@@ -41,7 +42,17 @@ extension RemoteKey {
         try reader.expect(Self.format)
         self.init(
             account: try reader.account(), alias: try reader.text(max: KeyAlias.nameBytesMax),
-            keyID: try reader.text(max: Self.idBytesMax))
+            target: RemoteAliasTarget(keyID: try reader.text(max: Self.idBytesMax), aliases: try reader.keyAliasNames())
+        )
+    }
+}
+
+extension ByteReader {
+    /// Reads the aliases of one key.
+    mutating func keyAliasNames() throws(DecodingFailure) -> [String] {
+        try list(max: KeyComparisonRequest.keysMax) { reader throws(DecodingFailure) in
+            try reader.text(max: KeyAlias.nameBytesMax)
+        }
     }
 }
 
@@ -53,12 +64,12 @@ package final class RemoteKeyReader: RemoteKeySource {
 
     package func everySecond() {}
 
-    func keyID(ofAlias alias: String, of account: AccountID, in region: String) throws -> String? {
+    func target(ofAlias alias: String, of account: AccountID, in region: String) throws -> RemoteAliasTarget? {
         let key = RemoteKey.rowKey(ofAlias: alias, of: account, in: region)
         let table = store.tables.regions
-        return try store.environment.read { txn -> String? in
+        return try store.environment.read { txn -> RemoteAliasTarget? in
             guard let row = try store.open(table, key: key.span.bytes, in: txn) else { return nil }
-            return try store.decode(table) { try ByteReader.decode(row.span.bytes, RemoteKey.init(from:)) }.keyID
+            return try store.decode(table) { try ByteReader.decode(row.span.bytes, RemoteKey.init(from:)) }.target
         }
     }
 }

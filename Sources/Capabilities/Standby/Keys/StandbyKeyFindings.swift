@@ -106,6 +106,8 @@ extension StateStore {
         case .enabledOnlyInStandby: "With a key of account \(difference.account): \(run("disable-key"))"
         case .grantsDiffer:
             "Give both keys the same grants. With a key of account \(difference.account): \(run("list-grants"))"
+        case .aliasesDiffer:
+            "Give both keys the same aliases. With a key of account \(difference.account): \(run("list-aliases"))"
         case .tagsDiffer:
             "Give both keys the same tags. With a key of account \(difference.account): \(run("list-resource-tags"))"
         case .matches, .unusable, .policyDiffers, .policyNamesRegion:
@@ -162,6 +164,7 @@ extension KeyDifference {
         return switch comparison {
         case .enabledOnlyInStandby: "\(subject) is enabled in \(standby), but not in \(primary)."
         case .grantsDiffer: "\(subject) has different grants in \(standby) than in \(primary)."
+        case .aliasesDiffer: "\(subject) has different aliases in \(standby) than in \(primary)."
         case .tagsDiffer: "\(subject) has different tags in \(standby) than in \(primary)."
         case .policyNamesRegion: "\(subject) has a policy that treats \(primary) and \(standby) differently."
         case .matches, .unusable, .policyDiffers: "\(subject) has a different policy in \(standby) than in \(primary)."

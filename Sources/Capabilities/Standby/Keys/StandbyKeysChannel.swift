@@ -15,6 +15,9 @@ internal import State
 /// An empty request polls the standby's ``StateStore/keyRevision(for:)``. When either region's revision or the rules
 /// have changed, a pass sends the shared accounts' aliases and requeues. Both regions store the other's ``RemoteKey``s
 /// and the ``KeyReport``. The response is `revision | one KeyMatch per key`.
+///
+/// Aliases that have changed are also sent ahead of any values, without waiting for a pass. Otherwise the standby would
+/// evaluate a Deny for the new values against the alias's former key.
 struct StandbyKeysChannel: DeliveryChannel {
     static let kind = Delivery.Kind.standbyKeys
     private static let pollInterval = Duration.seconds(1)
@@ -31,7 +34,7 @@ struct StandbyKeysChannel: DeliveryChannel {
 
     private struct Pass {
         let inputs: Inputs
-        var unsentAliases: ArraySlice<KeyAlias>
+        var unsentAliases: ArraySlice<AliasTracker.Name>
         var sentKeys: [(id: KeyID, summary: KeySummary)] = []
         var differences: [KeyDifference] = []
         var aliasStates: KeyAliasStates = [:]
@@ -49,6 +52,7 @@ struct StandbyKeysChannel: DeliveryChannel {
     private var pass: Pass?
     /// Nil until a pass has finished in this session.
     private var lastPass: (inputs: Inputs, aliasStates: KeyAliasStates)?
+    private var aliases = AliasTracker()
     private var denyScanner = DecryptDenyScanner()
     private var store: StateStore { localCluster.store }
 
@@ -67,29 +71,52 @@ struct StandbyKeysChannel: DeliveryChannel {
         return request?.encode().withUnsafeBytes { SecretBytes(copying: $0) }
     }
 
+    mutating func requestsBeforeValues() async throws -> [SecretBytes] {
+        guard try isEnabled(rules: rules()) else { return [] }
+        try aliases.refresh(from: store, for: region, revision: try store.keyRevision(for: region))
+        guard !aliases.unsent.isEmpty else { return [] }
+        // The pass that requeues the aliases' replicas should follow without a delay.
+        nextPollAt = .now
+        let requests: [KeyComparisonRequest]
+        (aliases, requests) = try await runBlocking { [aliases, store, region] in
+            var aliases = aliases
+            var names = Array(aliases.unsent)[...]
+            var requests: [KeyComparisonRequest] = []
+            while !names.isEmpty {
+                let page = try aliases.nextPage(of: &names, from: store, for: region)
+                requests.append(KeyComparisonRequest(keys: page.map(\.summary)))
+            }
+            return (aliases, requests)
+        }
+        return requests.map { $0.encode().withUnsafeBytes { SecretBytes(copying: $0) } }
+    }
+
+    private func rules() throws -> [StandbyRule] {
+        try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+    }
+
+    /// Replicas keep following after their rule is removed, so keys are still compared with a region that had a rule.
+    private func isEnabled(rules: [StandbyRule]) throws -> Bool {
+        try !rules.isEmpty || store.keyReport(.outgoing, of: region) != nil
+    }
+
     /// Alternates between polling the standby, and starting a pass if anything has changed.
     private mutating func pollOrStartPass() throws -> KeyComparisonRequest? {
         guard remoteRevision != nil || ContinuousClock.now >= nextPollAt else { return nil }
-        let rules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
+        let rules = try rules()
         guard let revision = remoteRevision.take() else {
             nextPollAt = .now + Self.pollInterval
-            // Replicas keep following after their rule is removed, so a region that once had a rule is still polled.
-            return try rules.isEmpty && store.keyReport(.outgoing, of: region) == nil ? nil : KeyComparisonRequest()
+            return try isEnabled(rules: rules) ? KeyComparisonRequest() : nil
         }
         let inputs = Inputs(rules: rules, localRevision: try store.keyRevision(for: region), remoteRevision: revision)
         guard inputs != lastPass?.inputs else { return nil }
-        let aliases = try store.sharedAccounts(with: region).flatMap { account in
-            try store.environment.read { txn in try store.aliases(of: account, in: txn) }
-        }
-        pass = Pass(inputs: inputs, unsentAliases: aliases[...])
+        try aliases.refresh(from: store, for: region, revision: inputs.localRevision)
+        pass = Pass(inputs: inputs, unsentAliases: aliases.names[...])
         return nil
     }
 
-    private func nextPage(of pass: inout Pass) throws -> KeyComparisonRequest {
-        while pass.sentKeys.count < KeyComparisonRequest.keysMax, let alias = pass.unsentAliases.popFirst() {
-            guard let key = try store.key(.key(alias.key))?.record else { continue }
-            pass.sentKeys.append((key.id, try store.summary(of: key, alias: alias.name, for: region)))
-        }
+    private mutating func nextPage(of pass: inout Pass) throws -> KeyComparisonRequest {
+        pass.sentKeys = try aliases.nextPage(of: &pass.unsentAliases, from: store, for: region)
         return KeyComparisonRequest(keys: pass.sentKeys.map(\.summary))
     }
 
@@ -147,10 +174,16 @@ struct StandbyKeysChannel: DeliveryChannel {
         }
         guard matches.count == sentKeys.count else { throw DecodingFailure.unknownValue }
         guard var pass = pass.take() else { return remoteRevision = revision }
-        let remoteKeys = zip(sentKeys.map(\.summary), matches).compactMap { key, match in
-            match.keyID.map { RemoteKey(account: key.account, alias: key.alias, keyID: $0) }
+        let reader = RemoteKeyReader(store: store)
+        let remoteKeys = try zip(sentKeys.map(\.summary), matches).compactMap { key, match -> RemoteKey? in
+            // A response has no aliases, so it must not replace those that the region has sent for the same key.
+            guard let keyID = match.keyID,
+                try reader.target(ofAlias: key.alias, of: key.account, in: region)?.keyID != keyID
+            else { return nil }
+            return RemoteKey(
+                account: key.account, alias: key.alias, target: RemoteAliasTarget(keyID: keyID, aliases: []))
         }
-        try await localCluster.storeChanged(remoteKeys, of: region, session: nil)
+        try await localCluster.storeRemoteKeys(remoteKeys, of: region, session: nil)
         for ((id, key), match) in zip(sentKeys, matches) {
             let comparison = match.comparison
             pass.aliasStates[id, default: []].append(
@@ -178,16 +211,78 @@ struct StandbyKeysChannel: DeliveryChannel {
         }
         var response: [UInt8] = []
         response.write(try store.keyRevision(for: region))
-        let matches = try request.keys.map { try store.match($0, of: region) }
-        let remoteKeys = zip(request.keys, matches).compactMap { key, match in
-            match.keyID == nil ? nil : RemoteKey(account: key.account, alias: key.alias, keyID: key.keyID)
+        let matches = try store.matches(for: request.keys, of: region)
+        let reader = RemoteKeyReader(store: store)
+        let remoteKeys = try zip(request.keys, matches).compactMap { key, match -> RemoteKey? in
+            let target = RemoteAliasTarget(keyID: key.keyID, aliases: key.aliases)
+            let storedTarget = try reader.target(ofAlias: key.alias, of: key.account, in: region)
+            // A stored row is updated even without a match, since this region may create the alias again.
+            guard target != storedTarget, match.keyID != nil || storedTarget != nil else { return nil }
+            return RemoteKey(account: key.account, alias: key.alias, target: target)
         }
-        try await localCluster.storeChanged(remoteKeys, of: region, session: session)
+        try await localCluster.storeRemoteKeys(remoteKeys, of: region, session: session)
         response.write(list: matches) {
             $0.write(optional: $1.keyID) { $0.write($1) }
             $0.write($1.comparison.rawValue)
         }
         return ByteBuffer(bytes: response)
+    }
+}
+
+/// The shared accounts' aliases, and which of them have changed since this session last sent them. All requests are
+/// built from its latest snapshot, so a pass that is under way cannot undo a newer update.
+private struct AliasTracker: Sendable {
+    struct Name: Hashable, Sendable {
+        let account: AccountID
+        let alias: String
+    }
+
+    private struct Target: Equatable, Sendable {
+        let key: KeyID
+        let aliases: [String]
+    }
+
+    /// Ordered by account and alias.
+    private(set) var names: [Name] = []
+    private(set) var unsent: Set<Name> = []
+    private var targets: [Name: Target] = [:]
+    private var revision: UInt64?
+
+    /// Reads the aliases again, unless ``StateStore/keyRevision(for:)`` is unchanged.
+    mutating func refresh(from store: StateStore, for region: String, revision: UInt64) throws {
+        guard revision != self.revision else { return }
+        var current: [Name: Target] = [:]
+        names = []
+        for account in try store.sharedAccounts(with: region) {
+            var accountNames: [Name] = []
+            for (key, aliases) in try store.aliasesByKey(of: account) {
+                for alias in aliases {
+                    let name = Name(account: account, alias: alias)
+                    current[name] = Target(key: key, aliases: aliases)
+                    accountNames.append(name)
+                }
+            }
+            names += accountNames.sorted { $0.alias < $1.alias }
+        }
+        unsent = Set(names.filter { unsent.contains($0) || current[$0] != targets[$0] })
+        targets = current
+        self.revision = revision
+    }
+
+    /// Removes one request's worth of aliases from `queue`, and counts them as sent.
+    mutating func nextPage(of queue: inout ArraySlice<Name>, from store: StateStore, for region: String) throws
+        -> [(id: KeyID, summary: KeySummary)]
+    {
+        var page: [(id: KeyID, summary: KeySummary)] = []
+        // Each summary lists all aliases of its key, so their number determines the request's size.
+        var aliasCount = 0
+        while aliasCount < KeyComparisonRequest.keysMax, let name = queue.popFirst() {
+            unsent.remove(name)
+            guard let target = targets[name], let key = try store.key(.key(target.key))?.record else { continue }
+            page.append((key.id, try store.summary(of: key, alias: name.alias, aliases: target.aliases, for: region)))
+            aliasCount += target.aliases.count
+        }
+        return page
     }
 }
 
@@ -201,10 +296,8 @@ extension LocalClusterContext {
         if let refusal = RegionRefusal(try await handle.proposeAndWait(Command(command))) { throw refusal }
     }
 
-    fileprivate func storeChanged(_ keys: [RemoteKey], of region: String, session: UInt64?) async throws {
-        let reader = RemoteKeyReader(store: store)
-        let changed = try keys.filter { try reader.keyID(ofAlias: $0.alias, of: $0.account, in: region) != $0.keyID }
-        if !changed.isEmpty { try await proposeAndWait(.storeRemoteKeys(region: region, session: session, changed)) }
+    fileprivate func storeRemoteKeys(_ keys: [RemoteKey], of region: String, session: UInt64?) async throws {
+        if !keys.isEmpty { try await proposeAndWait(.storeRemoteKeys(region: region, session: session, keys)) }
     }
 }
 

@@ -1,3 +1,4 @@
+import KMS
 import ByteCodec
 import Testing
 
@@ -33,8 +34,10 @@ struct StandbyKeyFormatTests {
         session.write(UInt64(7))
         var remoteKey: [UInt8] = [1]
         remoteKey.write(StoreFixture.account)
-        remoteKey += [1, 0x61, 1, 0x6B]
-        let keys = [RemoteKey(account: StoreFixture.account, alias: "a", keyID: "k")]
+        remoteKey += [1, 0x61, 1, 0x6B, 2, 1, 0x61, 1, 0x62]
+        let keys = [
+            RemoteKey(account: StoreFixture.account, alias: "a", target: .init(keyID: "k", aliases: ["a", "b"]))
+        ]
         let remoteKeysParts: [[UInt8]] = [[42, 4], region, [1], session, [1], remoteKey]
         let cases: [(StandbyKeysCommand, [UInt8])] = [
             (.storeOutgoingReport(region: "r", Self.report), [42, 1] + region + report),
@@ -70,7 +73,7 @@ struct StandbyKeyFormatTests {
     func request() throws {
         let key = KeySummary(
             account: StoreFixture.account, alias: "a", keyID: "k", isEnabled: true, policyDigest: Self.digest,
-            swappedPolicyDigest: Self.digest, grantsDigest: Self.digest, tagsDigest: Self.digest)
+            swappedPolicyDigest: Self.digest, grantsDigest: Self.digest, tagsDigest: Self.digest, aliases: ["a", "b"])
         let request = KeyComparisonRequest(keys: [key], report: Self.report)
         let bytes = request.encode()
         let decoded = try KeyComparisonRequest(decoding: bytes.span.bytes)

@@ -48,7 +48,10 @@ function secretGrants(rotating, reading, patterns) {
   ];
 }
 
-/** A name or pattern may match another region's own secrets, so there it covers only what the function rotates. */
+/**
+ * A name or pattern may match another region's own secrets, so there it covers only what a function of this name
+ * rotates. That includes an unrelated function: its ARN cannot be told from that of an activated copy.
+ */
 function namePatternGrant(functionName, namePatterns) {
   const arn = ownARN("lambda", "*", `function:${functionName}`);
   const Condition = { StringLike: { "secretsmanager:resource/AllowRotationLambdaArn": [arn, `${arn}:*`] } };

@@ -20,7 +20,7 @@ extension Action {
 /// Authorizes a caller against a key's policy, its grants, and the caller's identity policies (kms-api.md 7.3).
 ///
 /// For a standby replica, the caller's policies must also not deny the action on the ``PrimaryKeys``. Those keys'
-/// policies are unknown here, and this key's tags and aliases stand in for theirs.
+/// policies are unknown here, and this key's tags stand in for theirs.
 package struct KeyCheck<Origin: RequestOrigin> {
     package struct Verdict {
         package let decision: Decision
@@ -38,6 +38,8 @@ package struct KeyCheck<Origin: RequestOrigin> {
     private var use: KeyUse
     /// The key's name, or that of one of the ``PrimaryKeys``.
     package private(set) var name: ResourceName
+    /// The aliases of the primary's key, if ``name`` is one of the ``PrimaryKeys``.
+    private var primaryAliases: [String]?
     /// Condition values that override the request's own, such as those of an operator's what-if query.
     package var conditionOverrides: [ConditionKey: ContextValue] = [:]
 
@@ -74,14 +76,15 @@ package struct KeyCheck<Origin: RequestOrigin> {
 
     /// Whether the caller is refused because the primary's key is unknown, and a Deny of the caller might name it.
     package var isWaitingForPrimaryKey: Bool {
-        use.primaryKeys?.names.isEmpty == true && requestAttributes.permissions.policies.hasDecryptDeny
+        use.primaryKeys?.keys.isEmpty == true && requestAttributes.permissions.policies.hasDecryptDeny
     }
 
     private var primaryChecks: [Self] {
         guard let primaryKeys = use.primaryKeys else { return [] }
-        return primaryKeys.names.map { name in
+        return primaryKeys.keys.map { name, aliases in
             var check = self
             check.name = name
+            check.primaryAliases = aliases
             check.requestAttributes = requestAttributes.inRegion(primaryKeys.region)
             check.use = use.inRegion(primaryKeys.region)
             return check
@@ -191,7 +194,9 @@ package struct KeyCheck<Origin: RequestOrigin> {
         case .resourceTag(let name):
             return ContextValue(tagValues: key.record.tags.filter { $0.key.rawValue.lowercased() == name }.map(\.value))
         case .other("kms:calleraccount"): return .text(requestAttributes.call.principal.account)
-        case .other("kms:resourcealiases"): return .texts(try key.aliases())
+        case .other("kms:resourcealiases"):
+            if let primaryAliases { return .texts(primaryAliases) }
+            return .texts(try key.aliases())
         case .other(let name) where name.hasPrefix(KeyUse.contextPrefix):
             // Condition keys are case-insensitive, so a second spelling of a name must not be able to bypass a Deny.
             guard case .texts? = use.value(conditionKey) else { return use.value(conditionKey) }

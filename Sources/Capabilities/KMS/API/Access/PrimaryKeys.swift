@@ -7,13 +7,26 @@ internal import Synchronization
 package struct PrimaryKeys: Sendable {
     let region: String
     /// Empty until that region has reported its keys.
-    let names: [ResourceName]
+    let keys: [(name: ResourceName, aliases: [String])]
+}
+
+/// The key that an alias names in a paired region.
+package struct RemoteAliasTarget: Hashable, Sendable {
+    /// The key's UUID.
+    package var keyID: String
+    /// All aliases of the key in that region, sorted. Empty if the region has not reported them.
+    package var aliases: [String]
+
+    package init(keyID: String, aliases: [String]) {
+        self.keyID = keyID
+        self.aliases = aliases
+    }
 }
 
 /// The component that knows which key an alias names in a paired region.
 package protocol RemoteKeySource: Component {
-    /// Returns the key's UUID; nil if the region has not reported one.
-    func keyID(ofAlias alias: String, of account: AccountID, in region: String) throws -> String?
+    /// Returns nil if the region has not reported the alias.
+    func target(ofAlias alias: String, of account: AccountID, in region: String) throws -> RemoteAliasTarget?
 }
 
 /// Caches the lookup of the ``RemoteKeySource``, which is too slow for the read path.
@@ -32,14 +45,15 @@ extension Services {
         let reference = keys.remoteKeySource.load() ?? keys.remoteKeySource.storeIfNil(.init(in: state))
         let account = key.id.account
         let aliases = try key.aliases()
-        let ids = try state.store.runQuery { _ in
-            try aliases.compactMap { try reference.source?.keyID(ofAlias: $0, of: account, in: region) }
+        let targets = try state.store.runQuery { _ in
+            try aliases.compactMap { try reference.source?.target(ofAlias: $0, of: account, in: region) }
         }
         let primaryScope = ARNScope(partition: scope.partition, region: region)
         return PrimaryKeys(
             region: region,
-            names: Set(ids).sorted().compactMap {
-                ResourceName(arn: primaryScope.kmsARN(account: account, "key/\($0)"))
+            keys: Set(targets).sorted { $0.keyID < $1.keyID }.compactMap { target in
+                ResourceName(arn: primaryScope.kmsARN(account: account, "key/\(target.keyID)"))
+                    .map { (name: $0, aliases: target.aliases.isEmpty ? aliases : target.aliases) }
             })
     }
 }

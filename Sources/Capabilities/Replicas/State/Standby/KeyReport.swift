@@ -16,6 +16,8 @@ package enum KeyComparison: UInt8, Sendable {
     /// The primary's key is disabled or pending deletion.
     case enabledOnlyInStandby = 6
     case tagsDiffer = 7
+    /// One of the two keys has an alias that the other lacks.
+    case aliasesDiffer = 8
 }
 
 package struct KeyDifference: Equatable, Sendable {
