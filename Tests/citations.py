@@ -1,5 +1,5 @@
 """Checks that sections ("behaviour 3.4", "iam.md section 2.6") and rules ("threat model N15", "V14") cited in comments
-exist in docs/reference.
+exist in docs/develop/spec.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-PAGES = {page.stem: page.read_text() for page in (ROOT / "docs/reference").glob("*.md") if page.stem != "README"}
+PAGES = {page.stem: page.read_text() for page in (ROOT / "docs/develop/spec").glob("*.md") if page.stem != "README"}
 NICKNAMES = {
     "behaviour": "secretsmanager-behaviour",
     "reference,": "secretsmanager-behaviour",
@@ -62,7 +62,7 @@ def citations(path: str, line: str) -> Iterator[tuple[str, str]]:
 
 def problems() -> Iterator[str]:
     known = {name: citation_targets(page) for name, page in PAGES.items()}
-    search = ["grep", "-rInZ", "[0-9]", "Sources", "Tests", "Cluster", "Benchmarks", "docs/reference"]
+    search = ["grep", "-rInZ", "[0-9]", "Sources", "Tests", "Cluster", "Benchmarks", "docs/develop/spec"]
     for match in (
         subprocess.run(search, cwd=ROOT, check=True, capture_output=True)
         .stdout.decode(errors="replace")
@@ -72,7 +72,7 @@ def problems() -> Iterator[str]:
         number, _, line = rest.partition(":")
         for page, place in citations(path, line):
             if place not in known[page]:
-                yield f"{path}:{number}: docs/reference/{page}.md has no {place}"
+                yield f"{path}:{number}: docs/develop/spec/{page}.md has no {place}"
 
 
 if __name__ == "__main__":

@@ -128,7 +128,7 @@ def broken_tables(root: Path, page: Path) -> Iterator[str]:
 
 
 def unlisted_pages(root: Path) -> Iterator[str]:
-    """Yields an error for each page that no index lists. docs/reference has its own index."""
+    """Yields an error for each page that no index lists. A folder may have its own index."""
     listed = {file for index in root.glob("docs/**/README.md") for file, _, _ in links(index)} | {
         root / "docs/README.md"
     }

@@ -29,7 +29,7 @@ struct LogRun {
     private static let rounds = 15
     /// Batches are made before the clock starts: making them is the core's work.
     private static let batchesInTurn = 8
-    /// The state machine's checkpoints come at this distance at least (`reference/raft.md` §2.7), and the log is cut there.
+    /// The state machine's checkpoints come at this distance at least (`spec/raft.md` §2.7), and the log is cut there.
     private static let checkpointByteCount = 8 << 20
 
     /// Said below the table.

@@ -3,7 +3,7 @@ package import Raft
 /// The proposals of one node's clients that have no outcome yet.
 ///
 /// A proposal is answered when the node applies it, whichever attempt put it in the log: the state machine executes a
-/// proposal only once, so the first copy to be applied counts (`reference/raft.md` C11). An answered client is removed,
+/// proposal only once, so the first copy to be applied counts (`spec/raft.md` C11). An answered client is removed,
 /// so each is answered once.
 package struct OpenProposals<Client> {
     @usableFromInline

@@ -1,4 +1,4 @@
-/// Deliberate bugs in this module's logic, to prove that its tests and the simulator detect them (`reference/raft.md`
+/// Deliberate bugs in this module's logic, to prove that its tests and the simulator detect them (`spec/raft.md`
 /// §3.4).
 ///
 /// Each is injected at the one place that enforces the rule, as `if faultInjector.isPlanted(.theFault)`.

@@ -1,4 +1,4 @@
-/// Walks through every order in which a small cluster's events can happen (`reference/raft.md` §3.4, exhaustive small scope).
+/// Walks through every order in which a small cluster's events can happen (`spec/raft.md` §3.4, exhaustive small scope).
 ///
 /// Breadth first, so that the path to a violation is a shortest one. States are told apart by a 64-bit digest: with a million states the
 /// chance that two share one is about one in thirty million.

@@ -58,7 +58,7 @@ package struct ExplorationReport: Sendable, CustomStringConvertible {
     }
 }
 
-/// A rule that a state breaks (`reference/raft.md` §3.2).
+/// A rule that a state breaks (`spec/raft.md` §3.2).
 package struct ModelViolation: Error, Hashable, Sendable, CustomStringConvertible {
     package let rule: String
     package let text: String

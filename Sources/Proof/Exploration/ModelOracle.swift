@@ -1,6 +1,6 @@
 import Raft
 
-/// What the cluster promised along a path, and whether it keeps it (`reference/raft.md` §3.2, V1–V9, V11, V14, V15).
+/// What the cluster promised along a path, and whether it keeps it (`spec/raft.md` §3.2, V1–V9, V11, V14, V15).
 struct ModelOracle {
     private struct Vote {
         let node: NodeID

@@ -1,6 +1,6 @@
 import WriteAheadLog
 
-/// The disk of one node, in memory: it survives the node's crashes and breaks in the ways that disks break (`reference/raft.md` §3.3).
+/// The disk of one node, in memory: it survives the node's crashes and breaks in the ways that disks break (`spec/raft.md` §3.3).
 ///
 /// Keeps apart what the medium holds and what was only said to the kernel: writes to files since their last sync, and changes of names
 /// since the directory's. A crash decides what becomes of those. Everything that is left to chance takes its numbers from the caller,

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Linearizability
 
-/// What a broken store would have told its clients (`reference/raft.md` §4.5: a checker must be tested).
+/// What a broken store would have told its clients (`spec/raft.md` §4.5: a checker must be tested).
 @Suite("Bad histories are caught")
 struct BadHistoryTests {
     struct Bad: Sendable, CustomTestStringConvertible {

@@ -4,7 +4,7 @@ internal import Policies
 internal import Secrets
 internal import State
 
-/// A secret's resource policy that has passed validation. For AWS's rules, see behaviour 3.16 in docs/reference.
+/// A secret's resource policy that has passed validation. For AWS's rules, see behaviour 3.16 in docs/develop/spec.
 struct SecretPolicy: Sendable {
     let parsed: Policy
     /// The text to store, with users and roles replaced by their unique IDs. A grant thus ends when its principal is

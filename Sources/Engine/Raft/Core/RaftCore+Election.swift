@@ -142,7 +142,7 @@ extension RaftCore {
         return clock.elapsed(since: lastLeaderContact) < settings.electionTimeout
     }
 
-    /// Judges by term, log and stickiness alone: neither one's own membership nor one's own role decides (`reference/raft.md` C5 f;
+    /// Judges by term, log and stickiness alone: neither one's own membership nor one's own role decides (`spec/raft.md` C5 f;
     /// refusing strangers can lock a cluster for ever). It never restarts the election timer (hashicorp, `PreVote_LeaderSpam`).
     mutating func answerPreVote(_ request: VoteRequest, from candidate: NodeID) {
         let isGranted = request.campaign > term && isUpToDate(request) && mayVote(for: candidate)

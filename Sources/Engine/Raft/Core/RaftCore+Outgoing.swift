@@ -67,7 +67,7 @@ extension RaftCore {
     }
 
     /// Gives the state machine what is committed and on this node's disk. Asked in every step, since either may be the last to come
-    /// (`reference/raft.md` C4, redpanda PR 31642).
+    /// (`spec/raft.md` C4, redpanda PR 31642).
     mutating func handOver() {
         guard installing == nil else { return }
         if isPlanted(.commitNotReevaluated) && commitAtHandOverSkipped() { return }

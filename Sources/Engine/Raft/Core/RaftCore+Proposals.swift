@@ -1,4 +1,4 @@
-/// Proposals: taken by the leader, handed on by followers, and answered exactly once (`reference/raft.md` C11).
+/// Proposals: taken by the leader, handed on by followers, and answered exactly once (`spec/raft.md` C11).
 extension RaftCore {
     // MARK: Here
 

@@ -29,7 +29,7 @@ package struct Entry: Hashable, Sendable {
         }
     }
 
-    /// Index, term, kind, length and checksums of one log record, rounded up (`reference/raft.md` §2.7).
+    /// Index, term, kind, length and checksums of one log record, rounded up (`spec/raft.md` §2.7).
     private static let envelopeByteCount = 48
 
     package var membership: Membership? {

@@ -1,4 +1,4 @@
-/// Small wrong versions of the core, to prove that its tests and the simulator notice (`reference/raft.md` §3.4, mutants).
+/// Small wrong versions of the core, to prove that its tests and the simulator notice (`spec/raft.md` §3.4, mutants).
 ///
 /// Each is built in at the one place where the rule is kept, as `if isPlanted(.theFault)`. The check exists only in builds with the
 /// define `CONCLAVE_MUTANTS`; elsewhere `isPlanted` is the constant false, and the branch is not compiled into the product.

@@ -10,7 +10,7 @@ package struct Settings: Sendable {
     /// A follower learns with the next entries what is committed, and at the latest after this. Nothing waits for it but the follower's state.
     package var commitNewsDelay: Interval = .zero
 
-    /// A leader whose oldest unfinished log write is older than this gives the leadership away (`reference/raft.md` decision 7).
+    /// A leader whose oldest unfinished log write is older than this gives the leadership away (`spec/raft.md` decision 7).
     package var diskStallTimeout: Interval = .milliseconds(2_000)
 
     /// A follower's read, or its request for the next piece of a snapshot, is repeated after this.
@@ -44,7 +44,7 @@ package struct Settings: Sendable {
     }
 }
 
-/// Everything that could grow has one of these (`reference/raft.md` §2.4).
+/// Everything that could grow has one of these (`spec/raft.md` §2.4).
 package struct Limits: Sendable {
     /// Members of a cluster, learners included. Linear scans and quadratic quorums assume it is small.
     package static let nodesMax = 15

@@ -1,7 +1,7 @@
 /// The entries at the end of the log that are not known to be durable, each with the write that put it there.
 ///
 /// An entry becomes durable only when *its* write completes. A late completion of an older write for the same index, or even for the same
-/// term and index, marks nothing (`reference/raft.md` C2).
+/// term and index, marks nothing (`spec/raft.md` C2).
 struct UnstableTail: Sendable {
     struct Item: Sendable {
         let entry: Entry

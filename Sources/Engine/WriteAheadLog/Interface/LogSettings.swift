@@ -34,7 +34,7 @@ package struct LogSettings: Hashable, Sendable {
     }
 }
 
-/// Small wrong versions of the log, to prove that its tests and the simulator notice (`reference/raft.md` §3.4). Built in at the one place
+/// Small wrong versions of the log, to prove that its tests and the simulator notice (`spec/raft.md` §3.4). Built in at the one place
 /// where the rule is kept, as `isPlanted(.theFault)`; the check exists only in builds with the define `CONCLAVE_MUTANTS`.
 package enum PlantedLogFault: String, CaseIterable, Sendable {
     /// A sync is reported and not made.

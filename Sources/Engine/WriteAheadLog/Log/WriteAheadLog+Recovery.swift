@@ -1,6 +1,6 @@
 import Raft
 
-/// From what lies on the disk to a log that goes on (`reference/raft.md` §2.7). Doing it again after a crash inside it gives the same log.
+/// From what lies on the disk to a log that goes on (`spec/raft.md` §2.7). Doing it again after a crash inside it gives the same log.
 extension WriteAheadLog {
     /// Behind the last whole write.
     struct Cut {

@@ -5,7 +5,7 @@ package import Raft
 /// A chain of segments of one size, each full of checksummed records (see ``Record``), written at the end only and made durable by one sync
 /// for everything that was appended since the last. A write is there after a crash as a whole or not at all. Segments that hold nothing the
 /// node needs are used again. Recovery tells a write that a crash tore from damage to something that was durable: see `LogRecovery`.
-/// Layout and rules: `reference/raft.md` §2.7, contracts C1 and C2.
+/// Layout and rules: `spec/raft.md` §2.7, contracts C1 and C2.
 ///
 /// Belongs to one thread at a time. After a ``LogFault`` the log is dead: every later call throws the same fault.
 package final class WriteAheadLog<Directory: LogDirectory>: LogView {

@@ -1,7 +1,7 @@
 internal import Crypto
 internal import Synchronization
 
-/// What this node's state was after some recent entries, to be compared with other nodes' (`reference/raft.md` C10). Safe from any thread.
+/// What this node's state was after some recent entries, to be compared with other nodes' (`spec/raft.md` C10). Safe from any thread.
 ///
 /// There are two kinds. The hash over all changes is known to every release: what it covers follows the cluster's ``FeatureLevel``. The checksum of
 /// the stored rows also shows a difference that was there before the nodes began to keep checksums.

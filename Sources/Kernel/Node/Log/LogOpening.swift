@@ -6,7 +6,7 @@ internal import Raft
 internal import State
 internal import WriteAheadLog
 
-/// Puts together what a node's log and its state hold (`reference/raft.md` §2.7).
+/// Puts together what a node's log and its state hold (`spec/raft.md` §2.7).
 ///
 /// Term, vote and entries are the log's; what was applied is the state's. The core checks that the two fit.
 ///

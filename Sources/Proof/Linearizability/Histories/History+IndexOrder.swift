@@ -11,7 +11,7 @@ package enum IndexOrderBreak: Hashable, Sendable {
 }
 
 extension History {
-    /// Checks the history in linear time with the log indices as witnesses (`reference/raft.md` §4.5 A): replayed in their order, the
+    /// Checks the history in linear time with the log indices as witnesses (`spec/raft.md` §4.5 A): replayed in their order, the
     /// operations give the answers, and the order is that of real time. Together this is strict serializability over all keys. A false index is
     /// not believed: it shows as a wrong answer, or as an operation before its call or after its return.
     ///

@@ -21,7 +21,7 @@ package enum Contradiction: Hashable, Sendable {
 }
 
 extension History {
-    /// This history with as few operations of unknown outcome as can be (`reference/raft.md` §4.5 A3 and B): each one doubles what a search must try.
+    /// This history with as few operations of unknown outcome as can be (`spec/raft.md` §4.5 A3 and B): each one doubles what a search must try.
     ///
     /// What is not in the end becomes ``Outcome/fail``. What is there, or was seen by somebody, becomes ``Outcome/applied``, before the
     /// first moment at which an answer showed it. The rest stays.

@@ -19,7 +19,7 @@ package struct History<Key: Hashable & Comparable & Sendable, M: Model>: Sendabl
     /// those of the sequential object (Herlihy and Wing). It looks at times and answers only, and trusts no log index.
     ///
     /// The search is exponential in the number of concurrent operations at worst. Up to some eight at a time, and with versions in the answers,
-    /// it is nearly linear; operations of unknown outcome should be resolved before (`reference/raft.md` §4.5 B).
+    /// it is nearly linear; operations of unknown outcome should be resolved before (`spec/raft.md` §4.5 B).
     ///
     /// - Parameter stepCountMax: Steps of the model for each key, after which the search is given up.
     package func check(stepCountMax: Int = 10_000_000) -> Verdict<Key> {

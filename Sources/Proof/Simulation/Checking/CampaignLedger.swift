@@ -1,7 +1,7 @@
 import Raft
 
 /// How one node campaigns and how it answers candidates, from what goes in and comes out of it: pre-vote (thesis §9.6), votes (paper §5.2, §5.4.1),
-/// stickiness (thesis §4.2.3), and that membership decides about nobody's vote (`reference/raft.md` C5 e and f).
+/// stickiness (thesis §4.2.3), and that membership decides about nobody's vote (`spec/raft.md` C5 e and f).
 struct CampaignLedger {
     /// Answers that reached the node while it asked for them, for its newest campaign of one kind.
     private struct Ballot {

@@ -1,7 +1,7 @@
 import Raft
 import Requests
 
-/// Checks the answers that clients received against the order of applied entries (V11–V14, V27; `reference/raft.md`
+/// Checks the answers that clients received against the order of applied entries (V11–V14, V27; `spec/raft.md`
 /// §4.5 A).
 ///
 /// The log index at which an operation took effect is its linearization point. That order must agree with real time,

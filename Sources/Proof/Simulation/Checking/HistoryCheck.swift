@@ -2,7 +2,7 @@ import Linearizability
 import Raft
 
 /// The whole history of a run's clients against the model of a register, once more and independently of what ``ClientHistoryTracker`` saw on the way
-/// (V11, V13 and V27; `reference/raft.md` §4.5 A and B).
+/// (V11, V13 and V27; `spec/raft.md` §4.5 A and B).
 ///
 /// First in the order of the log, then by a search that looks at times and answers only. Before that, the log says of every operation whose
 /// answer nobody saw whether it took effect: else each would double what the search must try.

@@ -1,6 +1,6 @@
 import Raft
 
-/// Who a node is and how it ceases to be a member (V17; `reference/raft.md` C5 h and j).
+/// Who a node is and how it ceases to be a member (V17; `spec/raft.md` C5 h and j).
 struct IdentityLedger {
     private var incarnations: Set<Incarnation> = []
 

@@ -1,7 +1,7 @@
 import Raft
 
 /// When a leader may append a command: not while it hands over (thesis §3.10), not from a batch that was forwarded in another term or that it took
-/// before (`reference/raft.md` C8, C11). From what goes in and comes out of one node.
+/// before (`spec/raft.md` C8, C11). From what goes in and comes out of one node.
 struct ProposalLedger {
     private struct Origin: Hashable {
         let node: NodeID

@@ -1,6 +1,6 @@
 import Raft
 
-/// Why a leader may answer a read (thesis §6.4; `reference/raft.md` C6 and C7), from what goes in and comes out of one node.
+/// Why a leader may answer a read (thesis §6.4; `spec/raft.md` C6 and C7), from what goes in and comes out of one node.
 ///
 /// Each follower's newest answer proves that it followed at some moment of the leader's clock: when the heartbeat that it echoes was sent, or when the
 /// epoch that it repeats was first given out. A follower's question proves the same of the follower, for that question. A read is confirmed once a

@@ -2,7 +2,7 @@ package import Raft
 package import Requests
 package import WriteAheadLog
 
-/// Compares everything that a world shows with the rules of `reference/raft.md` §3.2. Knows nothing of how nodes work.
+/// Compares everything that a world shows with the rules of `spec/raft.md` §3.2. Knows nothing of how nodes work.
 ///
 /// Which rule is kept where: V1 and V9 ``ElectionLedger``; V3 and V21 ``LogLedger``; V4, V5, V18, V19, V26 and V29 ``CommitLedger``; V7, V10, V18 and V21
 /// ``DiskLedger``; V11 to V14 and V27 ``ClientHistoryTracker`` and ``AnswerTracker``; V15 ``MembershipLedger``; V14 ``ReadLedger``; V16 and V28 ``CampaignLedger``; V17

@@ -1,7 +1,7 @@
 package import Raft
 
 /// The state machine on disk, as LMDB with `MDB_NOMETASYNC` keeps it: two versions, of which a power cut may lose the newer
-/// (`reference/raft.md` §2.7).
+/// (`spec/raft.md` §2.7).
 package struct Checkpoints: Hashable, Sendable {
     package private(set) var last: RegisterMachine
     package private(set) var previous: RegisterMachine

@@ -1,4 +1,4 @@
-/// How often the rare things happened that a run is there to find: a run without them proves little (`reference/raft.md` §3.4).
+/// How often the rare things happened that a run is there to find: a run without them proves little (`spec/raft.md` §3.4).
 package struct Coverage: Hashable, Sendable {
     private var counts = [UInt64](repeating: 0, count: CoverageMark.allCases.count)
 

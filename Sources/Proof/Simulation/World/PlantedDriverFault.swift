@@ -1,4 +1,4 @@
-/// What a driver around a right core and a right log can still get wrong, to prove that the simulator notices (`reference/raft.md` §3.4).
+/// What a driver around a right core and a right log can still get wrong, to prove that the simulator notices (`spec/raft.md` §3.4).
 ///
 /// Each is built in at the one place of the world where the rule is kept. As with ``PlantedFault``, the checks exist only in builds
 /// with the define `CONCLAVE_MUTANTS`.

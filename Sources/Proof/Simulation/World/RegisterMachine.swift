@@ -20,7 +20,7 @@ package struct RegisterMachine: Hashable, Sendable {
     }
 
     package private(set) var applied = EntryID.zero
-    /// Folds every entry and its result (`reference/raft.md` C10): equal at equal indexes, on all nodes.
+    /// Folds every entry and its result (`spec/raft.md` C10): equal at equal indexes, on all nodes.
     package private(set) var hash: UInt64 = 1
     /// The newest membership among what was applied.
     package private(set) var membership: MembershipRecord

@@ -2,7 +2,7 @@ import Raft
 import SimulatedDisk
 import WriteAheadLog
 
-/// The end of a run: a quorum is healed, everything else stays broken for ever, and the cluster has to work (`reference/raft.md` §3.1, V23).
+/// The end of a run: a quorum is healed, everything else stays broken for ever, and the cluster has to work (`spec/raft.md` §3.1, V23).
 extension World {
     /// In election timeouts. Far more than a healthy cluster needs: only standstill is a finding.
     private static let patience: UInt64 = 400

@@ -1,6 +1,6 @@
 import Raft
 
-/// Messages between nodes: lost, repeated, delayed, out of order, held up (`reference/raft.md` §3.3).
+/// Messages between nodes: lost, repeated, delayed, out of order, held up (`spec/raft.md` §3.3).
 extension World {
     /// Ids are given in order and nodes never leave the array, so the one is found from the other.
     func position(of id: NodeID) -> Int { Int(id.raw) - 1 }

@@ -113,7 +113,7 @@ extension World {
         try observer.installed(meta, on: node, in: self)
     }
 
-    /// A restart finishes an installation whose boundary is in the log (`reference/raft.md` §2.7).
+    /// A restart finishes an installation whose boundary is in the log (`spec/raft.md` §2.7).
     func rollForward(_ node: SimulatedNode, boundary: SnapshotMeta?) throws(Finding) {
         guard let boundary, node.machine.applied.index < boundary.last.index, !isPlanted(.snapshotNotRolledForward) else { return }
         coverage.mark(.snapshotRolledForward)

@@ -3,7 +3,7 @@ import Requests
 import SeededRandom
 import SimulatedDisk
 
-/// A cluster with its network, disks, clocks, clients, operator and troubles, in one thread under virtual time (`reference/raft.md` §3).
+/// A cluster with its network, disks, clocks, clients, operator and troubles, in one thread under virtual time (`spec/raft.md` §3).
 ///
 /// Everything that happens, and when, follows from the seed: nothing here looks at a clock, starts a thread, or walks through a hash table.
 /// An ``WorldObserver`` hears of all of it.

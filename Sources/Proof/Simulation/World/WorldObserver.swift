@@ -3,7 +3,7 @@ package import Requests
 package import SimulatedDisk
 package import WriteAheadLog
 
-/// Hears everything that happens in a ``World``, and says when it must not have happened (`reference/raft.md` §3.2).
+/// Hears everything that happens in a ``World``, and says when it must not have happened (`spec/raft.md` §3.2).
 ///
 /// All calls come from the world's one thread, in the order of events, and must not change anything: an observer that draws a number or moves a node
 /// would make the run another one. What is not passed can be read from the node or the world, which are in the state after the
@@ -112,7 +112,7 @@ package struct CoreGlance: Sendable {
     }
 }
 
-/// The parts of a run, in this order (`reference/raft.md` §3.1).
+/// The parts of a run, in this order (`spec/raft.md` §3.1).
 package enum Phase: String, Sendable, CaseIterable {
     /// No faults, so that there is something to lose.
     case warmUp

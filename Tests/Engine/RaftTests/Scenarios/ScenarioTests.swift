@@ -1,6 +1,6 @@
 import Testing
 
-/// Named situations from other implementations' tests and from production, played on our core (`reference/raft.md` §5).
+/// Named situations from other implementations' tests and from production, played on our core (`spec/raft.md` §5).
 @Suite("scenarios")
 struct ScenarioTests {
     @Test("leaves the trace that its file says", arguments: Transcript.all)

@@ -1,6 +1,6 @@
 import Raft
 
-/// Watches a whole cluster from outside and compares what its nodes claim (`reference/raft.md` §3.2). Knows nothing of how they work.
+/// Watches a whole cluster from outside and compares what its nodes claim (`spec/raft.md` §3.2). Knows nothing of how they work.
 struct ClusterChecker {
     /// Every leader that any term ever had.
     private var leaders: [Term: NodeID] = [:]
