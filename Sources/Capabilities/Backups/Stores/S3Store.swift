@@ -8,6 +8,9 @@ internal import Synchronization
 
 /// Stores snapshots under a prefix of a bucket. Each one is staged in a local file, so a slow store never keeps a
 /// transaction open.
+///
+/// A save downloads the object again and compares it; one that differs is deleted. A cut upload is aborted at once or
+/// before the next save. MinIO does not list such uploads, and deletes them itself after a day.
 final class S3Store: SnapshotStore {
     private struct ContentMismatch: Error {}
 

@@ -29,6 +29,10 @@ struct ItemPlan {
 
 /// Compares each item with its earlier state. A plan depends only on the history and on `now`, so it is computed again
 /// for the write instead of being kept in memory.
+///
+/// A plan leaves alone a deleted item whose name is used again, a recreated secret that has since lost its policy or
+/// KMS key, replicas, and secrets whose rotation is under way. If a secret at the version limit has no version to
+/// evict, AWSCURRENT moves back instead of being written again.
 struct UndoPlanner: Sendable {
     static let reusedNameReason =
         "it was deleted, and its name is used again; 'snapshot restore-secret --as' restores it"

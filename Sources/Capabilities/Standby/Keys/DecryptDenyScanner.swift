@@ -4,6 +4,9 @@ internal import State
 
 /// Finds the identity policies whose Deny of `kms:Decrypt` would not hold after a promotion. It caches the policies
 /// with such a Deny, so that a later scan parses only the rows that have changed.
+///
+/// Until a promotion, a Deny on the primary's key also holds for the replica, by the key's ID or any of its aliases.
+/// While that key is unknown, any Deny of `kms:Decrypt` holds.
 struct DecryptDenyScanner: Sendable {
     /// The aliases that exist in both regions, by each region's key ID.
     struct MatchedKeys: Sendable {

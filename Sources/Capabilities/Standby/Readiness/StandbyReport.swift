@@ -2,6 +2,9 @@ package import CommandLine
 package import Operator
 
 /// What a takeover by a standby would lose now. `standby check`, the console and the plan of `promote` show it.
+///
+/// The regions report to each other within seconds of a change, and at least once a minute. The primary counts
+/// uncovered names once a minute, and for each check that runs there.
 package struct StandbyReport: Codable, Sendable {
     /// A finding of either region. ``RegionFacts`` stores and sends this form.
     package struct Item: Codable, Equatable, Sendable {

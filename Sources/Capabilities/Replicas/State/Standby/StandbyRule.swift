@@ -5,6 +5,10 @@ internal import Secrets
 package import State
 
 /// Selects the present and future resources that are replicated to a standby region. Since ``FeatureLevel/v0_10``.
+///
+/// A replica whose primary is deleted is kept as replaced for seven days. It is kept for 30 if it has versions that the
+/// primary lacks, if it was orphaned and the name is created again, or if the deletion came after a promotion that its
+/// region had not followed yet.
 package struct StandbyRule: Equatable, Sendable {
     /// Maximum number of rules for one region.
     package static let countMax = 200
