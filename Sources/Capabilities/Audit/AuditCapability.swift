@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 internal import AuditTrail
 package import CommandLine
 internal import Glibc
@@ -32,7 +32,7 @@ package struct AuditCapability: Capability, RemovalObserver {
             .adminQueries(SearchAuditRecords.self, GetSecretUsage.self, GetAuditCost.self, VerifyAuditTrail.self),
         ]
     }
-    package static var auditActions: [any AuditAction] { AuditCapabilityAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { AuditCapabilityAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [AuditCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {

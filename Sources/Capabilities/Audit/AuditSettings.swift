@@ -3,7 +3,7 @@ internal import CommandLine
 internal import HTTPClient
 internal import S3
 
-/// The settings of the audit trail; docs/run/audit.md explains them.
+/// The settings of the audit trail; ``AuditFlags`` describes them.
 struct AuditSettings: Sendable {
     /// Whether the node always records, regardless of the cluster-wide audit switch.
     let isAlwaysOn: Bool

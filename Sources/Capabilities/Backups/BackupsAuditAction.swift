@@ -1,7 +1,8 @@
 internal import AuditRecords
+internal import Operator
 
 /// The actions that this capability records, besides API operations.
-enum BackupsAuditAction: String, AuditAction {
+enum BackupsAuditAction: String, DocumentedAuditAction {
     // Operator commands
     case scheduleSnapshots = "ScheduleSnapshots"
     case drillSnapshot = "DrillSnapshot"
@@ -13,4 +14,19 @@ enum BackupsAuditAction: String, AuditAction {
     case scheduledSnapshot = "ScheduledSnapshot"
     case snapshotProof = "SnapshotProof"
     case backupTimelineStarted = "BackupTimelineStarted"
+
+    static let topic = "Backups"
+
+    var summary: String {
+        switch self {
+        case .scheduleSnapshots: "An operator changed the schedule of snapshots."
+        case .drillSnapshot: "An operator started a restore test."
+        case .restoreSecretFromSnapshot: "An operator restored a secret or parameter from a backup."
+        case .undoChange: "An operator reversed a change with 'conclave operator undo'."
+        case .readBackup: "An operator's command read a snapshot of the backup through the node."
+        case .scheduledSnapshot: "The cluster saved a scheduled snapshot, or failed to."
+        case .snapshotProof: "A snapshot passed or failed its restore test."
+        case .backupTimelineStarted: "The continuous backup began a new timeline."
+        }
+    }
 }

@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 package import CommandLine
 internal import Logging
 internal import Node
@@ -14,7 +14,7 @@ internal import Telemetry
 package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner {
     package static var stateDescription: StateDescription { BackupsState.description }
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
-    package static var auditActions: [any AuditAction] { BackupsAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { BackupsAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] {
         [SnapshotCommands.Group<Main>.self, UndoCommand<Main>.self]
@@ -80,11 +80,12 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
             age(.save))
         page.add(
             "conclave_snapshot_proof_age_seconds", .gauge,
-            "Time since a scheduled snapshot was last restored for a proof.", age(.drill))
+            "Time since a scheduled snapshot last passed its restore test.", age(.drill))
         if let lag = node.member.lastView?.backupLag {
             page.add(
                 "conclave_backup_lag_seconds", .gauge,
-                "Age of the oldest change that the backup lacks; 0 if it has all.", lag.seconds)
+                "Age of the oldest change that the backup lacks, or 0. Absent if none are shipped, or no leader answers.",
+                lag.seconds)
         }
     }
 

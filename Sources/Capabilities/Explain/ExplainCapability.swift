@@ -1,6 +1,5 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
 package import Operator
 internal import Processes
 package import State
@@ -11,7 +10,7 @@ package struct ExplainCapability: SimpleCapability {
     package static var services: [Service] {
         [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck]
     }
-    package static var auditActions: [any AuditAction] { [] }
+    package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 

@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 package import Operator
 internal import Processes
 package import State
@@ -9,7 +9,7 @@ package import State
 package struct IAMCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(salvage: { try $0.salvageIdentities() }) }
     package static var services: [Service] { [.iam, .securityTokens] }
-    package static var auditActions: [any AuditAction] { IAMAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { IAMAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [AccountCommands.self] }
 

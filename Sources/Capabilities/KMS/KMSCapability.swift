@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 internal import Logging
 internal import Node
 package import Operator
@@ -10,7 +10,7 @@ package import State
 package struct KMSCapability: SimpleCapability {
     package static var stateDescription: StateDescription { KMSState.description }
     package static var services: [Service] { [.kms] }
-    package static var auditActions: [any AuditAction] { KMSAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { KMSAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

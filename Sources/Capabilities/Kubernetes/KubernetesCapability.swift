@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 package import CommandLine
 internal import NIOCore
 internal import Node
@@ -20,7 +20,7 @@ package struct KubernetesCapability: Capability, IssuerUser {
         StateDescription(commands: [PodsCommand.self], observers: [PodTrustObserver()])
     }
     package static var services: [Service] { [] }
-    package static var auditActions: [any AuditAction] { KubernetesAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { KubernetesAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [KubernetesCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {

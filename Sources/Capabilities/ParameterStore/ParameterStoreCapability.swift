@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 import Node
 package import Operator
 import Processes
@@ -13,7 +13,7 @@ package struct ParameterStoreCapability<Main: ParameterObserverProvider>: Simple
         ParameterState.description(observers: Main.parameterObservers)
     }
     package static var services: [Service] { [.parameterStore, .parameterSearch] }
-    package static var auditActions: [any AuditAction] { ParameterStoreAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { ParameterStoreAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 internal import ClusterIdentity
 internal import Node
 package import Operator
@@ -11,7 +11,7 @@ internal import Synchronization
 package struct ProvidersCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(commands: [ProviderCommand.self]) }
     package static var services: [Service] { [] }
-    package static var auditActions: [any AuditAction] { ProvidersAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { ProvidersAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [ProviderCommands.self] }
     package static var adminRoutes: [AdminRoute<Self>] {

@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 internal import NIOPosix
 internal import Node
 package import Operator
@@ -19,7 +19,7 @@ package struct ReplicasCapability: Capability {
         ReplicasState.description(adding: StandbyRegistry.commands)
     }
     package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
-    package static var auditActions: [any AuditAction] { ReplicasAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { ReplicasAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {

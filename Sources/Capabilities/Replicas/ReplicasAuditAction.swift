@@ -1,7 +1,8 @@
 internal import AuditRecords
+internal import Operator
 
 /// The actions that this capability records, besides API operations.
-package enum ReplicasAuditAction: String, AuditAction {
+package enum ReplicasAuditAction: String, DocumentedAuditAction {
     // Operator commands
     case createRegionToken = "CreateRegionToken"
     case addRegion = "AddRegion"
@@ -34,4 +35,40 @@ package enum ReplicasAuditAction: String, AuditAction {
     case replacedParameterPurged = "ReplacedParameterPurged"
     case accountReceived = "AccountReceived"
     case acceptCrossAccountReplication = "AcceptCrossAccountReplication"
+
+    package static let topic = "Regions and replicas"
+
+    package var summary: String {
+        switch self {
+        case .createRegionToken: "An operator created a token for pairing regions."
+        case .addRegion: "An operator paired this region with another."
+        case .pauseRegion: "An operator paused replication with a region."
+        case .resumeRegion: "An operator resumed replication with a region."
+        case .removeRegion: "An operator removed a paired region."
+        case .promoteRegion: "An operator ran 'conclave region promote'."
+        case .rejoinRegion: "An operator ran 'conclave region rejoin'."
+        case .listReplacedSecrets: "An operator listed what replicas have replaced."
+        case .restoreReplacedSecret: "An operator restored something that a replica had replaced."
+        case .shareAccounts: "An operator shared this region's accounts with another."
+        case .followAccounts: "An operator made this region follow another's accounts."
+        case .replaceAccount: "An operator ran 'conclave region accounts replace'."
+        case .leaveAccounts: "An operator made this region stop following accounts."
+        case .addStandbyRule: "An operator added a standby rule."
+        case .removeStandbyRule: "An operator removed a standby rule."
+        case .detachParameter: "An operator detached a parameter's replica from its primary."
+        case .switchOverRegion: "An operator planned or began a switch-over."
+        case .abortSwitchOver: "An operator aborted a switch-over."
+        case .regionPaired: "A region was paired with this one."
+        case .regionAuthorityChanged: "A paired region's certificate authority changed."
+        case .replicationSent: "A change was sent to a replica in another region or account."
+        case .replicationReceived: "A replica received a change from another region or account."
+        case .replicaTakenOver: "A replica became a primary."
+        case .replicaOrphaned: "A replica was kept although its primary no longer knows it."
+        case .secretReplaced: "A replica replaced a secret of this region."
+        case .parameterReplaced: "A replica replaced a parameter of this region."
+        case .replacedParameterPurged: "A replaced parameter was deleted for good."
+        case .accountReceived: "A shared account arrived from another region."
+        case .acceptCrossAccountReplication: "An account accepted a replica of another account's secret."
+        }
+    }
 }

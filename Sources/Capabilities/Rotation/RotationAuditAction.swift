@@ -1,7 +1,8 @@
 internal import AuditRecords
+internal import Operator
 
 /// The actions that this capability records, besides API operations.
-enum RotationAuditAction: String, AuditAction {
+enum RotationAuditAction: String, DocumentedAuditAction {
     // Operator commands
     case resumeRotations = "ResumeRotations"
 
@@ -16,4 +17,22 @@ enum RotationAuditAction: String, AuditAction {
     case functionCopyStored = "FunctionCopyStored"
     case functionCopyDeleted = "FunctionCopyDeleted"
     case functionCopyActivated = "FunctionCopyActivated"
+
+    static let topic = "Rotation"
+
+    var summary: String {
+        switch self {
+        case .resumeRotations: "An operator ran 'conclave rotation resume'."
+        case .rotationStarted: "A secret's rotation started."
+        case .rotationSucceeded: "A rotation succeeded."
+        case .rotationFailed: "A rotation failed."
+        case .rotationAbandoned: "A rotation was abandoned."
+        case .testRotationStarted: "A test of a secret's rotation started."
+        case .testRotationSucceeded: "A test of a rotation succeeded."
+        case .testRotationFailed: "A test of a rotation failed."
+        case .functionCopyStored: "This region stored a copy of another region's function."
+        case .functionCopyDeleted: "This region deleted its copy of a function."
+        case .functionCopyActivated: "A copy became a function of this region."
+        }
+    }
 }

@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 internal import Logging
 internal import NIOCore
 internal import Node
@@ -14,7 +14,7 @@ internal import Telemetry
 package struct RotationCapability: SimpleCapability {
     package static var stateDescription: StateDescription { RotationState.description }
     package static var services: [Service] { [.lambda, .conclaveRotation] }
-    package static var auditActions: [any AuditAction] { RotationAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { RotationAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {

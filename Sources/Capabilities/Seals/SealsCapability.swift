@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 internal import Keyring
 internal import Node
 package import Operator
@@ -11,7 +11,7 @@ package import State
 package struct SealsCapability: Capability {
     package static var stateDescription: StateDescription { SealsState.description }
     package static var services: [Service] { [.adminQueries(ListSeals.self)] }
-    package static var auditActions: [any AuditAction] { SealsAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { SealsAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] {
         [SealCommands.self, OperatorClose.self, OperatorOpen.self]

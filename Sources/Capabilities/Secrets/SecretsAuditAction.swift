@@ -1,6 +1,15 @@
 internal import AuditRecords
+internal import Operator
 
 /// The system events that this capability records.
-package enum SecretsAuditAction: String, AuditAction {
+package enum SecretsAuditAction: String, DocumentedAuditAction {
     case endSecretVersionDelete = "EndSecretVersionDelete"
+
+    package static let topic = "Secrets"
+
+    package var summary: String {
+        switch self {
+        case .endSecretVersionDelete: "A secret's recovery window ended, and it was deleted for good."
+        }
+    }
 }

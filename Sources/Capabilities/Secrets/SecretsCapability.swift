@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 internal import Keyring
 internal import Logging
 internal import Node
@@ -19,7 +19,7 @@ package protocol SecretObserverProvider: Sendable {
 package struct SecretsCapability<Main: SecretObserverProvider>: SimpleCapability {
     package static var stateDescription: StateDescription { SecretsState.description(observers: Main.secretObservers) }
     package static var services: [Service] { [] }
-    package static var auditActions: [any AuditAction] { SecretsAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { SecretsAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

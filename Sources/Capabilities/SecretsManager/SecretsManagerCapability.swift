@@ -1,6 +1,5 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
 package import Operator
 internal import Secrets
 package import State
@@ -9,7 +8,7 @@ package import State
 package struct SecretsManagerCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [.secretsManager, .conclaveSearch] }
-    package static var auditActions: [any AuditAction] { [] }
+    package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -1,7 +1,8 @@
 internal import AuditRecords
+internal import Operator
 
 /// The actions that this capability records, besides API operations.
-enum SignInAuditAction: String, AuditAction {
+enum SignInAuditAction: String, DocumentedAuditAction {
     // Operator commands
     case enableSignIn = "EnableSignIn"
     case disableSignIn = "DisableSignIn"
@@ -10,4 +11,16 @@ enum SignInAuditAction: String, AuditAction {
     case signIn = "SignIn"
     case renewSignIn = "RenewSignIn"
     case signOut = "SignOut"
+
+    static let topic = "Sign-in"
+
+    var summary: String {
+        switch self {
+        case .enableSignIn: "An operator enabled sign-in."
+        case .disableSignIn: "An operator disabled sign-in."
+        case .signIn: "A person signed in, or was refused."
+        case .renewSignIn: "A person's session was renewed, or the renewal was refused."
+        case .signOut: "A person signed out."
+        }
+    }
 }

@@ -1,6 +1,6 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
+internal import AuditRecords
 package import Operator
 internal import Providers
 package import State
@@ -12,7 +12,7 @@ package struct SignInCapability: SimpleCapability {
     package static var services: [Service] {
         [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions]
     }
-    package static var auditActions: [any AuditAction] { SignInAuditAction.allCases }
+    package static var auditActions: [any DocumentedAuditAction] { SignInAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [SignInCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 

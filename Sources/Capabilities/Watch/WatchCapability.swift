@@ -1,6 +1,5 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
 internal import Node
 package import Operator
 package import State
@@ -17,7 +16,7 @@ package protocol WatchKindProvider: Sendable {
 package struct WatchCapability<Main: WatchKindProvider>: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(observers: [LogHistory()]) }
     package static var services: [Service] { [service] }
-    package static var auditActions: [any AuditAction] { [] }
+    package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -1,6 +1,5 @@
 package import API
 package import ArgumentParser
-package import AuditRecords
 package import CommandLine
 package import State
 
@@ -21,7 +20,7 @@ package protocol Capability: Sendable {
     static var services: [Service] { get }
 
     /// The operator commands and system events that the capability records in the audit trail.
-    static var auditActions: [any AuditAction] { get }
+    static var auditActions: [any DocumentedAuditAction] { get }
     /// Subcommands of `conclave`.
     static var commands: [any ParsableCommand.Type] { get }
     /// Subcommands of `conclave operator`.

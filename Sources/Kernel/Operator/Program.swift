@@ -1,5 +1,5 @@
 package import API
-package import AuditRecords
+internal import AuditRecords
 internal import AuditTrail
 package import FoundationEssentials
 package import State
@@ -18,7 +18,7 @@ extension Program {
     package static var schema: Schema { Schema(capabilities.map { $0.stateDescription }) }
     package static var services: [Service] { capabilities.flatMap { $0.services } + [KernelQueries.service] }
 
-    package static var auditActions: [any AuditAction] {
+    package static var auditActions: [any DocumentedAuditAction] {
         capabilities.flatMap { $0.auditActions } + KernelAuditAction.allCases + TrailAuditAction.allCases
     }
 

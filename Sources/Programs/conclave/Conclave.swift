@@ -27,7 +27,7 @@ struct Conclave: AsyncParsableCommand, Sendable {
                 AgentCommands.self, FunctionGroup.self,
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, WhoamiCommand.self, OperatorGroup.self,
                 SecretGroup.self,
-                RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self,
+                RenderCommand.self, RunCommand.self, CompletionCommand<Self>.self, DumpReferenceCommand.self,
             ] + capabilities.flatMap { $0.commands }
         ))
 

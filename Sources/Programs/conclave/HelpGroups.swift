@@ -9,7 +9,7 @@ enum HelpGroups {
         "Access and audit": ["access", "sign-in", "audit"],
         "Rotation": ["rotation", "function"],
         "Server": ["status", "serve", "cluster", "region", "operator", "kubernetes"],
-        "Help": ["connection", "completion"],
+        "Help": ["connection", "completion", "dump-reference"],
     ]
 
     /// A command that no group names is listed under "Ungrouped", which fails `test_help.py`.

@@ -230,7 +230,7 @@ final class NodeAudit: Sendable {
             "conclave_audit_compressed_bytes", .gauge,
             "Size of the trail's compressed files, which audit-keep-bytes limits.", compressedByteCount)
         page.add(
-            "conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.",
+            "conclave_audit_unanchored_records", .gauge, "Records after this node's last anchor.",
             count - min(count, anchoredCountInState))
         page.add(
             "conclave_audit_unforwarded_records", .gauge,
