@@ -1,4 +1,4 @@
-"""The README and the tutorial work as printed, and the docs mention only commands and flags that exist."""
+"""The README and the tutorial work as printed, and the docs agree with the executable."""
 
 from __future__ import annotations
 
@@ -148,5 +148,12 @@ def test_docs_and_help_mention_only_existing_commands_and_flags() -> None:
         capture_output=True,
         text=True,
         timeout=120,
+    )
+    assert done.returncode == 0, done.stderr
+
+
+def test_the_generated_reference_pages_are_current() -> None:
+    done = subprocess.run(
+        [sys.executable, "-B", REPOSITORY / "Tests/reference.py", "--check"], capture_output=True, text=True
     )
     assert done.returncode == 0, done.stderr

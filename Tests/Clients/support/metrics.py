@@ -7,8 +7,12 @@ import urllib.request
 from support.node import Node
 
 
-def metrics(node: Node) -> dict[str, float]:
+def metrics_text(node: Node) -> str:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     with opener.open(f"http://{(node.data / 'ops-address').read_text().strip()}/metrics", timeout=30) as page:
-        samples = [line.rsplit(" ", 1) for line in page.read().decode().splitlines() if not line.startswith("#")]
+        return page.read().decode()
+
+
+def metrics(node: Node) -> dict[str, float]:
+    samples = [line.rsplit(" ", 1) for line in metrics_text(node).splitlines() if not line.startswith("#")]
     return {name: float(value) for name, value in samples}
