@@ -69,7 +69,7 @@ def arguments(command: Entry) -> list[Entry]:
 
 
 def syntax(argument: Entry) -> str:
-    value = argument["valueName"].upper()
+    value: str = argument["valueName"].upper()
     if argument["kind"] == "positional":
         return value + ("..." if argument["isRepeating"] else "")
     names = ", ".join(("--" if name["kind"] == "long" else "-") + name["name"] for name in argument["names"])

@@ -84,8 +84,8 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
         if let lag = node.member.lastView?.backupLag {
             page.add(
                 "conclave_backup_lag_seconds", .gauge,
-                "Age of the oldest change that the backup lacks, or 0. Absent if none are shipped, or no leader answers.",
-                lag.seconds)
+                "Age of the oldest change that the backup lacks, or 0. "
+                    + "Absent if none are shipped, or no leader answers.", lag.seconds)
         }
     }
 
