@@ -60,15 +60,16 @@ package enum ReplicasAuditAction: String, DocumentedAuditAction {
         case .abortSwitchOver: "An operator aborted a switch-over."
         case .regionPaired: "A region was paired with this one."
         case .regionAuthorityChanged: "A paired region's certificate authority changed."
-        case .replicationSent: "A change was sent to a replica in another region or account."
-        case .replicationReceived: "A replica received a change from another region or account."
+        case .replicationSent: "A change was sent to a replica in another region or account, or that failed."
+        case .replicationReceived: "A replica received a change from another region or account, or that failed."
         case .replicaTakenOver: "A replica became a primary."
         case .replicaOrphaned: "A replica was kept although its primary no longer knows it."
         case .secretReplaced: "A replica replaced a secret of this region."
         case .parameterReplaced: "A replica replaced a parameter of this region."
         case .replacedParameterPurged: "A replaced parameter was deleted for good."
         case .accountReceived: "A shared account arrived from another region."
-        case .acceptCrossAccountReplication: "An account accepted a replica of another account's secret."
+        case .acceptCrossAccountReplication:
+            "The primary's account associated a replica in another account with its secret."
         }
     }
 }

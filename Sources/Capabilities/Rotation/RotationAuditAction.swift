@@ -25,7 +25,7 @@ enum RotationAuditAction: String, DocumentedAuditAction {
         case .resumeRotations: "An operator ran 'conclave rotation resume'."
         case .rotationStarted: "A secret's rotation started."
         case .rotationSucceeded: "A rotation succeeded."
-        case .rotationFailed: "A rotation failed."
+        case .rotationFailed: "A step of a rotation failed. The cluster retries the rotation."
         case .rotationAbandoned: "A rotation was abandoned."
         case .testRotationStarted: "A test of a secret's rotation started."
         case .testRotationSucceeded: "A test of a rotation succeeded."

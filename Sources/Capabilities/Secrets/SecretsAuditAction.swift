@@ -9,7 +9,7 @@ package enum SecretsAuditAction: String, DocumentedAuditAction {
 
     package var summary: String {
         switch self {
-        case .endSecretVersionDelete: "A secret's recovery window ended, and it was deleted for good."
+        case .endSecretVersionDelete: "A deleted or replaced secret was removed for good."
         }
     }
 }
