@@ -93,6 +93,29 @@ def test_check_and_plan_name_what_a_lost_primary_takes_with_it(regions: Regions)
 
 
 @LONG
+def test_check_omits_an_unused_direction_and_notices_a_lost_standby(regions: Regions) -> None:
+    def reports() -> Any:
+        done = conclave("region", "standby", "check", "--data-dir", away.data, "--format", "json")
+        return json.loads(done.stdout)["reports"]
+
+    home, away = regions.home, regions.away
+    add_rule(regions)
+    home.client().create_secret(Name="db", SecretString="value")
+    wait_for_value(away, "db", "value")
+    for source, target in ((home, away), (away, home)):
+        regions.region_command(source, "switch-over", "--to", target.region)
+        regions.wait_until_delivered(target)
+    wait_for(lambda: [row["is_ready"] for row in reports()] == [True, True], ARRIVES_SECONDS, "readiness", every=0.5)
+    home.kill()
+
+    # The timeout ends before the finding `region-unreachable` is due.
+    wait_for(lambda: not reports()[1]["is_ready"], 8, "the failed contact", every=0.2)
+    assert [(row["primary"], row.get("is_unused")) for row in reports()] == [(HOME, None), (AWAY, True)]
+    text = conclave("region", "standby", "check", "--data-dir", away.data).stdout
+    assert text.startswith(f"Region {AWAY} is ") and f"take over from {AWAY}" not in text
+
+
+@LONG
 def test_printed_commands_cover_everything_and_status_agrees(regions: Regions) -> None:
     home = regions.home
     home.client().create_secret(Name="-odd", SecretString="value")

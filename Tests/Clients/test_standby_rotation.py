@@ -279,6 +279,7 @@ def test_a_generated_role_reaches_only_its_secrets_replicas_in_other_regions(reg
     wait_for_copies(regions)
     assert findings_with_code(away, ROLE_DENIED) == []
     home.kill()
+    assert "the inline policy rotation" not in regions.region_command(away, "promote", "--from", HOME)
     promote(regions, away, HOME)
     resume(away)
     with running_runner(away, tmp_path / "away"):
@@ -459,6 +460,8 @@ def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Pat
 
         wait_for_finding(home, AWAITING)
         assert rotation(home, "prod/due")["NextTryDate"] < time.time() and not receive(home, "g")
+        assert f"until the standby region {AWAY} confirms" in command(home, "rotation", "show", "prod/due").stdout
+        assert "AwaitedStandby" not in rotation(home, "test/uncovered")
         refused = raw_call(home, "TestRotation", SecretId="prod/due")
         assert refused.status == 503 and AWAY.encode() in refused.body
         assert home.call("RotateSecret", {"SecretId": "prod/due", "ClientRequestToken": new_token()}).status == 503
@@ -479,6 +482,45 @@ def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Pat
         assert Invocation(home, "g").event["Step"] == "createSecret"
     finally:
         regions.end()
+
+
+@LONG
+def test_a_promoted_region_waits_for_the_former_primary_only_once_it_has_rejoined(regions: Regions) -> None:
+    def restart() -> None:
+        away.kill()
+        regions.start(away)
+
+    home, away = regions.home, regions.away
+    rotated_secret(home, "prod/db", register(home, FunctionName="f"))
+    wait_for_copies(regions)
+    for source, target in ((home, away), (away, home)):
+        regions.region_command(source, "switch-over", "--to", target.region)
+        regions.wait_until_delivered(target)
+    home.kill()
+    restart()
+    promote(regions, away, HOME)
+    assert "awaited_regions" not in resume(away, "--no-wait")
+    assert "AwaitedStandby" not in rotation(away, "prod/db")
+
+    restart()
+    wait_for(lambda: "AwaitedStandby" not in rotation(away, "prod/db"), ARRIVES_SECONDS, "the hold to end")
+    away.client().rotate_secret(SecretId="prod/db")
+    assert Invocation(away, "f").event["Step"] == "createSecret"
+
+    regions.start(home)
+    wait_for_finding(home, "region-rejoin-needed")
+    regions.wait_until_delivered(away)
+    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
+    for options in ([], ["--accept-data-loss"]):
+        repeated = regions.region_command(home, "rejoin", AWAY, *options)
+        assert "already rejoined" in repeated and "took over" not in repeated and "To do it" not in repeated
+    away.client().put_secret_value(SecretId="prod/db", SecretString="second")
+    wait_for_value(home, "prod/db", "second")
+    regions.wait_until_delivered(away)
+    home.kill()
+    restart()
+    assert resume(away, "--no-wait")["awaited_regions"] == [HOME]
+    assert rotation(away, "prod/db")["AwaitedStandby"] == HOME
 
 
 @LONG

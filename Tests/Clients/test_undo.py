@@ -251,6 +251,9 @@ def test_restore_secret_at_a_time_and_a_damaged_backup(backed_up: Node, tmp_path
     assert parameter_value(backed_up, "/app/url") == "good"
     assert "--as" in refusal(conclave(*restore, "/app/url", "--at", at, "--data-dir", backed_up.data))
 
+    listing = json.loads(admin_output(backed_up, "operator", "snapshot", "list", "--format", "json"))
+    first_saved_at = listing["snapshots"][-1]["saved_at"]
+    assert f"Back to {listing['ranges'][0]['from']}:" in conclave(*undo_arguments(backed_up, first_saved_at)).stdout
     assert "is outside the backup" in conclave(*undo_arguments(backed_up, "1d", "--yes")).stderr
     for segment in (tmp_path / "backups" / "changes").glob("*-log-*"):
         segment.write_bytes(segment.read_bytes()[:-1])

@@ -34,7 +34,7 @@ package struct ReplicasCapability: Capability {
 
     private let node: NodeContext
     let listener: RegionListener
-    private let contactTracker = RegionContactTracker()
+    let contactTracker = RegionContactTracker()
 
     /// Other regions connect to the peer port, so their protocols must be known before it opens.
     package static func startEarly(_ settings: Void, on node: inout StartingNode) -> RegionListener {

@@ -88,6 +88,13 @@ struct BackupCatalog: Sendable {
         return name
     }
 
+    /// Returns the start of a range for a time outside the backup that lies less than a second before it, as the time
+    /// in a snapshot's name does. Returns any other time unchanged.
+    func roundedUpToRange(_ time: Timestamp) -> Timestamp {
+        guard let start = ranges.map(\.range).filter({ time <= $0.end }).map(\.start).min() else { return time }
+        return time < start && start < time.adding(milliseconds: 1_000) ? start : time
+    }
+
     /// Checks that the changes of `schedule` lead on from `time`, as an undo needs.
     ///
     /// An earlier timeline cannot serve an undo: the backup does not record which of its changes the cluster kept.

@@ -59,7 +59,8 @@ struct NodeBackupReader: BackupReader {
                 by: >),
             changeFiles: try await listChangeFiles(schedule.prefix, after: ""))
         var reachablePoint = point
-        if case .time(let time) = point, let end = catalog.ranges.last?.range.end {
+        if case .time(let givenTime) = point, let end = catalog.ranges.last?.range.end {
+            let time = mustReachPresent ? catalog.roundedUpToRange(givenTime) : givenTime
             reachablePoint = .time(min(time, end))
             if mustReachPresent {
                 // Only the message for a time before this timeline needs the other timelines.

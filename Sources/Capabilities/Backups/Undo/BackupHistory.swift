@@ -69,7 +69,7 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
     private static let spaceCheckByteCount = 4 << 20
 
     let currentState: StateStore
-    private let selection: UndoSelection
+    let selection: UndoSelection
     private let file: UnlinkedFile
     private let reserve: (directory: String, byteCount: Int)
     private let progress = Mutex(Progress())
@@ -82,11 +82,13 @@ final class BackupHistory: ChangeHistory, ReplayObserver {
         file = try UnlinkedFile(in: reserve.directory)
     }
 
-    /// Replays the backup up to the present.
+    /// Replays the backup up to the present. The history's selection may start up to a second later than the given one.
     static func read(_ selection: UndoSelection, from reader: NodeBackupReader, of cluster: RunningCluster) async throws
         -> BackupHistory
     {
         let start = try await reader.findSnapshot(for: .time(selection.since), mustReachPresent: true)
+        var selection = selection
+        selection.since = start.catalog.roundedUpToRange(selection.since)
         let (replay, store) = try await cluster.replay(start, to: .time(selection.since))
         let history = try BackupHistory(selection, in: store, reserve: cluster.reserve)
         let progress = ProgressLine("Reading the changes")

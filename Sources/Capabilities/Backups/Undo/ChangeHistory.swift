@@ -25,12 +25,21 @@ enum ItemID: Hashable, Sendable {
     }
 }
 
+extension StateStore {
+    /// Omits the items that have been deleted.
+    func items(changedAfter time: Timestamp) throws -> [ItemID] {
+        var items = try parameterIDs(changedAfter: time).map(ItemID.parameter)
+        try forEachSecret { if $0.changedAt > time { items.append(.secret($0.key)) } }
+        return items
+    }
+}
+
 /// Which changes an undo covers.
 struct UndoSelection: Sendable {
     /// The author of the versions that an undo writes.
     static let author = "conclave-undo"
 
-    let since: Timestamp
+    var since: Timestamp
     let prefix: String?
     let principal: String?
 
@@ -95,6 +104,7 @@ struct ChangeSummary: Sendable {
 
 /// The changes since a time, according to the backup or to the version history. Thread-safe.
 protocol ChangeHistory: Sendable {
+    var selection: UndoSelection { get }
     /// A copy of the cluster's current state. Its keyring also opens the earlier values.
     var currentState: StateStore { get }
     /// The items that have changed, in any order.

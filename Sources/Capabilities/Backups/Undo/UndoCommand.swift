@@ -64,9 +64,10 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
         }
         let cluster = try RunningCluster(node, seal: seal, schema: Main.schema)
         let directory = cluster.client.directory.path
-        let selection = UndoSelection(
+        let requested = UndoSelection(
             since: resumedTime(in: directory, at: now) ?? givenTime, prefix: prefix, principal: principal)
-        let planner = try UndoPlanner(try await readHistory(selection, of: cluster), selection, at: WallClock.now)
+        let planner = try UndoPlanner(try await readHistory(requested, of: cluster), at: WallClock.now)
+        let selection = planner.selection
         var report = try makeReport(planner)
         if node.format == .text { FileHandles.print(report.planText) }
         guard !dryRun, report.writeCount > 0 else {
@@ -154,6 +155,8 @@ struct UndoCommand<Main: Program>: AsyncParsableCommand {
                     id: id, action: plan.action, restores: plan.restored, notes: plan.notes, evicts: plan.evictedVersion
                 ))
         }
+        let changedReplicas = try planner.changedReplicas()
+        report.changedReplicas = changedReplicas.isEmpty ? nil : changedReplicas
         return report
     }
 

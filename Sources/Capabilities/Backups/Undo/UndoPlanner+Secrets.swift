@@ -20,7 +20,7 @@ extension UndoPlanner {
         let current = try store.savedSecret(record.key)
         var beforeDeletion = history.beforeDeletion ?? target
         guard (current ?? beforeDeletion).replicaRole != .replica else {
-            return .leave("it is a replica, which follows its primary")
+            return .leave(Self.replicaReason)
         }
         guard record.deletion == nil else { return .leave("it was already scheduled for deletion") }
         guard let current else { return try planCreation(of: target, beforeDeletion: beforeDeletion, resuming: nil) }

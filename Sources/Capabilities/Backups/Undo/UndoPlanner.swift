@@ -1,6 +1,7 @@
 internal import KMS
 internal import LMDB
 internal import ParameterStore
+internal import Replicas
 internal import Secrets
 internal import State
 
@@ -34,19 +35,19 @@ struct ItemPlan {
 /// KMS key, replicas, and secrets whose rotation is under way. If a secret at the version limit has no version to
 /// evict, AWSCURRENT moves back instead of being written again.
 struct UndoPlanner: Sendable {
+    static let replicaReason = "it is a replica, which follows its primary"
     static let reusedNameReason =
         "it was deleted, and its name is used again; 'snapshot restore-secret --as' restores it"
 
     let history: any ChangeHistory
-    let selection: UndoSelection
     let now: Timestamp
     private let accounts: Set<AccountID>
 
     var store: StateStore { history.currentState }
+    var selection: UndoSelection { history.selection }
 
-    init(_ history: any ChangeHistory, _ selection: UndoSelection, at now: Timestamp) throws {
+    init(_ history: any ChangeHistory, at now: Timestamp) throws {
         self.history = history
-        self.selection = selection
         self.now = now
         accounts = Set(try history.currentState.accounts())
     }
@@ -65,6 +66,38 @@ struct UndoPlanner: Sendable {
         case .parameter(let id):
             let exists = try store.environment.read { try store.changeIndex(of: id, in: $0) } != nil
             return try plan(try history.history(of: id), exists: exists, using: planParameter)
+        }
+    }
+
+    /// Counts the selected replicas that have changed or were deleted, whoever the author. It reads the current state,
+    /// because a ``BackupHistory`` does not follow deliveries.
+    func changedReplicas() throws -> [UndoReport.ChangedReplicas] {
+        guard try !store.regions().isEmpty else { return [] }
+        var itemsByRegion: [String: Set<ItemID>] = [:]
+        func add(_ item: ItemID, from region: String?) {
+            if let region, selection.includes(item) { itemsByRegion[region, default: []].insert(item) }
+        }
+        for item in try store.items(changedAfter: selection.since) { add(item, from: try primaryRegion(of: item)) }
+        for replaced in try store.replacedSecrets() where replaced.replacedAt > selection.since {
+            add(.secret(replaced.record.key), from: replaced.region)
+        }
+        try store.forEachReplacedParameter { replaced in
+            if replaced.replacedAt > selection.since { add(.parameter(replaced.parameter.id), from: replaced.region) }
+            return .continue
+        }
+        return itemsByRegion.sorted { $0.key < $1.key }.map { .init(primaryRegion: $0.key, count: $0.value.count) }
+    }
+
+    /// Returns nil unless the item is a replica of another region's.
+    private func primaryRegion(of item: ItemID) throws -> String? {
+        try store.environment.read { txn in
+            let number =
+                switch item {
+                case .secret(let key): try store.record(key, in: txn)?.number
+                case .parameter(let id): try store.parameterNumber(of: id, in: txn)
+                }
+            guard let number else { return nil }
+            return try store.replication(of: number, in: txn)?.primaryRegion
         }
     }
 
@@ -99,6 +132,7 @@ struct UndoPlanner: Sendable {
     }
 
     private func planParameter(_ target: WholeParameter, _ history: ItemHistory<WholeParameter>) throws -> ItemPlan {
+        guard try primaryRegion(of: .parameter(target.id)) == nil else { return .leave(Self.replicaReason) }
         let restoration = ParameterRestoration(target, keysIn: store, at: now)
         let current = try store.wholeParameter(target.id)
         guard current == nil || !history.summary.isNameReused else { return .leave(Self.reusedNameReason) }

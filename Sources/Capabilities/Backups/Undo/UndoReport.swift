@@ -37,17 +37,33 @@ struct UndoReport: Encodable {
         }
     }
 
+    /// Replicas that a primary's region has changed or deleted. Only an undo in that region restores them.
+    struct ChangedReplicas: Encodable {
+        let primaryRegion: String
+        let count: Int
+    }
+
     let since: String
     /// `backup` or `versions`.
     let source: String
     var items: [Item] = []
+    /// Nil if there are none.
+    var changedReplicas: [ChangedReplicas]?
 
     var writeCount: Int { items.count { $0.action != .leave } }
 
     func count(of result: Result) -> Int { items.count { $0.result == result } }
 
     var planText: String {
-        guard !items.isEmpty else { return "Nothing to undo since \(since).\n" }
+        let replicaLines = (changedReplicas ?? []).map {
+            "Replicas that have changed since \(since): \($0.count). "
+                + "To undo that, run this command in \($0.primaryRegion), the region of their primaries.\n"
+        }.joined()
+        guard items.isEmpty else { return itemsText + replicaLines }
+        return replicaLines.isEmpty ? "Nothing to undo since \(since).\n" : replicaLines
+    }
+
+    private var itemsText: String {
         let rows = items.map { item in
             let restored = item.action == .revert ? [item.restores.joined(separator: ", ")] : []
             let details = restored + [item.evicts.map { "evicts version \($0)" }].compactMap { $0 } + item.notes

@@ -15,14 +15,12 @@ struct VersionHistory: ChangeHistory {
 
     let currentState: StateStore
     let items: [ItemID]
-    private let selection: UndoSelection
+    let selection: UndoSelection
     private let deletedItems: Set<ItemID>
 
     init(_ selection: UndoSelection, in store: StateStore) throws {
         self.selection = selection
         currentState = store
-        var changedItems = try store.parameterIDs(changedAfter: selection.since).map(ItemID.parameter)
-        try store.forEachSecret { if $0.changedAt > selection.since { changedItems.append(.secret($0.key)) } }
         var deletedItems: Set<ItemID> = []
         for account in try store.accounts() {
             try store.environment.read { txn in
@@ -38,7 +36,7 @@ struct VersionHistory: ChangeHistory {
             }
         }
         self.deletedItems = deletedItems
-        items = deletedItems.union(changedItems).filter(selection.includes)
+        items = deletedItems.union(try store.items(changedAfter: selection.since)).filter(selection.includes)
     }
 
     func authors() throws -> Set<String> {

@@ -7,6 +7,8 @@ protocol RegionPlan: Codable {
     /// The plan's ID. A node running release 0.8.0 returns none.
     var plan: String? { get }
     var text: String { get }
+    /// False if there is nothing to confirm.
+    var hasChanges: Bool { get }
 }
 
 /// A ``Confirmation`` that is valid only for the plan that the operator has read.
@@ -34,11 +36,14 @@ struct PlanConfirmation: ParsableArguments {
             }
         }
         try confirmation.run(typing: confirmationText, node.format) { isConfirmed in
+            var hasChanges = true
             try node.sendAndPrint(makeRequest(isConfirmed, confirmedPlan)) { (body: Body) -> String in
+                hasChanges = body.hasChanges
                 guard !isConfirmed, let id = body.plan else { return body.text }
                 confirmedPlan = id
                 return body.text + "This is plan \(id).\n"
             }
+            if !isConfirmed, !hasChanges { throw ExitCode.success }
         }
     }
 }

@@ -41,6 +41,10 @@ struct RegionRejoin: RegionPlan, Sendable {
     var localRegion: String?
     /// This region's last takeover from the other one.
     var lastPromotion: RegionList.Row.Takeover?
+    /// Whether this region follows the other since a takeover that is later than ``lastPromotion``.
+    var hasRejoined: Bool?
+    /// Whether the other region has taken over the accounts, which needs a rejoin even if none of them differs.
+    var isHomeSuperseded: Bool?
     /// This region's standby rules that the new primary has not announced. The rejoin keeps them, since it cannot tell
     /// a rule that was removed there from one that never arrived.
     var unmatchedRules: [RegionPromotion.Rule]?
@@ -67,6 +71,9 @@ struct RegionRejoin: RegionPlan, Sendable {
         isPaused = record?.isPaused
         localRegion = store.scope.region
         lastPromotion = record?.lastPromotion.map { .init($0) }
+        let home = try store.accountsHome()
+        isHomeSuperseded = home?.region == region && home?.isSuperseded == true
+        hasRejoined = try isEmpty && store.follows(region, sinceEpoch: max(record?.lastPromotion?.epoch ?? 0, 1))
         let announcedRules = try store.standbyRecords(.incoming).first { $0.region == region }?.rules ?? []
         let localRules = try store.standbyRecords(.outgoing).first { $0.region == region }?.rules ?? []
         unmatchedRules = localRules.filter { !isEmpty && !announcedRules.contains($0) }
@@ -74,6 +81,8 @@ struct RegionRejoin: RegionPlan, Sendable {
     }
 
     private var isEmpty: Bool { secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty }
+
+    var hasChanges: Bool { !isEmpty || isHomeSuperseded == true }
 
     var text: String { (isEmpty ? emptyPlanText : planText) + deletedText + unmatchedRulesText + pausedText }
 
@@ -92,6 +101,7 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     private var emptyPlanText: String {
         let text = "Nothing here waits to rejoin region \(region).\n"
+        guard hasRejoined != true else { return text + "This region has already rejoined it.\n" }
         guard let lastPromotion, let localRegion else { return text }
         return text + "This region took over from \(region) at \(lastPromotion.at). "
             + "If \(region) has not rejoined since, run this on a node there: conclave region rejoin \(localRegion)\n"
@@ -160,6 +170,22 @@ struct RegionRejoin: RegionPlan, Sendable {
 }
 
 extension StateStore {
+    /// Whether the accounts or any resource follow `region` since a takeover with at least this epoch.
+    fileprivate func follows(_ region: String, sinceEpoch epoch: UInt32) throws -> Bool {
+        if let home = try accountsHome(), home.region == region, home.promotionEpoch >= epoch {
+            return !home.isSuperseded
+        }
+        var isFollowing = false
+        try environment.read { txn in
+            try forEachReplication(in: txn) { row in
+                guard case .replica(let origin) = row.replication, origin.region == region else { return }
+                // A rejoined replica has the request index 0, and may lack the epoch, until its first delivery.
+                if origin.requestIndex == 0 || origin.promotionEpoch >= epoch { isFollowing = true }
+            }
+        }
+        return isFollowing
+    }
+
     /// Omits the ordinary deletions of a rule's replicas, which have a shorter recovery window.
     fileprivate func deletionsAfterTakeover(by region: String) throws -> [ReplacedSecrets.Row] {
         var rows = try replacedSecrets().filter {

@@ -104,6 +104,8 @@ struct RegionPromotion: RegionPlan, Sendable {
 
     var isEmpty: Bool { replicas == 0 && parameters ?? 0 == 0 && !movesHome }
 
+    var hasChanges: Bool { !isEmpty || endsSwitchOver == true }
+
     struct Rule: Codable, Equatable {
         /// Nil for all accounts.
         var account: String?

@@ -11,12 +11,12 @@ internal import State
 struct ReplacedSecretsCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replaced",
-        abstract: "Restore secrets that another region has overwritten or deleted.",
+        abstract: "Restore secrets and parameters that another region has overwritten or deleted.",
         subcommands: [List.self, Restore.self])
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "list", abstract: "Show the secrets that can be restored, and until when.",
+            commandName: "list", abstract: "Show the secrets and parameters that can be restored, and until when.",
             discussion: "Example:\n  conclave region replaced list --data-dir /var/lib/conclave")
         @OptionGroup var node: LocalNodeOptions
         @Option(help: "Only names that start with this.")
@@ -38,7 +38,10 @@ struct ReplacedSecretsCommands: AsyncParsableCommand {
             commandName: "restore",
             abstract: "Restore one secret or parameter, with its ARN, versions, tags and policy.",
             discussion: """
-                Its name must be free: remove the replica first, with RemoveRegionsFromReplication in the region of its primary.
+                Its name must be free. Remove a secret's requested replica with RemoveRegionsFromReplication in the region of its primary. \
+                For a standby rule's replica, run 'conclave region pause' there. Then make the replica independent here, a secret with \
+                StopReplicationToReplica and a parameter with 'conclave region standby detach', and delete it without a recovery window. \
+                After the restore, run 'conclave region resume' there.
 
                 Example:
                   conclave region replaced restore arn:aws:secretsmanager:eu-west-1:123456789012:secret:shop/db-AbCdEf --data-dir /var/lib/conclave

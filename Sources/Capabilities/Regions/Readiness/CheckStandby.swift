@@ -1,6 +1,8 @@
 internal import API
 internal import CommandLine
+internal import LMDB
 internal import Node
+internal import RegionLinks
 internal import Replicas
 internal import Standby
 internal import Telemetry
@@ -34,18 +36,43 @@ struct CheckStandby: AdminQuery {
         var reports: [StandbyReport] = []
         for name in region.map({ [$0] }) ?? (peers.isEmpty ? pairedRegions : peers) {
             let facts = refresh == true && peers.contains(name) ? try await node.regionFacts(for: name) : nil
-            let comparisons = try node.store.standbyComparisons(with: name, localFacts: facts, at: WallClock.now)
-            let localRegion = node.store.scope.region
-            let withoutRule = StandbyComparison(
-                primary: .init(region: localRegion), standby: .init(region: name), rules: [], localRegion: localRegion)
-            for comparison in comparisons.isEmpty ? [withoutRule] : comparisons {
-                reports.append(await Self.redact(comparison.report, for: viewer))
+            for report in try await Self.reports(for: name, localFacts: facts, on: node) {
+                reports.append(await Self.redact(report, for: viewer))
             }
         }
         return Answer(reports: reports)
     }
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
+
+    /// Returns a report for each direction that has rules. The one with more replicas comes first, unless it is the
+    /// other region that may be lost.
+    private static func reports(for region: String, localFacts: RegionFacts?, on node: NodeContext) async throws
+        -> [StandbyReport]
+    {
+        let localRegion = node.store.scope.region
+        let contactFailure = try node.capability(ReplicasCapability.self).contactTracker[region]?.lastFailure
+        var reports = try node.store.standbyComparisons(with: region, localFacts: localFacts, at: WallClock.now).map {
+            var comparison = $0
+            comparison.contactFailure = contactFailure?.description
+            return comparison.report
+        }
+        guard !reports.isEmpty else {
+            let withoutRule = StandbyComparison(
+                primary: .init(region: localRegion), standby: .init(region: region), rules: [], localRegion: localRegion
+            )
+            return [withoutRule.report]
+        }
+        guard reports.count > 1 else { return reports }
+        let counts = try await runBlocking { [store = node.store] in try store.replicaCountByPrimary(between: region) }
+        for index in reports.indices where !counts.isEmpty && counts[reports[index].primary] == nil {
+            reports[index].isUnused = true
+        }
+        let (localCount, remoteCount) = (counts[localRegion] ?? 0, counts[region] ?? 0)
+        let isRemoteFirst = contactFailure == nil ? remoteCount > localCount : remoteCount > 0 || localCount == 0
+        let first = isRemoteFirst ? region : localRegion
+        return reports.filter { $0.primary == first } + reports.filter { $0.primary != first }
+    }
 
     private static func redact(_ report: StandbyReport, for viewer: Viewer) async -> StandbyReport {
         var redacted = report
@@ -58,5 +85,22 @@ struct CheckStandby: AdminQuery {
             }
         }
         return redacted
+    }
+}
+
+extension StateStore {
+    /// Counts the resources that are replicated between this region and `region`. Reads every replication row.
+    fileprivate func replicaCountByPrimary(between region: String) throws -> [String: Int] {
+        var counts: [String: Int] = [:]
+        try environment.read { txn in
+            try forEachReplication(in: txn) { row in
+                if row.replication.primaryRegion == region {
+                    counts[region, default: 0] += 1
+                } else if row.replication.replicas.contains(where: { $0.region == region }) {
+                    counts[scope.region, default: 0] += 1
+                }
+            }
+        }
+        return counts
     }
 }

@@ -1,5 +1,6 @@
 internal import API
 package import JSON
+internal import LMDB
 internal import Secrets
 internal import State
 
@@ -12,9 +13,8 @@ enum DescribeRotation: SecretOperation {
         RotationStatus
     > {
         try call.require(secret).flatMap { record throws(APIError) in
-            try call.read {
-                RotationStatus(report: try $0.rotationReport(of: record), arn: $0.arn(of: record), hasDetails: true)
-            }
+            let gate = call.services.state.rotationGate
+            return try call.read { try RotationStatus(of: record, hasDetails: true, gate: gate, in: $0) }
         }
     }
 }
@@ -39,9 +39,12 @@ enum ListRotations: Operation {
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        let gate = call.services.state.rotationGate
         guard !input.listsOnlyProblems else {
             guard input.nextToken == nil else { throw .invalidNextToken }
-            return try call.readOffloaded { try listRotationProblems(of: call.account, at: call.now, in: $0) }
+            return try call.readOffloaded {
+                try listRotationProblems(of: call.account, at: call.now, gate: gate, in: $0)
+            }
         }
         var query = ListQuery(account: call.account)
         query.order = .name
@@ -50,7 +53,7 @@ enum ListRotations: Operation {
         { page throws(APIError) in
             try call.read { store in
                 let statuses = try page.records.map {
-                    RotationStatus(report: try store.rotationReport(of: $0), arn: store.arn(of: $0), hasDetails: false)
+                    try RotationStatus(of: $0, hasDetails: false, gate: gate, in: store)
                 }
                 return ClosureOutput { json in
                     json.member("Rotations", objects: statuses)
@@ -62,14 +65,16 @@ enum ListRotations: Operation {
 
     /// Returns one page of the rotations that have problems. Uses the index, so failing secrets are found without a
     /// scan.
-    private static func listRotationProblems(of account: AccountID, at now: Timestamp, in store: StateStore) throws
+    private static func listRotationProblems(
+        of account: AccountID, at now: Timestamp, gate: (any RotationGate)?, in store: StateStore
+    ) throws
         -> ClosureOutput
     {
         let (arns, hasMore) = try store.secretsWithRotationProblems(
             of: account, at: now, limit: StateLimits.secretsPerPageMax)
         let statuses = try arns.compactMap { arn in
             try store.record(at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix))
-                .map { RotationStatus(report: try store.rotationReport(of: $0), arn: arn, hasDetails: false) }
+                .map { try RotationStatus(of: $0, hasDetails: false, gate: gate, in: store) }
         }
         return ClosureOutput { json in
             json.member("Rotations", objects: statuses)
@@ -82,12 +87,26 @@ struct RotationStatus: OutputStructure {
     let report: RotationReport
     let arn: SecretARN
     let hasDetails: Bool
+    /// The standby region for which this node holds the rotation.
+    private var awaitedStandby: String?
+    private var isSwitchingOver = false
+
+    init(of record: SecretRecord, hasDetails: Bool, gate: (any RotationGate)?, in store: StateStore) throws {
+        report = try store.rotationReport(of: record)
+        arn = store.arn(of: record)
+        self.hasDetails = hasDetails
+        guard let gate, report.state != .off, report.state != .paused else { return }
+        awaitedStandby = try gate.currentHold()?.awaitedRegion(for: record.key, in: store)
+        isSwitchingOver = try store.environment.read { txn in try gate.isSwitchingOver(record.key, in: txn) }
+    }
 
     func write(to json: inout JSONWriter) {
         let rotation = report.rotation
         SecretOutput(arn).write(to: &json)
         json.member("State", report.state.rawValue)
         if report.isClusterPaused { json.member("ClusterPaused", true) }
+        if let awaitedStandby { json.member("AwaitedStandby", awaitedStandby) }
+        if isSwitchingOver { json.member("SwitchingOver", true) }
         if rotation.isDormant { json.member("Dormant", true) }
         RotationSummary(rotation).write(to: &json)
         if let due = rotation.dueAt(secret: report.record.number) { json.member("NextTryDate", due) }

@@ -4,7 +4,7 @@ internal import JSON
 
 /// The role that `conclave function create` creates for a function. Its IAM path distinguishes it from roles created by
 /// others.
-struct RotationRole {
+package struct RotationRole {
     private struct Grant {
         var service = "secretsmanager"
         let actions: [String]
@@ -21,8 +21,8 @@ struct RotationRole {
         case rotatedBy(String)
     }
 
-    private static let path = "/conclave-functions/"
-    private static let policyName = "rotation"
+    package static let path = "/conclave-functions/"
+    package static let policyName = "rotation"
     private static let trustPolicy = """
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"Service":"lambda.amazonaws.com"}}]}
         """

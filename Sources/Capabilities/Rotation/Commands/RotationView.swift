@@ -62,6 +62,10 @@ struct RotationView: Encodable {
     let login: String?
     /// Nil unless a takeover has disabled the rotation, and nobody has resumed it.
     let dormant: Bool?
+    /// The standby region for which the answering node holds the rotation, if any.
+    let awaitedStandby: String?
+    /// Nil unless a switch-over holds the rotation.
+    let switchingOver: Bool?
 
     init(_ json: JSONValue) {
         name = json["Name"]?.text ?? ""
@@ -77,6 +81,8 @@ struct RotationView: Encodable {
         clusterPaused = json["ClusterPaused"] == nil ? nil : true
         checking = json["Checking"] == nil ? nil : true
         dormant = json["Dormant"] == nil ? nil : true
+        awaitedStandby = json["AwaitedStandby"]?.text
+        switchingOver = json["SwitchingOver"] == nil ? nil : true
         login = json["Login"]?.text
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
         events = json.list("Events").map { event in
@@ -108,15 +114,23 @@ struct RotationView: Encodable {
         }
     }
 
+    private var holdReason: String? {
+        guard let awaitedStandby else { return switchingOver == nil ? nil : "until the switch-over ends" }
+        return "until the standby region \(awaitedStandby) confirms that it has not taken over; "
+            + "restore the link, or run 'conclave rotation resume --without-standby'"
+    }
+
     private var stateWithNotes: String {
-        state.rawValue + (dormant == nil ? "" : ", dormant") + (login.map { ", login \($0)" } ?? "")
+        state.rawValue + (dormant == nil ? "" : ", dormant") + (holdReason == nil ? "" : ", held")
+            + (login.map { ", login \($0)" } ?? "")
     }
 
     private var pauseNotice: String { clusterPaused == nil ? "" : "\n\(RotationCapability.pauseNotice())\n" }
 
     var text: String {
         let fields = [
-            ("state", stateDescription), ("login", login), ("function", function), ("schedule", schedule),
+            ("state", stateDescription), ("held", holdReason), ("login", login), ("function", function),
+            ("schedule", schedule),
             ("last rotated", lastRotated),
             ("next try", nextTry),
             ("version", versionId), ("last error", lastError),
@@ -133,7 +147,7 @@ struct RotationView: Encodable {
     private var colour: ColouredText.Colour? {
         // Check `failures`, not the state: a failing rotation is `waiting` or `running` during each retry.
         if failures > 0, state != .paused { return .bad }
-        if dormant != nil { return .warning }
+        if dormant != nil || holdReason != nil { return .warning }
         if let login { return login == "refused" ? .bad : .warning }
         return switch state {
         case .idle, .running: .good

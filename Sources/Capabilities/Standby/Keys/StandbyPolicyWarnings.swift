@@ -3,6 +3,7 @@ internal import Identities
 internal import LMDB
 internal import Policies
 internal import Replicas
+internal import Rotation
 internal import Secrets
 internal import State
 
@@ -62,12 +63,19 @@ extension StateStore {
 
     /// Names the identity policies, and the policies of covered secrets, that treat the regions differently.
     /// Identities of all accounts count, since they may have access across accounts.
+    ///
+    /// Skips the policy that `conclave function create` generates. It always names its own region, and the finding
+    /// `standby-function-role-denied` reports whether it works in the standby.
     private func regionalPolicies(distinguishing region: String, under rules: [StandbyRule]) throws -> [String] {
         var names: [String] = []
         for account in try accounts() {
             for row in try identities(of: account, after: 0)?.changedRows ?? [] {
                 guard let holder = RowPolicies(key: row.key, content: row.content) else { continue }
                 for (label, policy) in holder.policies where policy.distinguishes(region, from: scope.region) {
+                    let isGenerated =
+                        holder.resource.hasPrefix("role" + RotationRole.path)
+                        && label == "the inline policy \(RotationRole.policyName)"
+                    guard !isGenerated else { continue }
                     names.append("In arn:\(scope.partition):iam::\(account):\(holder.resource), \(label)")
                 }
             }

@@ -41,6 +41,8 @@ package struct StandbyComparison {
     package let standby: Side
     package let rules: [StandbyRule]
     package let localRegion: String
+    /// Why this node's last attempt to contact the other region failed; nil if it succeeded, or if there was none.
+    package var contactFailure: String?
 
     package init(primary: Side, standby: Side, rules: [StandbyRule], localRegion: String) {
         self.primary = primary
@@ -52,7 +54,13 @@ package struct StandbyComparison {
     package var report: StandbyReport {
         let sides = [primary, standby]
         let remote = primary.region == localRegion ? standby : primary
-        let items = (gaps + sides.flatMap { $0.facts?.findings ?? [] }).sorted { $0.severity < $1.severity }
+        var items = gaps + sides.flatMap { $0.facts?.findings ?? [] }
+        if let unreachable = unreachableStandbyItem,
+            !items.contains(where: { $0.code == unreachable.code && $0.subject == unreachable.subject })
+        {
+            items.append(unreachable)
+        }
+        items.sort { $0.severity < $1.severity }
         let omittedCount = sides.map { Int($0.facts?.omittedFindingCount ?? 0) }.reduce(0, +)
         return StandbyReport(
             primary: primary.region, standby: standby.region,
@@ -69,6 +77,14 @@ package struct StandbyComparison {
             Finding(
                 $0.code, $0.severity, subject: $0.subject, text: $0.text, advice: $0.advice, gracePeriod: .seconds(15))
         }
+    }
+
+    /// Precedes the finding with the same code, which allows the region time to elect a leader.
+    private var unreachableStandbyItem: StandbyReport.Item? {
+        guard let contactFailure, primary.region == localRegion else { return nil }
+        return StandbyReport.Item(
+            region: localRegion, code: "region-unreachable", severity: .warning, subject: "region \(standby.region)",
+            text: "Region \(standby.region) \(contactFailure).", advice: "Bring back its nodes or the network.")
     }
 
     private var gaps: [StandbyReport.Item] {

@@ -23,6 +23,8 @@ package struct StandbyReport: Codable, Sendable {
     var standby: String
     /// Whether both regions have reported, and there is nothing but advice.
     package var isReady: Bool
+    /// True if nothing is replicated in this direction, while something is in the other, as after a switch-over.
+    package var isUnused: Bool?
     /// The one of the two that did not answer this query, and when it last reported; nil if it never has.
     var remoteRegion: String
     var asOf: String?

@@ -1,6 +1,8 @@
 internal import API
+internal import Keyring
 internal import LMDB
 internal import Operator
+internal import Processes
 internal import Replicas
 internal import Rotation
 internal import Secrets
@@ -9,11 +11,16 @@ internal import Synchronization
 
 /// Holds this node's rotations from the start of the process until each standby region has confirmed, through the
 /// ``TakeoverCheckChannel``, that it has not taken over. Rules added after startup do not block rotation. Thread-safe.
+///
+/// A former primary is not awaited between the promotion and its rejoin, since the operator has declared it lost. It is
+/// still asked, and is awaited if it answers that it has taken over again.
 package final class StandbyGate: RotationGate {
     private struct Progress {
         /// For each awaited region, the log index of this process's request; nil until the request is made.
         var requestIndices: [String: UInt64]?
-        var isRequesting = false
+        /// The regions that a promotion has replaced, and that have not rejoined. Cached, since finding them may block.
+        var formerPrimaries: Set<String> = []
+        var isRefreshing = false
     }
 
     private struct Hold: RotationHold {
@@ -41,30 +48,30 @@ package final class StandbyGate: RotationGate {
 
     package init(_ handle: StateHandle) { self.handle = handle }
 
-    /// Retries the request until the cluster has a leader.
+    /// Refreshes until every region has confirmed. That also retries the request until the cluster has a leader.
     func everySecond() {
         let isDue = progress.withLock { progress in
-            guard progress.requestIndices == nil, !progress.isRequesting else { return false }
-            progress.isRequesting = true
+            guard progress.requestIndices?.isEmpty != true, !progress.isRefreshing else { return false }
+            progress.isRefreshing = true
             return true
         }
         guard isDue else { return }
         Task {
-            try? await requestTakeoverCheck()
-            progress.withLock { $0.isRequesting = false }
+            try? await refresh()
+            progress.withLock { $0.isRefreshing = false }
         }
     }
 
     func currentHold() throws -> (any RotationHold)? {
         let requestIndices = progress.withLock { $0.requestIndices }
         guard requestIndices?.isEmpty != true else { return nil }
-        let awaitedRegions = try standbyRegions().filter { region in
+        let unconfirmedRegions = try standbyRegions().filter { region in
             guard let requestIndices else { return true }
             return try store.takeoverCheck(with: region).confirmedIndex < requestIndices[region] ?? 0
         }
-        guard awaitedRegions.isEmpty else { return Hold(store: store, awaitedRegions: awaitedRegions) }
-        if requestIndices != nil { progress.withLock { $0.requestIndices = [:] } }
-        return nil
+        if unconfirmedRegions.isEmpty, requestIndices != nil { progress.withLock { $0.requestIndices = [:] } }
+        let awaitedRegions = try unconfirmedRegions.filter(needsConfirmation)
+        return awaitedRegions.isEmpty ? nil : Hold(store: store, awaitedRegions: awaitedRegions)
     }
 
     func isSwitchingOver(_ secret: SecretKey, in txn: borrowing ReadTransaction) throws -> Bool {
@@ -81,8 +88,8 @@ package final class StandbyGate: RotationGate {
     }
 
     func unconfirmedRegions() async throws -> [String] {
-        if progress.withLock({ $0.requestIndices == nil }) { try await requestTakeoverCheck() }
-        return try standbyRegions().filter { region in
+        try await refresh()
+        return try standbyRegions().filter(needsConfirmation).filter { region in
             let check = try store.takeoverCheck(with: region)
             return check.confirmedIndex < check.requestedIndex
         }
@@ -105,8 +112,19 @@ package final class StandbyGate: RotationGate {
         try store.environment.read { txn in try store.regionsWithRuleReplicas(in: txn) }
     }
 
+    private func needsConfirmation(from region: String) throws -> Bool {
+        try !progress.withLock { $0.formerPrimaries.contains(region) } || store.takeoverCheck(with: region).hasTakenOver
+    }
+
+    private func refresh() async throws {
+        let needsRequest = progress.withLock { $0.requestIndices == nil }
+        if needsRequest { try await handle.catchUp() }
+        let formerPrimaries = try await runBlocking { [store] in try store.formerPrimariesAwaitingRejoin() }
+        progress.withLock { $0.formerPrimaries = formerPrimaries }
+        if needsRequest { try await requestTakeoverCheck() }
+    }
+
     private func requestTakeoverCheck() async throws {
-        try await handle.catchUp()
         let regions = try standbyRegions()
         if !regions.isEmpty { try await propose(.requestTakeoverCheck) }
         let indices = try regions.map { ($0, try store.takeoverCheck(with: $0).requestedIndex) }
@@ -117,5 +135,49 @@ package final class StandbyGate: RotationGate {
         guard try await handle.proposeAndWait(Command(command)) == .done else {
             throw OperatorError("the cluster did not record the check of a standby region; try again")
         }
+    }
+}
+
+/// Indexes the resources that this region has taken over, by their former primary. Entries have no meaningful
+/// timestamp.
+private struct TakenOverResource: RowGroup {
+    let formerPrimary: String
+    let epoch: UInt32
+    /// False if the former primary may have a current replica, with which it could take over again. After a
+    /// switch-over it has one from the start.
+    let awaitsRejoin: Bool
+
+    static var table: TableDescription { .replication }
+
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
+        let plaintext = try store.keyring.openRecord(value, table: table.name, key: key.span.bytes)
+        let replication = try store.decode(store.tables.replication) {
+            try ReplicationRow.replication(decoding: plaintext.span.bytes)
+        }
+        guard case .primary(let replicas, let former?) = replication, former.promotionEpoch > 0,
+            let replica = replicas.first(where: { $0.region == former.region })
+        else { return [:] }
+        let awaitsRejoin =
+            replica.deliveredUpToValueNumber == nil
+            && (replica.status == .inProgress || replica.status == .failed(.superseded))
+        let group = Self(formerPrimary: former.region, epoch: former.promotionEpoch, awaitsRejoin: awaitsRejoin)
+        return [group: Timestamp(millisecondsSince1970: 0)]
+    }
+}
+
+extension StateStore {
+    /// Returns the regions that have accepted none of the resources which the last promotion took from them. A restore
+    /// or recovery resets the history ID, and then none counts, since the state may predate the rejoin.
+    fileprivate func formerPrimariesAwaitingRejoin() throws -> Set<String> {
+        let records = try regions().filter { record in
+            guard let epoch = record.lastPromotion?.epoch, record.localHistoryID != 0 else { return false }
+            return try withIndex(TakenOverResource.self) { index, _ in
+                let groups = index.entries.keys.filter { $0.formerPrimary == record.region.name && $0.epoch >= epoch }
+                return !groups.isEmpty && groups.allSatisfy(\.awaitsRejoin)
+            }
+        }
+        return Set(records.map(\.region.name))
     }
 }

@@ -40,6 +40,18 @@ struct StandbyReadinessTests {
         }
     }
 
+    @Test("a standby that the last attempt did not reach is not ready, but that of a lost primary is")
+    func contactFailure() {
+        var inStandby = comparison()
+        inStandby.contactFailure = "does not answer"
+        #expect(inStandby.report.isReady)
+        var inPrimary = StandbyComparison(
+            primary: inStandby.primary, standby: inStandby.standby, rules: Self.rules, localRegion: "a")
+        inPrimary.contactFailure = "does not answer"
+        #expect(!inPrimary.report.isReady)
+        #expect(inPrimary.report.items.map(\.code) == ["region-unreachable"])
+    }
+
     @Test("a running backfill or an omitted finding means not ready")
     func incomplete() {
         let report = comparison { primary, _ in primary.facts?.primary?.isBackfilling = true }.report

@@ -25,5 +25,6 @@ export function standbyCard({ reports, unknown }) {
   if (unknown) return card("Standby", [], quiet(unknown));
   if (!reports?.length) return undefined;
   const neverMoves = reports[0].never_moves.map((text) => h("li", text));
-  return card("Standby", [], reports.map(report), h("p", "What never moves to another region:"), h("ul", neverMoves));
+  const used = reports.filter(({ is_unused }) => !is_unused);
+  return card("Standby", [], used.map(report), h("p", "What never moves to another region:"), h("ul", neverMoves));
 }

@@ -22,17 +22,18 @@ struct StandbyCheckCommand: AsyncParsableCommand {
 
     func run() async throws {
         let answer = try await fetchAnswer()
+        let reports = answer.reports.filter { $0.isUnused != true }
         if options.format == .json {
             FileHandles.print(JSONText.line(answer))
-        } else if answer.reports.isEmpty {
+        } else if reports.isEmpty {
             FileHandles.print(
                 "No region is paired with this one. 'conclave region token create --help' says how to begin.\n")
         } else {
-            for (index, report) in answer.reports.enumerated() {
+            for (index, report) in reports.enumerated() {
                 FileHandles.print(coloured: "\(index == 0 ? "" : "\n")\(report.text)")
             }
         }
-        guard !answer.reports.isEmpty, answer.reports.allSatisfy(\.isReady) else { throw ExitCode(1) }
+        guard !reports.isEmpty, reports.allSatisfy(\.isReady) else { throw ExitCode(1) }
     }
 
     /// Fails with other exit statuses than 1, which means that the standby is not ready.
