@@ -195,7 +195,7 @@ def audit_actions_page() -> Iterator[str]:
     yield (
         "The [audit trail](../run/audit.md#what-is-on-record) records an API call under the name of its operation,"
         " such as `GetSecretValue`. Operators' commands and the cluster's own events have the names below."
-        " `conclave audit search --action NAME` finds both kinds."
+        " A command that failed has the same name. `conclave audit search --action NAME` finds both kinds."
     )
     actions = dump("dump-reference")["actions"]
     for topic in sorted({action["topic"] for action in actions}):

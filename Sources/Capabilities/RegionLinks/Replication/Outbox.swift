@@ -36,10 +36,10 @@ package struct Outbox: Sendable {
         case awaitingAttributeResults([BlockedDelivery])
     }
 
-    /// The delay between polls for changes.
+    /// The time between the starts of two rounds, so that a slow link's round trips count towards it.
     package static let pollInterval = Duration.milliseconds(100)
-    /// The delay after a round with more than ``busySecretCount`` secrets. Every round costs a state commit and a log
-    /// entry, however small it is.
+    /// The interval after a round with more than ``busySecretCount`` secrets. Every round costs a state commit and a
+    /// log entry, however small it is.
     private static let busyPollInterval = Duration.milliseconds(300)
     /// Above what 100 writes a second leave in a busy round, so that such a load returns to ``pollInterval``.
     private static let busySecretCount = 64
@@ -72,6 +72,7 @@ package struct Outbox: Sendable {
     private var cursor: UInt64 = 0
     /// How many secrets the round has sent.
     private var sentCount = 0
+    private var roundStartedAt = ContinuousClock.now
     /// The last observed committed index, and when it was first observed.
     private var lastCommit: (index: UInt64, at: ContinuousClock.Instant) = (0, .now)
     /// Whether digests are sent ahead of each batch. True in the first round, because after a partition or a restore
@@ -165,8 +166,9 @@ package struct Outbox: Sendable {
     private mutating func waitForNextRound() async throws {
         if !isChannelBusy, sentCount < Self.catchUpSecretCount {
             let interval = sentCount > Self.busySecretCount ? Self.busyPollInterval : Self.pollInterval
-            try await Task.sleep(for: max(interval, backoff.roundDelayMin))
+            try await Task.sleep(until: max(roundStartedAt + interval, .now + backoff.roundDelayMin))
         }
+        roundStartedAt = .now
         let index = try localCluster.store.committedIndex()
         if index != lastCommit.index { lastCommit = (index, .now) }
         // Wait for a commit after a round that sent changes, because the next round would otherwise read them as still
