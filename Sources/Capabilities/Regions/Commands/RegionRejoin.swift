@@ -82,7 +82,8 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     private var isEmpty: Bool { secrets.isEmpty && (parameters ?? []).isEmpty && accounts.isEmpty }
 
-    var hasChanges: Bool { !isEmpty || isHomeSuperseded == true }
+    /// A node of an earlier release does not report ``isHomeSuperseded``, so its empty plan may still change something.
+    var hasChanges: Bool { !isEmpty || isHomeSuperseded != false }
 
     var text: String { (isEmpty ? emptyPlanText : planText) + deletedText + unmatchedRulesText + pausedText }
 
