@@ -8,12 +8,18 @@ internal import TLS
 package final class RegionLink: Sendable {
     private static let connectTimeout = TimeAmount.seconds(3)
 
+    /// The address that was dialled.
+    let address: NodeAddress
     /// The certificate that the peer presented.
     let certificate: Certificate
     private let channel: any Channel
     private let handler: NIOLoopBound<RegionClientHandler>
 
-    private init(_ channel: any Channel, _ handler: NIOLoopBound<RegionClientHandler>, _ certificate: Certificate) {
+    private init(
+        _ channel: any Channel, _ handler: NIOLoopBound<RegionClientHandler>, _ certificate: Certificate,
+        address: NodeAddress
+    ) {
+        self.address = address
         self.channel = channel
         self.handler = handler
         self.certificate = certificate
@@ -55,7 +61,8 @@ package final class RegionLink: Sendable {
             throw .unreachable
         }
         do {
-            return RegionLink(connection.0, connection.1, try await handshakePromise.futureResult.get())
+            return RegionLink(
+                connection.0, connection.1, try await handshakePromise.futureResult.get(), address: address)
         } catch {
             throw error as? RegionLinkFailure ?? .closed
         }

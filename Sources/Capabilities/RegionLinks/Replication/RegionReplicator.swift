@@ -101,7 +101,12 @@ package struct RegionReplicator: LeaderTask {
         try await localCluster.updateLevel(greeting.level, ofRegion: region.name)
         try await localCluster.applyCAUpdate(greeting.caUpdate, of: record.region, from: link.certificate)
         guard !greeting.endpoints.isEmpty else { return }
-        let endpoints = greeting.endpoints.merged(with: record.configuredEndpoints.remote)
+        var endpoints = greeting.endpoints.merged(with: record.configuredEndpoints.remote)
+        // Keeps the working address until a reported one has answered, since only a later greeting can correct a wrong
+        // report. A node that was just restored, for example, reports an outdated address until it registers its own.
+        if !endpoints.contains(link.address) {
+            endpoints = endpoints.prefix(StateLimits.regionEndpointsMax - 1) + [link.address]
+        }
         guard endpoints != record.region.endpoints else { return }
         _ = try await localCluster.proposeAndWait(.setEndpoints(endpoints, region: region.name))
     }

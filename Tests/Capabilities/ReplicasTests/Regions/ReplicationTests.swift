@@ -214,6 +214,22 @@ struct ReplicationTests {
         }
     }
 
+    @Test("a working address is kept while a region reports only a wrong one")
+    func wrongAddress() async throws {
+        try await withPair { here, there in
+            // The listener of `there` fails verification as a node of `here`.
+            let wrongAddress = there.address
+            try await here.propose(.cluster(.updateNode(UpdateNode(id: NodeID(1), peerAddress: wrongAddress))))
+            await eventually("both addresses are known") {
+                try there.store.region(here.name)?.region.endpoints == [wrongAddress, here.address]
+            }
+            try await here.propose(.cluster(.updateNode(UpdateNode(id: NodeID(1), peerAddress: here.address))))
+            await eventually("the wrong address is dropped") {
+                try there.store.region(here.name)?.region.endpoints == [here.address]
+            }
+        }
+    }
+
     @Test("a new leader's session fences off the previous leader's deliveries")
     func leaders() async throws {
         try await withPair { here, there in
