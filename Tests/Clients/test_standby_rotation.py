@@ -346,14 +346,15 @@ def test_a_removed_rules_functions_keep_following(regions: Regions) -> None:
     home, away = regions.home, regions.away
     role = make_role(home)
     rotated_secret(home, "prod/db", register(home, FunctionName="f", Role=role))
-    register(away, FunctionName="f", Role=role)
+    own_function = register(away, FunctionName="f", Role=role)
     wait_for_copies(regions)
     regions.region_command(home, "standby", "remove", AWAY)
     wait_for(lambda: HOME not in regions.region_command(away, "standby", "list"), ARRIVES_SECONDS, "the removal")
     home.client(service="lambda").update_function_configuration(
         FunctionName="f", Environment={"Variables": {"AB": "1"}}
     )
-    assert ":function:f " in wait_for_finding(away, CONFLICT)["subject"]
+    # Names the subject, since the finding of the marker in `wait_for_copies` may not have ended yet.
+    wait_for_finding(away, CONFLICT, f"{own_function} from {HOME}")
 
 
 @LONG
@@ -459,7 +460,8 @@ def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Pat
         restart()
 
         wait_for_finding(home, AWAITING)
-        assert rotation(home, "prod/due")["NextTryDate"] < time.time() and not receive(home, "g")
+        wait_for(lambda: rotation(home, "prod/due")["NextTryDate"] < time.time(), ARRIVES_SECONDS, "the due time")
+        assert not receive(home, "g")
         assert f"until the standby region {AWAY} confirms" in command(home, "rotation", "show", "prod/due").stdout
         assert "AwaitedStandby" not in rotation(home, "test/uncovered")
         refused = raw_call(home, "TestRotation", SecretId="prod/due")

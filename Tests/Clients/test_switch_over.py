@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
+from harness.system import NotInTime
 from support.account_replicas import OTHER, Pair
 from support.functions import STEPS, Invocation, call, make_role, register
 from support.marks import LONG
@@ -272,12 +273,19 @@ def test_a_restored_source_is_superseded(standby: Regions, tmp_path: Path, progr
         assert switch_over_state(home, away) == restored_state
     standby.region_command(home, "resume", AWAY)
 
+    def stale_values() -> dict[str, str | None]:
+        values = {name: secret_value(home, name) for name in ("requested", "prod/db")}
+        values["/prod/flag"] = home.client(service="ssm").get_parameter(Name="/prod/flag")["Parameter"]["Value"]
+        return {name: value for name, value in values.items() if value != "1"}
+
     def follows() -> bool:
         conclave("region", "rejoin", AWAY, "--accept-data-loss", "--data-dir", home.data)
-        flag = home.client(service="ssm").get_parameter(Name="/prod/flag")["Parameter"]["Value"]
-        return {flag, secret_value(home, "requested"), secret_value(home, "prod/db")} == {"1"}
+        return not stale_values()
 
-    wait_for(follows, 2 * ARRIVES_SECONDS, "the restored region to follow")
+    try:
+        wait_for(follows, 2 * ARRIVES_SECONDS, "the restored region to follow")
+    except NotInTime as timeout:
+        pytest.fail(f"{timeout} (switch-over: {state}); it still has {stale_values()}\n{standby.diagnostics()}")
     for name in ("requested", "prod/db"):
         assert write_error(home, name, "refused") == "InvalidParameterException"
         assert write_error(away, name, "2") is None

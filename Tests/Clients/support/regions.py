@@ -80,12 +80,22 @@ class Regions:
     def region_json(self, node: Node, *arguments: object) -> Any:
         return json.loads(self.region_command(node, *arguments, "--format", "json"))
 
+    def diagnostics(self) -> str:
+        """Returns the output of `conclave status` and `conclave region list` in every region, for a failure message."""
+        sections = []
+        for node in self.nodes:
+            for command in ("status", "region list"):
+                done = conclave(*command.split(), "--data-dir", node.data)
+                sections.append(f"conclave {command} in {node.region}:\n{done.stdout}{done.stderr}")
+        return "\n".join(sections)
+
     def restore(self, node: Node, snapshot: Path) -> None:
         """Replaces the node with one restored from the snapshot, at the same addresses."""
         node.kill()
         key = node.data / "seal.key"
         node.data = node.directory / new_name("data-")
-        done = conclave("operator", "snapshot", "restore", snapshot, "--data-dir", node.data, "--seal-key-file", key)
+        options = ("--data-dir", node.data, "--seal-key-file", key, "--peer-listen", node.options[-1])
+        done = conclave("operator", "snapshot", "restore", snapshot, *options)
         assert done.returncode == 0, done.stderr
         shutil.copy(key, node.data)
         self.start(node)
