@@ -6,12 +6,12 @@ import json
 import re
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from harness.system import NotInTime
 from support.databases import Database, PostgreSQL, running_database
 from support.manual import Terminal, page_blocks, transcript
 from support.node import REPOSITORY, executable
@@ -126,19 +126,27 @@ def matches(printed: str, output: str, allow_extra_lines: bool) -> bool:
     return re.fullmatch(pattern, "".join(f"{line}\n" for line in stable_lines(output))) is not None
 
 
+def check_tutorial_step(checkout: Terminal, command: str, printed: str) -> None:
+    """Repeats a report until it shows what the tutorial does. Any other command runs once."""
+    is_report = command.startswith(REPORTS)
+    attempts = []
+
+    def is_as_printed() -> bool:
+        attempts.append(checkout.attempt(f"exec 2>&1\n{command}", seconds=170))
+        return matches(printed, attempts[-1].stdout, allow_extra_lines=is_report)
+
+    try:
+        wait_for(is_as_printed, SECONDS if is_report else 0, "the printed output", every=0.5)
+    except NotInTime:
+        pytest.fail(f"$ {command}\n{attempts[-1].stdout}\nThe tutorial shows:\n{printed}")
+    should_fail = printed.startswith("Error: ") or ": degraded." in printed
+    assert (attempts[-1].returncode != 0) == should_fail, f"exit status {attempts[-1].returncode} of {command}"
+
+
 @pytest.mark.timeout(600)
 def test_the_tutorial_works_as_printed(checkout: Terminal) -> None:
     for command, printed in [step for block in page_blocks("docs/tutorial.md") for step in transcript(block)]:
-        is_report = command.startswith(REPORTS)
-        deadline = time.monotonic() + (SECONDS if is_report else 0)
-        while True:
-            done = checkout.attempt(f"exec 2>&1\n{command}", seconds=170)
-            if matches(printed, done.stdout, allow_extra_lines=is_report):
-                break
-            assert time.monotonic() < deadline, f"$ {command}\n{done.stdout}\nThe tutorial shows:\n{printed}"
-            time.sleep(0.5)
-        should_fail = printed.startswith("Error: ") or ": degraded." in printed
-        assert (done.returncode != 0) == should_fail, f"exit status {done.returncode} of {command}"
+        check_tutorial_step(checkout, command, printed)
     assert not (checkout.directory / ".conclave").exists()
 
 

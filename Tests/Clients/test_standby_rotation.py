@@ -7,9 +7,7 @@ import hashlib
 import json
 import random
 import sys
-import time
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -21,29 +19,25 @@ from support.findings import findings_with_code, status, wait_for_finding, wait_
 from support.functions import (
     STEPS,
     Invocation,
-    call,
     command,
     make_role,
     policy,
-    raw_call,
-    receive,
     register,
     rotation,
     wait_for_event,
     zip_archive,
 )
 from support.marks import LONG
-from support.node import Node, new_token
+from support.node import Node
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.runner import running_runner
 from support.standby import secret_value, share_accounts, standby, wait_for_value  # noqa: F401
+from support.standby_rotation import CONFLICT, promote, resume, rotated_secret, wait_for_copies
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas", "rotation")
 
-CONFLICT = "standby-function-conflict"
 ROLE_DENIED = "standby-function-role-denied"
-AWAITING = "rotation-awaiting-standby"
 
 
 @pytest.fixture
@@ -51,40 +45,6 @@ def regions(standby: Regions) -> Regions:  # noqa: F811
     """Two regions with a rule for `prod/`."""
     standby.region_command(standby.home, "standby", "add", AWAY, "--prefix", "prod/")
     return standby
-
-
-def rotated_secret(node: Node, name: str, function: str, schedule: str = "rate(30 days)") -> str:
-    """Creates a secret with an idle rotation, and returns its ARN."""
-    client = node.client()
-    arn: str = client.create_secret(Name=name)["ARN"]
-    rules = {"ScheduleExpression": schedule}
-    client.rotate_secret(SecretId=arn, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
-    client.put_secret_value(SecretId=arn, SecretString="first")
-    return arn
-
-
-def wait_for_copies(regions: Regions) -> None:
-    """Waits until the standby has the secrets, and copies of the functions that exist by now.
-
-    The Lambda API does not show copies, so this adds a function that conflicts with one of the standby's. Functions are
-    sent in descending order of their names, so this one arrives last.
-    """
-    role = make_role(regions.home)
-    rotated_secret(regions.home, "prod/marker", register(regions.home, FunctionName="a-marker", Role=role))
-    wait_for_value(regions.away, "prod/marker", "first")
-    register(regions.away, FunctionName="a-marker", Role=role, variables={"REGION": AWAY})
-    wait_for_finding(regions.away, CONFLICT)
-    regions.home.client().cancel_rotate_secret(SecretId="prod/marker")
-    regions.away.client(service="lambda").delete_function(FunctionName="a-marker")
-    regions.wait_until_delivered(regions.home)
-
-
-def promote(regions: Regions, node: Node, former: str) -> None:
-    regions.region_command(node, "promote", "--from", former, "--accept-data-loss")
-
-
-def resume(node: Node, *options: str) -> Any:
-    return json.loads(command_output(node, "rotation", "resume", "--format", "json", *options))
 
 
 def function_names(node: Node) -> list[str]:
@@ -438,118 +398,6 @@ def test_the_standbys_own_function_is_kept_and_a_deleted_functions_copy_is_dropp
     functions.delete_function(FunctionName="deleted")
     wait_for_no_finding(away, CONFLICT)
     assert function_names(away) == ["changed", "deleted"]
-
-
-@LONG
-def test_a_restarted_primary_waits_for_its_standby_or_the_operator(tmp_path: Path) -> None:
-    def restart() -> None:
-        home.kill()
-        regions.start(home)
-
-    regions = Regions(tmp_path, options=("--short-schedules", "true"))
-    try:
-        home = regions.home
-        share_accounts(regions)
-        regions.region_command(home, "standby", "add", AWAY, "--prefix", "prod/")
-        function = register(home, FunctionName="f")
-        for name in ("prod/queued", "test/uncovered"):
-            rotated_secret(home, name, function)
-        home.client().rotate_secret(SecretId="prod/queued")
-        rotated_secret(home, "prod/due", register(home, FunctionName="g"), "rate(10 seconds)")
-        regions.cut()
-        restart()
-
-        wait_for_finding(home, AWAITING)
-        wait_for(lambda: rotation(home, "prod/due")["NextTryDate"] < time.time(), ARRIVES_SECONDS, "the due time")
-        assert not receive(home, "g")
-        assert f"until the standby region {AWAY} confirms" in command(home, "rotation", "show", "prod/due").stdout
-        assert "AwaitedStandby" not in rotation(home, "test/uncovered")
-        refused = raw_call(home, "TestRotation", SecretId="prod/due")
-        assert refused.status == 503 and AWAY.encode() in refused.body
-        assert home.call("RotateSecret", {"SecretId": "prod/due", "ClientRequestToken": new_token()}).status == 503
-        home.client().rotate_secret(SecretId="test/uncovered")
-        assert "test/uncovered" in Invocation(home, "f").event["SecretId"]
-        regions.heal()
-        assert "prod/queued" in Invocation(home, "f").event["SecretId"]
-        wait_for_no_finding(home, AWAITING)
-
-        # The replicas outlive their rule, and so does the wait.
-        regions.region_command(home, "standby", "remove", AWAY, "--prefix", "prod/")
-        regions.cut()
-        restart()
-        done = run(home, "rotation", "resume", "--strict")
-        assert done.returncode == 1 and AWAY in done.stderr and "--without-standby" in done.stderr
-        assert not receive(home, "g", wait=2)
-        assert resume(home, "--without-standby")["skipped_regions"] == [AWAY]
-        assert Invocation(home, "g").event["Step"] == "createSecret"
-    finally:
-        regions.end()
-
-
-@LONG
-def test_a_promoted_region_waits_for_the_former_primary_only_once_it_has_rejoined(regions: Regions) -> None:
-    def restart() -> None:
-        away.kill()
-        regions.start(away)
-
-    home, away = regions.home, regions.away
-    rotated_secret(home, "prod/db", register(home, FunctionName="f"))
-    wait_for_copies(regions)
-    for source, target in ((home, away), (away, home)):
-        regions.region_command(source, "switch-over", "--to", target.region)
-        regions.wait_until_delivered(target)
-    home.kill()
-    restart()
-    promote(regions, away, HOME)
-    assert "awaited_regions" not in resume(away, "--no-wait")
-    assert "AwaitedStandby" not in rotation(away, "prod/db")
-
-    restart()
-    wait_for(lambda: "AwaitedStandby" not in rotation(away, "prod/db"), ARRIVES_SECONDS, "the hold to end")
-    away.client().rotate_secret(SecretId="prod/db")
-    assert Invocation(away, "f").event["Step"] == "createSecret"
-
-    regions.start(home)
-    wait_for_finding(home, "region-rejoin-needed")
-    regions.wait_until_delivered(away)
-    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
-    for options in ([], ["--accept-data-loss"]):
-        repeated = regions.region_command(home, "rejoin", AWAY, *options)
-        assert "already rejoined" in repeated and "took over" not in repeated and "To do it" not in repeated
-    away.client().put_secret_value(SecretId="prod/db", SecretString="second")
-    wait_for_value(home, "prod/db", "second")
-    regions.wait_until_delivered(away)
-    home.kill()
-    restart()
-    assert resume(away, "--no-wait")["awaited_regions"] == [HOME]
-    assert rotation(away, "prod/db")["AwaitedStandby"] == HOME
-
-
-@LONG
-def test_a_primary_that_returns_after_a_promotion_hands_out_no_step(regions: Regions) -> None:
-    home, away = regions.home, regions.away
-    function = register(home, FunctionName="f")
-    rotated_secret(home, "prod/db", function)
-    home.client().rotate_secret(SecretId="prod/db")
-    wait_for_copies(regions)
-    regions.cut()
-    rotated_secret(home, "prod/never-arrived", register(home, FunctionName="g"))
-    home.client().rotate_secret(SecretId="prod/never-arrived")
-    home.kill()
-    promote(regions, away, HOME)
-    # While the standby sends nothing, only its answer can hold the former primary back.
-    regions.region_command(away, "pause", HOME)
-    regions.start(home)
-    regions.heal()
-    wait_for_finding(home, AWAITING)
-    assert not receive(home, "f") and not receive(home, "g")
-    done = run(home, "rotation", "resume", "--without-standby")
-    assert done.returncode == 1 and f"{AWAY} has answered that it has taken over" in done.stderr
-
-    regions.region_command(away, "resume", HOME)
-    assert "never-arrived" in Invocation(home, "g").event["SecretId"]
-    assert call(home, "DescribeRotation", SecretId="prod/db")["State"] == "replica" and not receive(home, "f")
-    assert resume(away)["dormant"] == []
 
 
 @LONG

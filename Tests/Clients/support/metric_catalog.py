@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 import socket
 import tempfile
-import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from harness.network import free_ports
+from harness.system import NotInTime, wait_for
 from support.cluster import Cluster
 from support.metrics import metrics_text
 from support.node import REPOSITORY, Node
@@ -76,11 +76,13 @@ def collect_metrics() -> dict[str, Metric]:
     metrics: dict[str, Metric] = {}
     with ExitStack() as stack:
         node = start_node_with_all_metrics(stack)
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while True:
+
+        def has_all_metrics() -> bool:
             add_scrape(metrics_text(node), metrics)
-            missing = sorted(expected - metrics.keys())
-            if not missing:
-                return metrics
-            assert time.monotonic() < deadline, f"the node never served {missing}; extend start_node_with_all_metrics"
-            time.sleep(0.2)
+            return expected <= metrics.keys()
+
+        with suppress(NotInTime):
+            wait_for(has_all_metrics, TIMEOUT_SECONDS, "all metrics")
+    missing = sorted(expected - metrics.keys())
+    assert not missing, f"the node never served {missing}; extend start_node_with_all_metrics"
+    return metrics
