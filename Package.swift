@@ -155,6 +155,7 @@ let package = Package(
             module("HTTPClient", on: ["CommandLine", "Keyring", "TLS", nioHTTP1, nioPosix], small),
             module("AgentConfig", on: ["CommandLine"], small),
             module("AWSClient", on: ["Access", "AgentConfig", "HTTPClient", "Processes"], small),
+            module("Webhooks", on: ["HTTPClient", "Processes"], small),
             module("S3", on: ["AWSClient"], small),
             module("SecretReader", on: ["AWSClient"], small),
         ]),
@@ -195,7 +196,7 @@ let package = Package(
 
         folder("Sources/Programs", [
             module("Agent", on: ["LoopbackServer", "SecretReader"], small),
-            module("Runner", on: ["AWSClient", "LoopbackServer"], unoptimized),
+            module("Runner", on: ["AWSClient", "LoopbackServer", "Webhooks"], unoptimized),
             module("Import", on: ["SecretReader"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], small),
             module("Launcher", on: ["SecretReader"], small),
@@ -265,6 +266,7 @@ let package = Package(
         folder("Tests/Clients", [
             tests("HTTPClientTests", on: ["HTTPClient"]),
             tests("AWSClientTests", on: ["AWSClient"]),
+            tests("WebhooksTests", on: ["Webhooks"]),
             tests("S3Tests", on: ["S3"]),
             tests("SecretReaderTests", on: ["SecretReader"]),
         ]),

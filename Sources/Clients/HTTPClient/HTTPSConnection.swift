@@ -48,30 +48,9 @@ package struct HTTPSConnection: Sendable {
     ) async throws(ClientFailure) -> HTTPSConnection {
         let address = endpoint.address
         func connect(through proxy: OutgoingProxy?) async throws -> HTTPSConnection {
-            let loop = MultiThreadedEventLoopGroup.singleton.next()
-            let handshakeDone = loop.makePromise(of: Void.self)
-            do {
-                // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
-                let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing {
-                    channel in
-                    let pipeline = channel.pipeline.syncOperations
-                    try pipeline.addHTTPClientHandlers()
-                    try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: responseByteCountMax))
-                    try pipeline.addHandler(
-                        OutgoingRequestHandler(ready: handshakeDone, responseTimeout: responseTimeout))
-                    // TLS is added last because that starts the handshake, but sits before the HTTP handlers in the
-                    // pipeline.
-                    let tls = TLSHandler(session: try context.makeClientSession(to: .host(address.host)))
-                    try pipeline.addHandler(tls, position: .before(try pipeline.handler(type: HTTPRequestEncoder.self)))
-                    return channel
-                }.get()
-                try await handshakeDone.futureResult.get()
-                return HTTPSConnection(endpoint: endpoint, channel: channel)
-            } catch {
-                // If the connection failed, no handler exists to complete the promise.
-                handshakeDone.fail(error)
-                throw error
-            }
+            try await handshake(
+                endpoint, dialing: host, through: proxy, context: context, responseTimeout: responseTimeout,
+                responseByteCountMax: responseByteCountMax)
         }
         if let proxy = OutgoingProxy.choose(for: address, dialing: host, environmentValue: EnvironmentVariables.text) {
             return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) {
@@ -79,6 +58,55 @@ package struct HTTPSConnection: Sendable {
             }
         }
         do { return try await connect(through: nil) } catch { throw ClientFailure(error, at: endpoint, advice: advice) }
+    }
+
+    /// Has the proxy resolve the endpoint's name, and never connects directly.
+    ///
+    /// - Returns: Nil if no proxy is configured for the endpoint.
+    package static func openThroughProxy(
+        _ endpoint: APIEndpoint, context: TLSContext, advice: String, responseTimeout: TimeAmount
+    ) async throws(ClientFailure) -> HTTPSConnection? {
+        let host = endpoint.address.host
+        guard
+            let proxy = OutgoingProxy.choose(
+                for: endpoint.address, dialing: host, environmentValue: EnvironmentVariables.text)
+        else { return nil }
+        do {
+            return try await handshake(
+                endpoint, dialing: host, through: try proxy.mapError { ClientFailure($0.reason) }.get(),
+                context: context, responseTimeout: responseTimeout, responseByteCountMax: responseByteCountDefault)
+        } catch { throw ClientFailure(error, at: endpoint, advice: advice).withContext("through the proxy") }
+    }
+
+    private static func handshake(
+        _ endpoint: APIEndpoint, dialing host: String, through proxy: OutgoingProxy?, context: TLSContext,
+        responseTimeout: TimeAmount, responseByteCountMax: Int
+    ) async throws -> HTTPSConnection {
+        let address = endpoint.address
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let handshakeDone = loop.makePromise(of: Void.self)
+        do {
+            // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
+            let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing {
+                channel in
+                let pipeline = channel.pipeline.syncOperations
+                try pipeline.addHTTPClientHandlers()
+                try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: responseByteCountMax))
+                try pipeline.addHandler(
+                    OutgoingRequestHandler(ready: handshakeDone, responseTimeout: responseTimeout))
+                // TLS is added last because that starts the handshake, but sits before the HTTP handlers in the
+                // pipeline.
+                let tls = TLSHandler(session: try context.makeClientSession(to: .host(address.host)))
+                try pipeline.addHandler(tls, position: .before(try pipeline.handler(type: HTTPRequestEncoder.self)))
+                return channel
+            }.get()
+            try await handshakeDone.futureResult.get()
+            return HTTPSConnection(endpoint: endpoint, channel: channel)
+        } catch {
+            // If the connection failed, no handler exists to complete the promise.
+            handshakeDone.fail(error)
+            throw error
+        }
     }
 
     /// Opens a channel to the host, directly or through a proxy tunnel.

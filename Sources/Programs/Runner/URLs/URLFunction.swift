@@ -2,18 +2,16 @@ internal import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import Encodings
-internal import FoundationEssentials
 internal import HTTPClient
 internal import JSON
 internal import NIOCore
-internal import Processes
 internal import TLS
 internal import Telemetry
+internal import Webhooks
 
 /// Posts an event to an HTTPS endpoint, signed according to Standard Webhooks. The keys are secrets read with the
 /// function's role, so one function cannot use another's keys.
 struct URLFunction: Sendable {
-    private static let keyPrefix = "whsec_"
     private static let keyBytesMin = 24
 
     let cluster: APIClient
@@ -34,11 +32,16 @@ struct URLFunction: Sendable {
         let headers = try headers(invocation, url, key: try await signingKey(invocation, secrets))
         let context = try await tlsContext(invocation, secrets)
         do {
-            let connection = try await connect(url, context, invocation)
+            // The timeout is longer than the invocation's, so that the invocation's deadline fires first.
+            let connection = try await AddressGuard.connect(
+                to: url.endpoint, context: context, responseTimeout: .seconds(Int64(invocation.timeoutSeconds) + 5))
             let answer = try await connection.post(
                 url.target, headers: headers, body: ByteBuffer(string: invocation.payload))
             await connection.close()
             return Self.outcome(answer)
+        } catch let failure as AddressGuard.Failure {
+            let code = if case .forbidden = failure { "URL.NotAllowed" } else { "URL.Unreachable" }
+            throw FunctionFailure(code, "\(failure).")
         } catch let failure as ClientFailure {
             let certificateMessage = failure.certificateError.map {
                 "The certificate of \(url.endpoint.url) is not trusted (\($0)); see the runner's --trust-file."
@@ -47,36 +50,11 @@ struct URLFunction: Sendable {
         }
     }
 
-    /// Connects to exactly the addresses that were checked, since a second DNS lookup could return different ones.
-    private func connect(_ url: HTTPSURL, _ context: TLSContext, _ invocation: ClaimedInvocation) async throws
-        -> HTTPSConnection
-    {
-        let host = url.endpoint.address.host
-        var failure: any Error = FunctionFailure(
-            "URL.NotAllowed", "\(host) leads to a loopback, link-local or reserved address.")
-        for address in try await runBlocking({ try url.resolve() }) where AllowedHosts.canConnect(address, for: host) {
-            try Task.checkCancellation()
-            do {
-                // Longer than the invocation's timeout, so that the invocation's deadline fires first.
-                let timeout = TimeAmount.seconds(Int64(invocation.timeoutSeconds) + 5)
-                return try await HTTPSConnection.open(
-                    url.endpoint, dialing: address, context: context, responseTimeout: timeout)
-            } catch { failure = error }
-        }
-        throw failure
-    }
-
     private func headers(_ invocation: ClaimedInvocation, _ url: HTTPSURL, key: HMACKey) throws -> [(
         name: String, value: String
     )] {
-        let time = WallClock.seconds
-        let signedContent = SecretBytes(utf8: "\(invocation.id).\(time).\(invocation.payload)")
-        var headers: [(name: String, value: String)] = [
-            ("host", url.endpoint.hostHeader), ("content-type", "application/json"),
-            ("user-agent", "conclave/\(Release.version)"),
-            ("webhook-id", invocation.id), ("webhook-timestamp", "\(time)"),
-            ("webhook-signature", "v1," + Data(key.authenticate(signedContent.bytes).bytes).base64EncodedString()),
-        ]
+        var headers = StandardWebhook.headers(
+            to: url.endpoint, id: invocation.id, time: WallClock.seconds, body: invocation.payload, key: key)
         if try invocation.boolVariable("SEND_CREDENTIALS") == true {
             let credentials = invocation.credentials
             headers += [
@@ -95,11 +73,12 @@ struct URLFunction: Sendable {
         }
         let displayName = "The secret that SIGNING_SECRET names"
         let value = try await secrets.currentValue(of: name, called: displayName)
-        let isEncoded = value.withUnsafeBytes { $0.starts(with: Self.keyPrefix.utf8) }
-        let key = isEncoded ? Base64.decode(value.bytes.extracting(droppingFirst: Self.keyPrefix.utf8.count)) : value
+        let prefix = StandardWebhook.keyPrefix
+        let isEncoded = value.withUnsafeBytes { $0.starts(with: prefix.utf8) }
+        let key = isEncoded ? Base64.decode(value.bytes.extracting(droppingFirst: prefix.utf8.count)) : value
         guard let key, key.count >= Self.keyBytesMin else {
             throw FunctionFailure.configuration(
-                "\(displayName) needs \(Self.keyBytesMin) bytes or more, as they are or in base64 after \(Self.keyPrefix)."
+                "\(displayName) needs \(Self.keyBytesMin) bytes or more, as they are or in base64 after \(prefix)."
             )
         }
         return HMACKey(key)

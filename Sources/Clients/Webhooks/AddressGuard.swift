@@ -1,0 +1,98 @@
+internal import Encodings
+internal import Glibc
+package import HTTPClient
+package import NIOCore
+internal import Processes
+package import TLS
+
+/// Keeps calls to configured URLs away from this machine and from cloud metadata services.
+package enum AddressGuard {
+    package enum Failure: Error, CustomStringConvertible {
+        case unresolved(host: String, reason: String)
+        case forbidden(host: String)
+
+        package var description: String {
+            switch self {
+            case .unresolved(let host, let reason): "\(host) has no address: \(reason)"
+            case .forbidden(let host): "\(host) leads to a loopback, link-local or reserved address"
+            }
+        }
+    }
+
+    /// Connects to exactly the addresses that were checked, since a second DNS lookup could return different ones.
+    ///
+    /// - Throws: ``Failure``, or the `ClientFailure` of the last address.
+    package static func connect(
+        to endpoint: APIEndpoint, context: TLSContext, advice: String = ClientTLS.clusterAdvice,
+        responseTimeout: TimeAmount
+    ) async throws -> HTTPSConnection {
+        var failure: any Error = CancellationError()
+        for address in try await allowedAddresses(of: endpoint.address.host) {
+            try Task.checkCancellation()
+            do {
+                return try await HTTPSConnection.open(
+                    endpoint, dialing: address, context: context, advice: advice, responseTimeout: responseTimeout)
+            } catch { failure = error }
+        }
+        throw failure
+    }
+
+    /// Returns the host's IP addresses that may be called; at least one.
+    ///
+    /// - Throws: ``Failure``.
+    package static func allowedAddresses(of host: String) async throws -> [String] {
+        let addresses = try await runBlocking { try resolve(host) }.filter { canConnect($0, for: host) }
+        guard !addresses.isEmpty else { throw Failure.forbidden(host: host) }
+        return addresses
+    }
+
+    /// Blocks the calling thread.
+    private static func resolve(_ host: String) throws(Failure) -> [String] {
+        var hints = addrinfo()
+        hints.ai_socktype = CInt(SOCK_STREAM.rawValue)
+        var list: UnsafeMutablePointer<addrinfo>?
+        let status = getaddrinfo(host, nil, &hints, &list)
+        guard status == 0, let list else {
+            throw .unresolved(host: host, reason: String(cString: gai_strerror(status)))
+        }
+        defer { freeaddrinfo(list) }
+        return sequence(first: list) { $0.pointee.ai_next }.map { entry in
+            var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
+            getnameinfo(
+                entry.pointee.ai_addr, entry.pointee.ai_addrlen, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST)
+            return String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        }
+    }
+
+    /// Whether a connection to an address that `host` resolves to is allowed. A loopback address must be given
+    /// literally, so that whoever controls a DNS name cannot direct the caller to its own machine.
+    static func canConnect(_ address: String, for host: String) -> Bool {
+        guard let bits = bits(of: address) else { return false }
+        func isIn(_ networks: [(String, Int)]) -> Bool {
+            networks.contains { start, length in
+                Self.bits(of: start).map { ($0 ^ bits) >> ((start.contains(":") ? 128 : 32) - length) == 0 } ?? true
+            }
+        }
+        return isIn(loopbackNetworks) ? Self.bits(of: host) == bits : !isIn(forbiddenNetworks)
+    }
+
+    private static let loopbackNetworks = [("127.0.0.0", 8), ("::1", 128)]
+    private static let forbiddenNetworks = [
+        // Unspecified (which Linux treats as this machine), link-local, multicast and reserved addresses.
+        ("0.0.0.0", 8), ("::", 96), ("169.254.0.0", 16), ("fe80::", 10), ("224.0.0.0", 3), ("ff00::", 8),
+        // Cloud metadata services that are not link-local.
+        ("fd00:ec2::", 32), ("fd20:ce::254", 128), ("100.100.100.200", 32), ("168.63.129.16", 32),
+    ]
+
+    /// Parses an IP address. An IPv4 address gives the same value whether it is plain, IPv4-mapped or NAT64-prefixed
+    /// (RFC 6052).
+    private static func bits(of address: String) -> UInt128? {
+        var bytes = [UInt8](repeating: 0, count: 16)
+        guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else {
+            return nil
+        }
+        let bits: UInt128 = bytes.reduce(0) { $0 << 8 | UInt128($1) }
+        let isTranslated = bytes.starts(with: [0, 0x64, 0xFF, 0x9B, 0, 0, 0, 0, 0, 0, 0, 0])
+        return isTranslated ? 0xFFFF_0000_0000 | bits & 0xFFFF_FFFF : bits
+    }
+}
