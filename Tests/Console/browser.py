@@ -142,7 +142,10 @@ class Console:
 
     def go(self, *address: str, **query: str) -> None:
         """Navigates by changing the URL fragment, as the address bar does."""
-        self.page.evaluate(NAVIGATE, fragment(address, query))
+        self.visit(fragment(address, query))
+
+    def visit(self, url_fragment: str) -> None:
+        self.page.evaluate(NAVIGATE, url_fragment)
         self.active_area.wait_for()
 
     def back(self) -> None:
@@ -211,9 +214,10 @@ class Console:
         expect(self.active_area).not_to_contain_text(text)
 
     def assert_disabled(self, name: str, right: str, role: str = "button") -> None:
-        """Asserts that the control is disabled and names `right` as the missing permission."""
-        expect(self.control(name, role)).to_have_attribute("aria-disabled", "true")
-        expect(self.control(name, role)).to_have_accessible_description(f"You need the right {right}.")
+        """Asserts that the control is disabled for lack of `right`. For a restricted caller it is also hidden."""
+        control = self.active_area.get_by_role(role, name=name, exact=True, include_hidden=True)
+        expect(control).to_have_attribute("aria-disabled", "true")
+        expect(control).to_have_attribute("title", f"You need the right {right}.")
 
     def row(self, text: str) -> Locator:
         return self.active_area.get_by_role("row").filter(has_text=text)

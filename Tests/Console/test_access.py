@@ -261,7 +261,7 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
 @LONG
 def test_folder_reader_sees_the_permissions_that_the_lists_need(console, reader):
     console.load("access").sign_in(reader("prod/shop/")).assert_text("for iam:ListUsers")
-    console.follow("Signed in")
+    console.go("access", "sessions")
     console.assert_text("for conclave:ListSignInSessions")
 
 

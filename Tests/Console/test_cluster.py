@@ -152,10 +152,11 @@ def test_only_a_reachable_region_is_shown_as_catching_up(window):
     assert states == [["Not known"], ["Catching up"]]
 
 
-def test_secret_finding_prevents_a_healthy_cluster_status(window, sm, name):
+def test_secret_finding_does_not_affect_the_cluster_status(window, sm, name):
     sm.create_secret(Name=name, SecretString=new_value(), Tags=[{"Key": "conclave:expires", "Value": "2020-01-01"}])
     try:
-        window().load("cluster").sign_in().assert_text("The cluster needs attention", "The overview has")
+        console = window().load("cluster").sign_in()
+        console.assert_text("The overview has", "The cluster is healthy")
     finally:
         sm.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
 

@@ -9,8 +9,8 @@ from support.node import new_value
 AREAS = ("Secrets", "Parameters", "Rotation", "Access", "Audit", "Keys", "Cluster", "Overview")
 
 
-def test_every_area_opens_with_few_permissions(console, reader, name):
-    console.load().sign_in(reader(f"{name}/"))
+def test_every_area_opens(console):
+    console.load().sign_in()
     for area in AREAS:
         console.follow(area)
         expect(console.control(area, "link")).to_have_attribute("aria-current", "page")
@@ -18,9 +18,10 @@ def test_every_area_opens_with_few_permissions(console, reader, name):
 
 
 @LONG
-def test_disabled_button_names_the_permission_and_does_nothing(window, sm, reader, name):
+def test_disabled_button_names_the_permission_and_does_nothing(window, sm, user, name):
     sm.create_secret(Name=f"{name}/a", SecretString="x")
-    console = window(by_keyboard=True).load("secrets", f"{name}/a").sign_in(reader(f"{name}/"))
+    key = user(document(["secretsmanager:DescribeSecret", "secretsmanager:GetSecretValue", "iam:List*"], Resource="*"))
+    console = window(by_keyboard=True).load("secrets", f"{name}/a").sign_in(key)
     console.assert_disabled("Delete secret", "secretsmanager:DeleteSecret")
     console.press("Delete secret")
     console.assert_text("You need the right secretsmanager:DeleteSecret.")

@@ -155,9 +155,7 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
 
 @LONG
 def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader):
-    console.load().sign_in(reader("prod/shop/")).assert_text(
-        "your 5 secrets", "conclave:GetStatus", "cloudtrail:LookupEvents"
-    )
+    console.load("overview").sign_in(reader("prod/shop/")).assert_text("your 5 secrets")
     expect(card(console, "Needs attention").locator("strong")).to_have_text(["prod/shop/database", "prod/shop/webhook"])
     expect(card(console, "Expires soon").locator("a")).to_have_text(["prod/shop/tls", "prod/shop/stripe-api-key"])
     expect(card(console, "Recent changes").locator("a").first).to_have_text("prod/shop/signing-key")
@@ -172,7 +170,7 @@ def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader
 
 def test_user_without_permissions_sees_no_healthy_status(window, iam):
     name = iam.create_user(UserName=new_name("user-"))["User"]["UserName"]
-    console = window().load().sign_in(iam.create_access_key(UserName=name)["AccessKey"])
+    console = window().load("overview").sign_in(iam.create_access_key(UserName=name)["AccessKey"])
     console.assert_text("cannot tell what needs attention", "You can see no secret yet")
     console.assert_no_text("No secrets yet")
     expect(console.page.locator("main .good")).to_have_count(0)
@@ -200,6 +198,6 @@ def test_accessibility_and_layout(window, reader, fresh_node):
     console = window().load().sign_in()
     console.press("Show 2 more secret-expired")
     check_accessibility(console, "overview-findings")
-    check_accessibility(window().load().sign_in(reader("prod/shop/")), "overview-reader")
+    check_accessibility(window().load("overview").sign_in(reader("prod/shop/")), "overview-reader")
     admin_output(fresh_node, "cluster", "account", "set", ACCOUNT)
     check_accessibility(window(fresh_node).load().sign_in(), "overview-empty")

@@ -143,7 +143,7 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
 def test_missing_permissions_are_named(console, window, reader, user, node, name):
     Invocation(node, begin_rotation(node, f"{name}/db")).end(MARKUP)
     console.load("secrets", f"{name}/db", "rotation").sign_in(reader(f"{name}/"))
-    console.assert_text("Every 30 days", "Rotation state unknown", "conclave:DescribeRotation")
+    console.assert_text("Every 30 days", "Rotation failing")
     console.assert_no_text(MARKUP)
     console.assert_disabled("Rotate now", "secretsmanager:RotateSecret")
     console.assert_disabled("Turn off", "secretsmanager:CancelRotateSecret")

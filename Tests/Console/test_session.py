@@ -180,11 +180,11 @@ def test_user_with_one_secret_can_read_it_and_sees_missing_permissions(window, s
     console.go("secrets", "another")
     console.assert_disabled("Copy value", "secretsmanager:GetSecretValue")
     for page, right in (
-        ("Access", "iam:ListUsers"),
-        ("My keys and policies", "iam:ListAccessKeys"),
-        ("Cluster", "conclave:DescribeCluster"),
+        (("access", "users"), "iam:ListUsers"),
+        (("access", "users", key["UserName"]), "iam:ListAccessKeys"),
+        (("cluster",), "conclave:DescribeCluster"),
     ):
-        console.follow(page)
+        console.go(*page)
         console.assert_text("You are not allowed", f"for {right}")
     iam.delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     console.follow("Secrets")

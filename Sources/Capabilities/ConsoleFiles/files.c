@@ -192,6 +192,9 @@ static const ConsoleFile files[] = {
     {"keys/keys.js", (Text){
         #embed "pages/keys/keys.js" suffix(, 0)
     }},
+    {"navigation.js", (Text){
+        #embed "pages/navigation.js" suffix(, 0)
+    }},
     {"overview/changes.js", (Text){
         #embed "pages/overview/changes.js" suffix(, 0)
     }},

@@ -6,10 +6,11 @@ import { ownAccount, session, signOut } from "./api/session.js";
 import { isShared } from "./api/store.js";
 import { outageNotice } from "./cluster/outage.js";
 import * as drafts from "./drafts.js";
+import { isRestricted, offeredDestinations } from "./navigation.js";
 import { button } from "./ui/actions.js";
 import { callerName } from "./ui/callers.js";
-import { brand, fill, h } from "./ui/dom.js";
-import { heading, link, tabs } from "./ui/layout.js";
+import { brand, fill, h, windowTitle } from "./ui/dom.js";
+import { address, heading, link, tabs } from "./ui/layout.js";
 import { problem } from "./ui/problem.js";
 import { say, toast } from "./ui/toast.js";
 
@@ -18,7 +19,7 @@ import { say, toast } from "./ui/toast.js";
  * segments.
  */
 const PAGES = new Map([
-  ["", ["overview", "overview/overview.js", "overviewPage"]],
+  ["overview", ["overview", "overview/overview.js", "overviewPage"]],
   ["secrets", ["secrets", "secrets/list.js", "listPage"]],
   ["new", ["secrets", "secrets/create.js", "createPage"]],
   ["compare", ["secrets", "secrets/compare.js", "comparePage"]],
@@ -33,7 +34,7 @@ const PAGES = new Map([
 const main = h("main.stack");
 const outage = h("aside.outage", { "aria-label": "State of the cluster", "aria-live": "polite" });
 const menu = {
-  overview: link("Overview"),
+  overview: link("Overview", "overview"),
   secrets: link("Secrets", "secrets"),
   parameters: link("Parameters", "parameters"),
   rotation: link("Rotation", "rotation"),
@@ -42,14 +43,21 @@ const menu = {
   keys: link("Keys", "keys"),
   cluster: link("Cluster", "cluster"),
 };
+/** Shows and hides the menu in a narrow window. */
+const menuToggle = button("Menu", () => foldMenu(menuToggle.ariaExpanded === "true"), { tone: "menu-toggle" });
+const foldMenu = (isFolded) => (menuToggle.ariaExpanded = String(!isFolded));
 const modules = new Map();
 let lastRequest = 0;
 
 export function open() {
-  const who = h("div", callerName(session.arn), h("small", `${ownAccount()} · ${session.region}`, !isShared && " · only until you reload"));
+  const who = h("div", callerName(session.arn), h("small", `Account ${ownAccount()}`, !isShared && " · only until you reload"));
   const skip = button("Skip to content", () => main.querySelector("h1")?.focus(), { tone: "skip" });
   const finder = button("Find anything", find, { tone: "finder", "aria-keyshortcuts": "/ Control+K" });
-  const top = h("header.top", skip, brand(), finder, tabs("Main", menu), h(".who", who, button("Sign out", signOut)));
+  const cluster = h(".cluster-name", h("strong", location.host), h("small", session.region));
+  const top = h("header.top", skip, brand(), cluster, finder, menuToggle, tabs("Main", menu), h(".who", who, button("Sign out", signOut)));
+  top.onclick = ({ target }) => target.closest("a, .finder") && foldMenu(true);
+  foldMenu(true);
+  for (const entry of Object.values(menu)) entry.hidden = true;
   document.body.replaceChildren(top, outage, main, toast);
   fill(outage, outageNotice());
   drafts.resume();
@@ -90,6 +98,24 @@ async function build(area, parts) {
   }
 }
 
+/** Shows the menu entries that have an offered destination, and links each to its first one. */
+function drawMenu(offered, restricted) {
+  for (const [area, entry] of Object.entries(menu)) {
+    const first = offered.find(({ path }) => path[0] === area);
+    entry.hidden = !first;
+    if (first) entry.href = address(...first.path);
+  }
+  document.body.classList.toggle("restricted", restricted);
+}
+
+/** A restricted caller starts in the folder of their secrets, and everybody else on the overview. */
+async function homeAddress() {
+  if (!(await isRestricted())) return address("overview");
+  const folder = await load("overview/own.js").then((own) => own.commonFolder(), () => "");
+  return address("secrets", { folder });
+}
+
+const segments = () => location.hash.slice(2).split("?")[0].split("/");
 const discard = () => show({ discardsInput: true });
 
 /**
@@ -99,21 +125,30 @@ const discard = () => show({ discardsInput: true });
 async function show({ discardsInput } = {}) {
   if (!session.arn) return;
   const request = ++lastRequest;
-  const [area, ...parts] = location.hash.slice(2).split("?")[0].split("/");
   main.ariaBusy = "true";
   forgetRights();
+  const rights = Promise.all([offeredDestinations(), isRestricted()]);
+  if (!segments()[0]) {
+    const home = await homeAddress();
+    if (request !== lastRequest) return;
+    history.replaceState(null, "", home);
+  }
+  const [area, ...parts] = segments();
   const content = drafts.pageAt(location.hash, discard) ?? (await build(area, parts));
-  await rightsKnown();
+  const [[offered, restricted]] = await Promise.all([rights, rightsKnown()]);
   if (request !== lastRequest) return;
   main.ariaBusy = null;
+  // An unreachable node reports no missing permissions, so the menu stays as it was.
+  if (!session.outage?.isSilent || menu.secrets.hidden) drawMenu(offered, restricted);
   if (!discardsInput && drafts.holdPage(main, discard)) return;
 
   drafts.turnPage(main, location.hash);
   fill(main, content);
   for (const [name, each] of Object.entries(menu)) each.ariaCurrent = name === PAGES.get(area)?.[0] ? "page" : null;
   const title = main.querySelector("h1");
-  if (document.title === `${title.textContent} · Conclave`) return;
-  document.title = `${title.textContent} · Conclave`;
+  const text = windowTitle(title.textContent, session.region);
+  if (document.title === text) return;
+  document.title = text;
   scrollTo(0, 0);
   title.focus();
 }

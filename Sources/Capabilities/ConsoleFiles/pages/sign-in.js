@@ -3,7 +3,7 @@
 import { signIn } from "./api/client.js";
 import { authorize, fetchOffer, redeem, takeAttempt } from "./api/oauth.js";
 import { begin, IDLE_LIMIT, noteUse, session } from "./api/session.js";
-import { brand, fill, h, notice } from "./ui/dom.js";
+import { brand, fill, h, notice, windowTitle } from "./ui/dom.js";
 import { field, form, input, submitButton } from "./ui/forms.js";
 import { problem } from "./ui/problem.js";
 
@@ -22,8 +22,8 @@ function show(message, hasDraft) {
   const ways = company ? [company, h("details", h("summary", "Use an access key"), keyForm())] : keyForm();
   const kept = hasDraft && h("p", "What you typed is kept. Sign in again as before, and continue in this tab.");
   const promise = h("small", `You stay signed in until you sign out, or do nothing for ${IDLE_LIMIT / 60_000} minutes.`);
-  document.title = "Sign in · Conclave";
-  const card = h(".card.stack", h("h1", "Sign in"), message && h(".stack", { role: "alert" }, message), kept, ways);
+  document.title = windowTitle("Sign in");
+  const card = h(".card.stack", h("div", h("h1", "Sign in"), h("p.quiet", location.host)), message && h(".stack", { role: "alert" }, message), kept, ways);
   document.body.replaceChildren(h("main.gate.stack", brand(), card, promise));
   (company || card.querySelector("input").form).elements[0].focus();
 }

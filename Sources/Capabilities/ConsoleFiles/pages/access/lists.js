@@ -1,11 +1,11 @@
 // Lists the account's users, groups, roles, policies and sign-in sessions.
 
 import { iam } from "../api/services.js";
-import { session } from "../api/session.js";
+import { areaTabs, offeredDestinations } from "../navigation.js";
 import { ask, button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { field, input } from "../ui/forms.js";
-import { address, ago, card, heading, link, table, tabs } from "../ui/layout.js";
+import { address, ago, card, heading, link, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { identityPage } from "./identity.js";
 import { listAll } from "./names.js";
@@ -33,12 +33,11 @@ export async function accessPage(part, id) {
   return framed(path, card(kind.many, creator, await attempt(() => list(kind))));
 }
 
-function framed(path, content) {
-  const me = session.arn.match(/:user.*\/(.+)$/)?.[1];
-  const links = Object.fromEntries(Object.entries(KINDS).map(([name, { many }]) => [name, link(many, "access", name)]));
+async function framed(path, content) {
+  const own = (await offeredDestinations()).find((each) => each.path[0] === "access" && each.path.length === 3);
   return [
-    heading("Access", { below: "Who may do what in this account.", actions: me && link("My keys and policies", "access", "users", me) }),
-    tabs("Kinds", { ...links, sessions: link("Signed in", "access", "sessions") }, path),
+    heading("Access", { below: "Who may do what in this account.", actions: own && link(own.title, ...own.path) }),
+    await areaTabs("Kinds", "access", path),
     content,
   ];
 }

@@ -17,6 +17,9 @@ export async function missingRight(needs) {
   return (await Promise.all(pairs.map(ask))).find(Boolean);
 }
 
+/** Whether the caller may have at least one of the permissions, each given as `[action, resource]`. */
+export const mayUseAny = async (pairs) => !(await Promise.all(pairs.map(ask))).every(Boolean);
+
 async function askAboutEach(action, resources) {
   if (resources.length > QUESTIONS_MAX) return undefined;
   const missing = await Promise.all(resources.map((resource) => ask([action, resource])));

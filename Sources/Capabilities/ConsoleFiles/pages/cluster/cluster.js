@@ -78,8 +78,11 @@ function draw([{ cluster, regions: paired }, status, dialled, standby, backups, 
   ];
 }
 
+/** Findings on secrets, parameters and roles have an account, and say nothing about the cluster's health. */
+const clusterFaults = (status) => status.findings.filter((finding) => !finding.account && isFault(finding));
+
 function health(cluster, regions, status) {
-  const faults = status.findings.filter(isFault);
+  const faults = clusterFaults(status);
   const regionTones = regions.map(({ state }) => state[1]);
   if (cluster.health === "no quorum") return ["bad", "The cluster has no majority."];
   if (cluster.health !== "healthy" || faults.length || regionTones.includes("warn") || regionTones.includes("bad")) {
@@ -107,11 +110,11 @@ function summary(cluster, regions, status) {
 }
 
 function findingsCard(status) {
-  const own = status.findings.filter((finding) => !finding.account && isFault(finding));
+  const own = clusterFaults(status);
   const others = total(status.findings.filter((finding) => finding.account && isFault(finding)));
-  const rest = others > 0 && h("p", link(`The overview has ${count(others, "finding")} on secrets, parameters or roles.`));
+  const rest = others > 0 && h("p", link(`The overview has ${count(others, "finding")} on secrets, parameters or roles.`, "overview"));
   if (!own.length && !rest && !status.notice) return undefined;
-  return card("Needs attention", [], own.length > 0 && findingList(own), rest, status.notice && quiet(status.notice));
+  return card(own.length ? "Needs attention" : "Findings", [], own.length > 0 && findingList(own), rest, status.notice && quiet(status.notice));
 }
 
 function nodesCard(cluster) {

@@ -4,6 +4,7 @@ import { ownAccount } from "../api/session.js";
 import { button, copyable, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { ago, badge, link } from "../ui/layout.js";
+import { guarded } from "../ui/rights.js";
 import { total } from "./status.js";
 
 const SHOWN_OF_A_CODE = 3;
@@ -12,20 +13,20 @@ const SEVERITIES = { critical: ["Critical", "bad"], warning: ["Warning", "warn"]
  * Splits advice into a sentence and a command. Advice is a sentence, a command, or a sentence followed by a command.
  */
 const ADVICE = /^(?:(.*?:) )??((?:conclave|aws|df|chronyc|systemctl) .*)$/s;
-/** Maps a finding code to the link text and the tab of the subject's page. */
+/** Maps a finding code to the link text, the action that the fix needs, and the tab of the subject's page. */
 const FIXES = {
-  "rotation-failing": ["Fix the rotation", "rotation"],
-  "rotation-overdue": ["Open the rotation", "rotation"],
-  "rotation-login-refused": ["Open the rotation", "rotation"],
-  "rotation-login-unchecked": ["Open the rotation", "rotation"],
-  "secret-expired": ["Renew the secret"],
-  "expiry-tag-invalid": ["Correct the tag", "tags"],
-  "replica-failed": ["Fix the replica", "replication"],
-  "account-replica-failed": ["Open the replica", "replication"],
-  "role-public": ["Edit the trust policy"],
-  "role-open": ["Edit the trust policy"],
-  "parameter-expires-soon": ["Open the parameter"],
-  "parameter-unchanged": ["Write a new value"],
+  "rotation-failing": ["Fix the rotation", "conclave:DescribeRotation", "rotation"],
+  "rotation-overdue": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "rotation-login-refused": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "rotation-login-unchecked": ["Open the rotation", "conclave:DescribeRotation", "rotation"],
+  "secret-expired": ["Renew the secret", "secretsmanager:TagResource"],
+  "expiry-tag-invalid": ["Correct the tag", "secretsmanager:TagResource", "tags"],
+  "replica-failed": ["Fix the replica", "secretsmanager:ReplicateSecretToRegions", "replication"],
+  "account-replica-failed": ["Open the replica", "secretsmanager:DescribeSecret", "replication"],
+  "role-public": ["Edit the trust policy", "iam:UpdateAssumeRolePolicy"],
+  "role-open": ["Edit the trust policy", "iam:UpdateAssumeRolePolicy"],
+  "parameter-expires-soon": ["Open the parameter", "ssm:GetParameter"],
+  "parameter-unchanged": ["Write a new value", "ssm:PutParameter"],
 };
 
 /** The console has pages only for the caller's account. */
@@ -47,18 +48,18 @@ export function subjectOf(finding) {
 }
 
 function pageOfFix(finding) {
-  const [{ page }, [text, ...tab] = []] = [subjectOf(finding), FIXES[finding.code]];
-  if (page && text) return link(text, ...page, ...tab);
+  const [{ page }, [text, action, ...tab] = []] = [subjectOf(finding), FIXES[finding.code]];
+  if (page && text) return guarded(link(text, ...page, ...tab), [action, finding.subject]);
   if (!isOwn(finding)) return undefined;
-  if (finding.code === "rotation-no-runner") return link("Start a runner", "rotation", "runners");
-  if (/^rotation-(failing|overdue)$/.test(finding.code)) return link("Open the rotations", "rotation");
+  if (finding.code === "rotation-no-runner") return guarded(link("Start a runner", "rotation", "runners"), ["conclave:ListRunners", "*"]);
+  if (/^rotation-(failing|overdue)$/.test(finding.code)) return guarded(link("Open the rotations", "rotation"), ["conclave:ListRotations", "*"]);
   return finding.code === "parameter-tier-nearly-full" && link("Open the parameters", "parameters");
 }
 
 function fix(finding) {
   const page = pageOfFix(finding);
   const [, sentence, command] = finding.advice.match(ADVICE) ?? [undefined, finding.advice];
-  if (page) return [!command && sentence && h("p.quiet", sentence), h("p.fix", page)];
+  if (page) return [!command && sentence && h("p.quiet", sentence), h("p.fix.if-allowed", page)];
   if (!command) return h("p.quiet", sentence);
   const filled = command.replace(/\b(ITS_)?DIRECTORY\b/g, "/var/lib/conclave").replaceAll("-url ENDPOINT", `-url '${location.origin}'`);
   const where = command.includes("ITS_DIRECTORY") ? "that node" : command.includes("--data-dir") && "any node";

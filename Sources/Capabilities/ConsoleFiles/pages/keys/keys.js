@@ -1,5 +1,6 @@
 // The KMS keys of the account.
 
+import { missingRight } from "../api/rights.js";
 import { all, ifAllowed, kms } from "../api/services.js";
 import { ask, button } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
@@ -18,7 +19,8 @@ export function keyChooser(value, defaultKey = DEFAULT_KEY) {
   const key = input({ value, placeholder: defaultKey });
   // Each service can use only its own managed key.
   const isUsable = (name) => name === defaultKey || !name.startsWith("alias/aws/");
-  const names = listAliases().then((aliases) => aliases.map((alias) => alias.AliasName).filter(isUsable));
+  const listed = missingRight(["kms:ListAliases", "*"]).then((missing) => (missing ? [] : listAliases()));
+  const names = listed.then((aliases) => aliases.map((alias) => alias.AliasName).filter(isUsable));
   const hint = "Optional. The alias, ID or ARN of a KMS key.";
   return { element: [field("Encryption key", key, hint), suggestions(key, names)], read: () => key.value.trim() || undefined };
 }

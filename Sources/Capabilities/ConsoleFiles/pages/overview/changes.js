@@ -3,8 +3,10 @@
 import { missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";
 import { recentChanges } from "../audit/recent.js";
+import { isOffered } from "../navigation.js";
 import { fill, h } from "../ui/dom.js";
 import { ago, card, link, quiet } from "../ui/layout.js";
+import { guarded } from "../ui/rights.js";
 
 const SHOWN = 8;
 
@@ -33,15 +35,14 @@ export function changesCard(listed, own) {
   }
 
   async function content() {
-    const lacking = "To see who changed what, you need cloudtrail:LookupEvents.";
-    if (await missingRight(["cloudtrail:LookupEvents", "*"])) return byDates(lacking);
+    if (await missingRight(["cloudtrail:LookupEvents", "*"])) return byDates();
     try {
       const changes = await recentChanges(SHOWN);
-      fill(actions, link("Audit trail", "audit"));
+      fill(actions, (await isOffered("audit")) && link("Audit trail", "audit"));
       return changes ?? byDates();
     } catch ({ code }) {
       if (code === "UnsupportedOperation") return byDates("This node keeps no audit trail, so it cannot tell who made a change.");
-      return byDates(code === "AccessDenied" ? lacking : "The audit trail has not answered, so the console cannot tell who made a change.");
+      return byDates(code !== "AccessDenied" && "The audit trail has not answered, so the console cannot tell who made a change.");
     }
   }
 
@@ -53,11 +54,11 @@ export function changesCard(listed, own) {
 }
 
 export function firstSteps() {
-  const step = (title, ...text) => h("li", title, h("small", text));
+  const step = (title, needs, text) => h("li.if-allowed", guarded(title, needs), h("small", text));
   const steps = [
-    step(link("Store your first secret", "new"), "A name such as prod/shop/database puts it in a folder. You can paste a .env file."),
-    step(link("Give access", "access"), "Create a user or a role for each application, and let it read its folder."),
-    step(link("Rotate a password", "rotation"), "Conclave can change a database's password on a schedule."),
+    step(link("Store your first secret", "new"), ["secretsmanager:CreateSecret"], "A name such as prod/shop/database puts it in a folder. You can paste a .env file."),
+    step(link("Give access", "access"), ["iam:ListUsers"], "Create a user or a role for each application, and let it read its folder."),
+    step(link("Rotate a password", "rotation"), ["conclave:ListRotations", "*"], "Conclave can change a database's password on a schedule."),
   ];
   const importing = h("small", "To bring secrets from another store, use ", h("code", "conclave import"), ".");
   return card("No secrets yet", [], h("ol.steps.stack", steps), importing);

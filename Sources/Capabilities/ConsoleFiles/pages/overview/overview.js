@@ -4,6 +4,7 @@ import { now } from "../api/node.js";
 import { ownAccount, session } from "../api/session.js";
 import { findingList, subjectOf } from "../cluster/findings.js";
 import { backupState, faultsOf, isComplete, isFault, loadStatus, look, toneOf, total } from "../cluster/status.js";
+import { isOffered } from "../navigation.js";
 import { button, tell } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { address, ago, badge, card, heading, link, live, quiet } from "../ui/layout.js";
@@ -15,7 +16,7 @@ const EXPIRING_SHOWN = 6;
 const WEEK_MILLISECONDS = 7 * 86_400_000;
 
 export async function overviewPage() {
-  let [first, listed] = await Promise.all([load(), lastChanged()]);
+  let [first, listed, hasClusterPage] = await Promise.all([load(), lastChanged(), isOffered("cluster")]);
   const own = first.status.isRefused || !listed ? await ownSecrets() : { secrets: [] };
   const isEmpty = listed?.length === 0;
   const side = h(".stack", isEmpty && firstSteps(), !listed && foldersCard(own), changesCard(listed, own));
@@ -25,7 +26,7 @@ export async function overviewPage() {
     first = undefined;
     return data;
   };
-  const draw = ({ status, backups }) => parts(status.isRefused ? statusOf(own, status) : status, backups, isEmpty);
+  const draw = ({ status, backups }) => parts(status.isRefused ? statusOf(own, status) : status, backups, { isEmpty, hasClusterPage });
   const state = await live(next, draw, ({ status, loadedAt }) => !status.isRefused && now() - loadedAt > REFRESH_MILLISECONDS);
 
   const create = button("Store a new secret", () => (location.hash = address("new")), { tone: "primary", needs: ["secretsmanager:CreateSecret"] });
@@ -38,12 +39,12 @@ async function load() {
   return { status, backups: status.cluster && (await look("DescribeBackups")), loadedAt: now() };
 }
 
-function parts(status, backups, isEmpty) {
+function parts(status, backups, { isEmpty, hasClusterPage }) {
   const expiring = status.findings.filter(({ code }) => code === "secret-expiring" || code === "parameter-expires-soon");
   const faults = status.findings.filter(isFault);
   const advice = status.findings.filter((finding) => !isFault(finding) && !expiring.includes(finding));
   return [
-    backups && tiles(status, faults, expiring, backups),
+    backups && tiles(status, faults, expiring, backups, hasClusterPage && "cluster"),
     h(
       ".stack.to-do",
       card("Needs attention", [], faults.length ? findingList(faults) : nothingWrong(status), status.notice && h("small", status.notice)),
@@ -60,7 +61,7 @@ function nothingWrong(status) {
   return notice("", status.isUnknown ? "The console cannot tell what needs attention." : "Nothing that you can see needs attention.");
 }
 
-function tiles(status, faults, expiring, backups) {
+function tiles(status, faults, expiring, backups, clusterPage) {
   const tile = (label, [value, tone = ""], detail, page) =>
     h(`${page ? "a" : "div"}.card.tile.${tone}`, { href: page && address(page) }, h("small", label), h("strong", value), h("small", detail));
   const { nodes, nodes_answering: answering, leader } = status.cluster;
@@ -72,8 +73,8 @@ function tiles(status, faults, expiring, backups) {
     ".tiles",
     tile("Findings", [`${total(faults).toLocaleString("en")} to fix`, findingTone], critical ? `${critical} critical` : "None is critical"),
     tile("Expiry", [`${total(expiring).toLocaleString("en")} soon`], `${total(faultsOf(status, "secret-expired")).toLocaleString("en")} expired`),
-    tile("Nodes", [`${answering} of ${nodes} answer`, nodeTone], leader ? `Node ${leader} leads` : "No node leads", "cluster"),
-    tile("Backups", backupState(backups, status), backups.saved_at ? ["Last saved ", ago(backups.saved_at)] : backups.unknown, "cluster"),
+    tile("Nodes", [`${answering} of ${nodes} answer`, nodeTone], leader ? `Node ${leader} leads` : "No node leads", clusterPage),
+    tile("Backups", backupState(backups, status), backups.saved_at ? ["Last saved ", ago(backups.saved_at)] : backups.unknown, clusterPage),
   );
 }
 

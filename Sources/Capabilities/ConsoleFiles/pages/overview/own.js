@@ -28,6 +28,15 @@ export async function ownSecrets() {
   }
 }
 
+/** Returns the innermost folder that holds all of the caller's secrets, or "" if that is not known. */
+export async function commonFolder() {
+  const { secrets, more } = await ownSecrets();
+  if (more || !secrets.length) return "";
+  const [first, last] = [secrets[0].Name, secrets.at(-1).Name];
+  const folders = [...first.matchAll(/\//g)].map(({ index }) => first.slice(0, index + 1));
+  return folders.findLast((folder) => last.startsWith(folder)) ?? "";
+}
+
 function findingsOf(secret) {
   const seconds = now() / 1000;
   const { ARN: subject, ConclaveExpiryDate: end, RotationFailingSince: failingSince } = secret;
@@ -50,7 +59,7 @@ function findingsOf(secret) {
 export function statusOf({ secrets, more }, refused) {
   if (!secrets.length) return refused;
   const checked = more ? `your first ${count(secrets.length, "secret")} by name` : `your ${count(secrets.length, "secret")}`;
-  const notice = `This covers rotation and expiry of ${checked}. For all findings you need the right conclave:GetStatus.`;
+  const notice = `This covers rotation and expiry of ${checked}.`;
   return { findings: secrets.flatMap(findingsOf), notice };
 }
 

@@ -1,13 +1,15 @@
 // The page of one parameter.
 
+import { mayUseAny } from "../api/rights.js";
 import { ssm } from "../api/services.js";
+import { maySeeActivity, subjectTabs } from "../navigation.js";
 import { tagChips } from "../secrets/list-rows.js";
 import { tagsCard } from "../secrets/tags.js";
 import { ask, button, copy } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { folderLinks } from "../ui/folders.js";
 import { field } from "../ui/forms.js";
-import { address, ago, card, facts, heading, link, quiet, tabs, time } from "../ui/layout.js";
+import { address, ago, card, facts, heading, quiet, time } from "../ui/layout.js";
 import { attempt, problem } from "../ui/problem.js";
 import { historyTab } from "./history.js";
 import { authorOf, expiryBadge, folderAddress } from "./marks.js";
@@ -19,10 +21,14 @@ import { valueCard } from "./value.js";
 import { overwrite } from "./write.js";
 
 const TABS = {
-  overview: ["Overview", overviewTab],
-  history: ["History", historyTab],
-  tags: ["Tags", tagsTab],
-  activity: ["Activity", async ({ Name }) => (await import("../audit/activity.js")).activityCard(arnOf(Name))],
+  overview: { title: "Overview", draw: overviewTab },
+  history: { title: "History", draw: historyTab, isOffered: (parameter) => mayUseAny(needs(parameter, "GetParameterHistory")) },
+  tags: { title: "Tags", draw: tagsTab, isOffered: (parameter) => parameter.Tags || mayUseAny(needs(parameter, "ListTagsForResource")) },
+  activity: {
+    title: "Activity",
+    draw: async ({ Name }) => (await import("../audit/activity.js")).activityCard(arnOf(Name)),
+    isOffered: maySeeActivity,
+  },
 };
 
 /**
@@ -38,18 +44,17 @@ export async function parameterPage(parts) {
     if (refusal.code !== "AccessDenied") throw refusal;
     return { Name: path, refusal };
   });
-  const links = Object.fromEntries(Object.entries(TABS).map(([name, [title]]) => [name, link(title, "parameters", parameter.Name, name)]));
+  const bar = subjectTabs("Parts of the parameter", TABS, parameter, ["parameters", parameter.Name], current);
   const actions = [button("Copy name", () => copy(parameter.Name)), button("Copy ARN", () => copy(arnOf(path)))];
   return [
     heading(parameter.Name, { above: folderLinks(path.slice(1), folderAddress, "All parameters"), below: parameter.Description, actions }),
-    tabs("Parts of the parameter", links, current),
-    await attempt(() => TABS[current][1](parameter)),
+    await Promise.all([bar, attempt(() => TABS[current].draw(parameter))]),
   ];
 }
 
 async function overviewTab(parameter) {
   const remover = button("Delete parameter", () => remove(parameter), { tone: "bad", needs: needs(parameter, "DeleteParameter") });
-  const aside = [detailsCard(parameter), card("Deletion", [], quiet("A deleted parameter cannot be restored."), remover)];
+  const aside = [detailsCard(parameter), h(".if-allowed", card("Deletion", [], quiet("A deleted parameter cannot be restored."), remover))];
   return h(".secret-overview", h(".stack", await valueCard(parameter), usageCard(pathOf(parameter.Name))), h(".stack", aside));
 }
 

@@ -2,9 +2,10 @@
 
 import { now } from "../api/node.js";
 import { conclave } from "../api/services.js";
+import { areaTabs } from "../navigation.js";
 import { button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
-import { address, ago, card, heading, link, quiet, table, tabs } from "../ui/layout.js";
+import { address, ago, card, heading, link, quiet, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
 import { functionsView } from "./functions.js";
 import { functionName } from "./lambda.js";
@@ -30,16 +31,11 @@ const RANKS = [
 export async function rotationsPage(view = "") {
   if (view === "setup") return setupPage();
   if (!VIEWS.has(view)) throw new Error("There is no page at this address. Choose one in the menu.");
-  const links = {
-    "": link("Rotations", "rotation"),
-    functions: link("Functions", "rotation", "functions"),
-    runners: link("Runners", "rotation", "runners"),
-  };
   const start = () => void (location.hash = address("rotation", "setup"));
   const actions = button("Set up rotation", start, { tone: "primary", needs: ["secretsmanager:RotateSecret"] });
   return [
     heading("Rotation", { below: "A function gives a secret a new value on a schedule. Runners execute the functions.", actions }),
-    tabs("Parts of rotation", links, view),
+    await areaTabs("Parts of rotation", "rotation", view),
     await attempt(VIEWS.get(view)),
   ];
 }

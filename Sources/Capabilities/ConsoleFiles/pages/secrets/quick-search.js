@@ -2,6 +2,7 @@
 // names.
 
 import { conclave } from "../api/services.js";
+import { offeredDestinations } from "../navigation.js";
 import { fill, h, newID } from "../ui/dom.js";
 import { input } from "../ui/forms.js";
 import { address } from "../ui/layout.js";
@@ -12,29 +13,11 @@ import { marked } from "./list-rows.js";
 const SECRETS_SHOWN = 8;
 const PARAMETERS_SHOWN = 4;
 const TYPING_MILLISECONDS = 100;
-/** Each entry has a page's title, its URL segments, and optional extra keywords. */
-const PAGES = [
-  ["Overview", [], "home status findings"],
-  ["Secrets", ["secrets"]],
-  ["Store a new secret", ["new"], "create add"],
-  ["Compare folders", ["compare"], "diff"],
-  ["Parameters", ["parameters"], "ssm"],
-  ["Rotation", ["rotation"]],
-  ["Functions", ["rotation", "functions"], "lambda"],
-  ["Runners", ["rotation", "runners"]],
-  ["People who are signed in", ["access", "sessions"], "sessions"],
-  ["Audit", ["audit"], "trail activity log"],
-  ["Users", ["access", "users"], "access iam"],
-  ["Groups", ["access", "groups"], "access iam"],
-  ["Roles", ["access", "roles"], "access iam"],
-  ["Policies", ["access", "policies"], "access iam policy"],
-  ["Keys", ["keys"], "kms"],
-  ["Cluster", ["cluster"], "nodes regions backups snapshots seals"],
-];
 
-function pagesFor(text) {
-  const matches = ([title, , words = ""]) => ` ${title} ${words}`.toLowerCase().includes(` ${text.toLowerCase()}`);
-  return PAGES.filter(matches).map(([title, parts]) => ({ to: address(...parts), label: marked(title, text), aside: h("small", "Page") }));
+async function pagesFor(text) {
+  const matches = ({ title, keywords }) => ` ${title} ${keywords}`.toLowerCase().includes(` ${text.toLowerCase()}`);
+  const entry = ({ title, path }) => ({ to: address(...path), label: marked(title, text), aside: h("small", "Page") });
+  return (await offeredDestinations()).filter(matches).map(entry);
 }
 
 async function secretsFor(text) {
@@ -72,13 +55,13 @@ export function openSearch() {
 
   async function search(text) {
     const isWanted = () => text === box.value.trim() && dialog.open;
-    if (!text) return draw(pagesFor(""));
     list.ariaBusy = "true";
-    await new Promise((resolve) => setTimeout(resolve, TYPING_MILLISECONDS));
+    if (text) await new Promise((resolve) => setTimeout(resolve, TYPING_MILLISECONDS));
     if (!isWanted()) return;
     let failure;
-    const found = await Promise.all([secretsFor, parametersFor].map((find) => find(text).catch((error) => void (failure = problem(error)))));
-    if (isWanted()) draw([pagesFor(text), ...found].flatMap((some) => some ?? []), failure);
+    const sources = text ? [pagesFor, secretsFor, parametersFor] : [pagesFor];
+    const found = await Promise.all(sources.map((find) => find(text).catch((error) => void (failure = problem(error)))));
+    if (isWanted()) draw(found.flatMap((some) => some ?? []), failure);
   }
 
   function draw(found, failure) {
@@ -113,5 +96,5 @@ export function openSearch() {
   }
 
   document.body.appendChild(dialog).showModal();
-  search("");
+  searched = search("");
 }

@@ -1,5 +1,6 @@
 // A secret's replicas in other regions and accounts.
 
+import { missingRight } from "../api/rights.js";
 import { secrets } from "../api/services.js";
 import { describeCluster } from "../cluster/outage.js";
 import { DEFAULT_KEY } from "../keys/keys.js";
@@ -12,13 +13,16 @@ import { needs } from "./needs.js";
 
 const STATES = { InSync: ["In sync", "good"], InProgress: ["In progress"], Failed: ["Failed", "bad"] };
 
+async function pairedRegions() {
+  return (await missingRight(["conclave:DescribeCluster", "*"])) ? [] : (await describeCluster()).regions.map((each) => each.region);
+}
+
 /** Creates the fields for one replica. `read` returns an entry for AddReplicaRegions. */
 export function replicaEditor({ Region, KmsKeyId } = {}, required = false) {
   const region = input({ value: Region, required });
   const key = input({ value: KmsKeyId !== DEFAULT_KEY && KmsKeyId, placeholder: DEFAULT_KEY });
-  const paired = describeCluster().then(({ regions }) => regions.map((each) => each.region));
   return {
-    element: h(".columns", field("Region", region), suggestions(region, paired), field("Key in that region", key)),
+    element: h(".columns", field("Region", region), suggestions(region, pairedRegions()), field("Key in that region", key)),
     read: () => ({ Region: region.value.trim(), ...(key.value.trim() && { KmsKeyId: key.value.trim() }) }),
   };
 }

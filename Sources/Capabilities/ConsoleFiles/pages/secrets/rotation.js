@@ -1,5 +1,6 @@
 // A secret's rotation tab: schedule, status, and step log.
 
+import { missingRight } from "../api/rights.js";
 import { conclave, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
 import { checkNeeds, errorText, resultNotice, startCheck } from "../rotation/check.js";
@@ -13,6 +14,7 @@ import { ask, button, changeButton } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { ago, badge, card, count, facts, live, quiet, table, time } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
+import { withState } from "./badges.js";
 
 const EVENTS = {
   started: ["Started"],
@@ -29,9 +31,16 @@ const EVENTS = {
 export async function rotationTab(secret) {
   const resumable = secret.isEditable && !secret.RotationEnabled && (await resumeNotice(secret));
   const draw = (rotation) => [notices(secret, rotation), settingsCard(secret, rotation), rotation.Events.length > 0 && logCard(rotation)];
-  const withoutLog = (error) => [settingsCard(secret, secret), card("Log of steps", [], problem(error))];
+  if (await missingRight(["conclave:DescribeRotation", secret.ARN])) return [resumable, await summaryCard(secret)];
+  const withoutLog = async (error) => [await summaryCard(secret), card("Log of steps", [], problem(error))];
   const goesOn = (rotation) => rotation.isChecking || (rotation.State !== "paused" && rotation.VersionId) || missingRunner(rotation);
   return [resumable, await live(() => load(secret), draw, goesOn).catch(withoutLog)];
+}
+
+/** Renders what is known about a rotation without DescribeRotation. */
+async function summaryCard(secret) {
+  const [described] = await withState([secret]);
+  return settingsCard(secret, { ...described, State: described.RotationState, FailingSince: described.RotationFailingSince });
 }
 
 async function load(secret) {
@@ -82,7 +91,7 @@ function settingsCard(secret, rotation) {
     Schedule: [inWords(rules), rules?.Duration && h("small", `within ${count(parseInt(rules.Duration), "hour")}`)],
     "Last rotated": moment(rotation.LastRotatedDate) ?? "Never",
     "Next rotation": !rotation.VersionId && secret.isEditable && moment(rotation.NextTryDate),
-    "Next rotation by": !rotation.State && moment(rotation.NextRotationDate),
+    "Next rotation by": !rotation.Events && moment(rotation.NextRotationDate),
     Function: h("span", { title: functionARN }, functionName(functionARN)),
   });
   return card("Rotation", secret.isEditable && actions, settings);

@@ -1,13 +1,15 @@
 // The page of one secret.
 
+import { mayUseAny } from "../api/rights.js";
 import { ifAllowed, secrets } from "../api/services.js";
 import { load } from "../frame.js";
 import { DEFAULT_KEY, keyChooser } from "../keys/keys.js";
+import { maySeeActivity, subjectTabs } from "../navigation.js";
 import { ask, button, changeButton, copy } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { folderLinks } from "../ui/folders.js";
 import { field, textarea, withLineEnds } from "../ui/forms.js";
-import { address, ago, badge, card, day, facts, heading, link, quiet, tabs, time } from "../ui/layout.js";
+import { address, ago, badge, card, day, facts, heading, quiet, time } from "../ui/layout.js";
 import { attempt, problem } from "../ui/problem.js";
 import { badges, isReplica, withState } from "./badges.js";
 import { waitingPeriod } from "./bulk.js";
@@ -17,15 +19,36 @@ import { tagsTab } from "./tags.js";
 import { usageCard } from "./usage.js";
 import { valueCard } from "./value.js";
 
+const GRANTING = ["Role", "User", "Group"].map((kind) => [`iam:Put${kind}Policy`]);
 /** The page's tabs. The modules of the larger tabs are loaded on demand. */
 const TABS = {
-  overview: ["Overview", async (secret) => overview(secret, await detailsCard(secret), secret.isEditable && deletionCard(secret))],
-  versions: ["Versions", async (secret) => (await load("secrets/versions.js")).versionsTab(secret)],
-  rotation: ["Rotation", async (secret) => (await load("secrets/rotation.js")).rotationTab(secret)],
-  replication: ["Replication", replicationTab],
-  tags: ["Tags", tagsTab],
-  permissions: ["Permissions", async (secret) => (await load("secrets/permissions.js")).permissionsTab(secret)],
-  activity: ["Activity", async (secret) => (await load("secrets/activity.js")).activityTab(secret)],
+  overview: {
+    title: "Overview",
+    draw: async (secret) => overview(secret, await detailsCard(secret), secret.isEditable && deletionCard(secret)),
+  },
+  versions: {
+    title: "Versions",
+    draw: async (secret) => (await load("secrets/versions.js")).versionsTab(secret),
+    isOffered: (secret) => mayUseAny(needs(secret, "ListSecretVersionIds")),
+  },
+  rotation: {
+    title: "Rotation",
+    draw: async (secret) => (await load("secrets/rotation.js")).rotationTab(secret),
+    isOffered: (secret) => secret.RotationEnabled || mayUseAny([...needs(secret, "RotateSecret"), ["conclave:DescribeRotation", secret.ARN]]),
+  },
+  replication: {
+    title: "Replication",
+    draw: replicationTab,
+    isOffered: (secret) =>
+      secret.PrimaryRegion || secret.CrossAccountPrimary || secret.CrossAccountReplicas || mayUseAny(needs(secret, "ReplicateSecretToRegions")),
+  },
+  tags: { title: "Tags", draw: tagsTab, isOffered: (secret) => secret.Tags?.length || mayUseAny(needs(secret, "TagResource")) },
+  permissions: {
+    title: "Permissions",
+    draw: async (secret) => (await load("secrets/permissions.js")).permissionsTab(secret),
+    isOffered: (secret) => mayUseAny([...needs(secret, "GetResourcePolicy"), ["conclave:ListSecretAccess"], ...GRANTING]),
+  },
+  activity: { title: "Activity", draw: async (secret) => (await load("secrets/activity.js")).activityTab(secret), isOffered: maySeeActivity },
 };
 
 /**
@@ -43,17 +66,15 @@ export async function secretPage(parts) {
     // Show the page anyway: many policies allow only reading the value, and the account root can always fix a policy
     // that locks everybody out.
     const unseen = { ARN: id, isEditable: true };
-    const permissions = await attempt(() => ifAllowed(TABS.permissions[1](unseen)));
+    const permissions = await attempt(() => ifAllowed(TABS.permissions.draw(unseen)));
     return [heading(id, { above: folders("") }), overview(unseen, card("Details", [], problem(error))), permissions];
   }
   secret.isEditable = !secret.DeletedDate && !isReplica(secret);
-  const links = Object.fromEntries(Object.entries(TABS).map(([name, [title]]) => [name, link(title, "secrets", id, name)]));
   const actions = [button("Copy name", () => copy(secret.Name)), button("Copy ARN", () => copy(secret.ARN))];
   return [
     heading(secret.Name, { above: folders(secret.Name), below: secret.Description, actions }),
     standing(secret),
-    tabs("Parts of the secret", links, current),
-    await attempt(() => TABS[current][1](secret)),
+    await Promise.all([subjectTabs("Parts of the secret", TABS, secret, ["secrets", id], current), attempt(() => TABS[current].draw(secret))]),
   ];
 }
 
@@ -106,7 +127,7 @@ function editDetails(secret) {
 
 function deletionCard(secret) {
   const remover = button("Delete secret", () => remove(secret), { tone: "bad", needs: needs(secret, "DeleteSecret") });
-  return card("Deletion", [], quiet("You can restore a deleted secret for up to 30 days."), remover);
+  return h(".if-allowed", card("Deletion", [], quiet("You can restore a deleted secret for up to 30 days."), remover));
 }
 
 function remove(secret) {

@@ -1,5 +1,6 @@
 // A secret's versions: authors, comparison and rollback.
 
+import { missingRight } from "../api/rights.js";
 import { all, secrets } from "../api/services.js";
 import { button, changeButton } from "../ui/actions.js";
 import { callerName } from "../ui/callers.js";
@@ -16,7 +17,8 @@ const labelBadge = (label) => badge(label, label === "AWSCURRENT" ? "good" : "")
 
 export async function versionsTab(secret) {
   const versions = await all(secrets, "ListSecretVersionIds", "Versions", { SecretId: secret.ARN, IncludeDeprecated: true });
-  const about = secret.isEditable && versions.length > 1 && quiet("“Make current” takes effect at once. It changes no password in a database.");
+  const mayMove = secret.isEditable && !(await missingRight(needs(secret, "UpdateSecretVersionStage")));
+  const about = mayMove && versions.length > 1 && quiet("“Make current” takes effect at once. It changes no password in a database.");
   return card("Versions", [], about, await inPages(versions.toReversed(), PAGE_SIZE, (some) => versionsTable(secret, some)));
 }
 
@@ -41,6 +43,7 @@ function versionsTable(secret, versions) {
 async function nameMakers(secret, cells) {
   const page = location.hash;
   let wasShown = false;
+  if (!cells.length || (await missingRight(["cloudtrail:LookupEvents", "*"]))) return;
   for (const [version, cell] of cells) {
     fill(cell, (await makerOf(secret, version)) ?? "Not on record");
     // Stop once the user has left. A cell that is not attached yet does not count, since the lookup may finish before

@@ -40,4 +40,6 @@ let lastID = 0;
 export const newID = () => `id-${++lastID}`;
 
 export const brand = () => h(".brand", h("img", { src: "/console/icon.svg", alt: "", width: 28, height: 28 }), h("span", "Conclave"));
+/** Returns the tab's title. It names the cluster by its address and, if known, its region. */
+export const windowTitle = (page, region) => [page, location.host, region, "Conclave"].filter(Boolean).join(" · ");
 export const notice = (tone, title, ...more) => h(`.notice.stack.${tone}`, h("p", h("strong", title)), more);

@@ -1,5 +1,5 @@
 // Disables controls that the caller lacks permission for. They stay in the tab order, so keyboard users can also find
-// out why.
+// out why. For a restricted caller, frame.css hides them instead.
 
 import { missingRight } from "../api/rights.js";
 import { say } from "./toast.js";
@@ -10,7 +10,9 @@ import { say } from "./toast.js";
  */
 export function guarded(control, needs) {
   if (!needs) return control;
+  control.dataset.checking = "";
   missingRight(needs).then((action) => {
+    delete control.dataset.checking;
     if (!action) return;
     control.ariaDisabled = "true";
     control.title = control.dataset.lacks = `You need the right ${action}.`;
