@@ -189,6 +189,7 @@ let package = Package(
             module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
             module("Explain", on: ["Audit", "SecretsManager", "SignIn"], unoptimized),
+            module("Exposure", on: ["Explain", "SecretReader"], small),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             module("Console", on: ["ConsoleFiles", "Replicas"]),
             module("Kubernetes", on: ["Providers"], unoptimized),
@@ -204,7 +205,7 @@ let package = Package(
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
-                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Import", "Kubernetes", "Login", "Regions", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Regions", "Watch"], unoptimized),
             program("conclave-client", on: ["Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
@@ -293,6 +294,7 @@ let package = Package(
             tests("BackupsTests", on: ["Backups", "StateSupport"]),
             tests("SignInTests", on: ["SignIn", "StateSupport"]),
             tests("ExplainTests", on: ["Explain", "SecretsManagerSupport"]),
+            tests("ExposureTests", on: ["Exposure"]),
             tests("KubernetesTests", on: ["Kubernetes", "StateSupport"]),
         ]),
 

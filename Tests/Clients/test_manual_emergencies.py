@@ -20,7 +20,7 @@ from support.packaged import PRODUCTION, Machine, Site
 from support.undo import moment
 from support.waiting import wait_for
 
-pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "replicas", "iam")
+pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "replicas", "iam", "exposure")
 
 PAGE = "docs/run/emergencies.md"
 
@@ -203,6 +203,15 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
     client.run(start)
     client.run(blocks(PRODUCTION, "7. Add the first application")[2])
     wait_for(lambda: read_token(client_for(node)) != "kept", 60, "the first rotation", every=0.1)
+
+    posted = read_token(thief)
+    find, search, rotate = blocks(PAGE, "A value has leaked")
+    assert re.search(r"shop/token .* equal .* yes", node.run(find, typed=posted + "\n"))
+    assert "user/shop" in node.run(search, NAME="shop/token")
+    client.run(rotate, NAME="shop/token")
+    wait_for(lambda: read_token(thief) != posted, 60, "the rotation", every=0.1)
+    assert re.search(r"shop/token .* equal .* no +AWSPREVIOUS", node.run(find, typed=posted + "\n"))
+
     leaked = read_token(thief)
     assert leaked == read_token(client_for(node))
 

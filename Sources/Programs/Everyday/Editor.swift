@@ -4,6 +4,7 @@ internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
 internal import Processes
+internal import SecretReader
 internal import Synchronization
 
 /// Runs the user's editor on a file in a private, memory-backed directory.

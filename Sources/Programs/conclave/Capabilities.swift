@@ -4,6 +4,7 @@ internal import Audit
 internal import Backups
 internal import Console
 internal import Explain
+internal import Exposure
 internal import IAM
 internal import KMS
 internal import Kubernetes
@@ -39,6 +40,7 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
             BackupsCapability<Conclave>.self,
             SignInCapability.self,
             ExplainCapability.self,
+            ExposureCapability.self,
             ConsoleCapability.self,
             KubernetesCapability.self,
         ]

@@ -46,7 +46,10 @@ struct OperatorGroup: AsyncParsableCommand {
         subcommands: sorted(
             [OperatorInit.self, CheckCommand.self, RotateKeys.self, RotateAuthority.self, Compact.self]
                 + Conclave.capabilities.flatMap { $0.operatorCommands },
-            inOrder: "init check account provider seal rotate-keys rotate-authority close open snapshot undo compact"))
+            inOrder: """
+                init check account provider seal rotate-keys rotate-authority close open find-value snapshot undo \
+                compact
+                """))
 }
 
 struct ClusterGroup: AsyncParsableCommand {

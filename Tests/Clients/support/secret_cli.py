@@ -64,15 +64,15 @@ class SecretCLI:
 
 
 class TerminalSession:
-    """A `conclave secret` command that runs on a pseudo-terminal."""
+    """A subcommand of `conclave secret`, or of another `group`, that runs on a pseudo-terminal."""
 
-    def __init__(self, environment, words, stdin=None):
+    def __init__(self, environment, words, stdin=None, group="secret"):
         self.keyboard, self.device = pty.openpty()
         streams = {"stdin": stdin or self.device, "stdout": self.device, "stderr": self.device}
         # With another standard input, the command finds the keyboard through its controlling terminal.
         take_terminal = (lambda: fcntl.ioctl(2, termios.TIOCSCTTY, 0)) if stdin else None
         self.process = subprocess.Popen(
-            [executable(), "secret", *words],
+            [executable(), group, *words],
             env=environment,
             start_new_session=True,
             preexec_fn=take_terminal,

@@ -11,7 +11,7 @@ package struct ArchivedParameter: Equatable, Sendable {
     let labels: [ParameterLabel]
     let tags: [Tag]
 
-    fileprivate var retainedVersions: ClosedRange<Int64> { ParameterRecord.retainedVersions(upTo: versionNumber) }
+    var retainedVersions: ClosedRange<Int64> { ParameterRecord.retainedVersions(upTo: versionNumber) }
 
     /// Writes `id | parameter number | newest version's number | labels | tags`.
     package func write(to bytes: inout [UInt8]) {

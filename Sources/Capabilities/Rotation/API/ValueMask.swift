@@ -14,11 +14,6 @@ struct ValueMask {
     private static let textByteCountMax = 1_024
     /// Maximum length of an ordinary word, such as "authentication".
     private static let wordByteCountMax = 14
-    /// Members of a database secret that are not masked, because error messages need to mention them.
-    private static let unmaskedMembers: Set<String> = [
-        "engine", "host", "port", "dbname", "username", "masterarn", "ssl", "dbInstanceIdentifier", "servers",
-        "rewriteconfig",
-    ]
 
     /// A decoded byte, and the range that it occupies in the original text.
     private typealias PositionedByte = (byte: UInt8, place: Range<Int>)
@@ -28,7 +23,9 @@ struct ValueMask {
     init(_ values: [SecretBytes]) {
         secrets = values.flatMap { value -> [SecretBytes] in
             guard case .object(let members)? = try? JSONReader.readSecret(value.bytes) else { return [value] }
-            return members.filter { !Self.unmaskedMembers.contains($0.name) }.flatMap { Self.texts(in: $0.value) }
+            // Error messages need to mention the connection's members.
+            return members.filter { !DatabaseSecret.connectionMembers.contains($0.name) }
+                .flatMap { Self.texts(in: $0.value) }
         }.filter { $0.count >= Self.valueByteCountMin }
     }
 

@@ -8,9 +8,9 @@ package import State
 /// Plaintext leaves in two ways:
 ///
 /// - To clients, through `Call.readValue(_:id:_:_:with:)`, which records the read.
-/// - Through `plaintext(of:)` directly, which does not count as a read. ``WholeSecret`` uses it for a restore, an undo
-///   and a backup drill; Replicas for a copy to another region or account; Rotation to mask values in a function's
-///   output.
+/// - Through `plaintext(of:)` directly, which does not count as a read. ``WholeSecret`` uses it for a restore, an undo,
+///   a backup drill and the search for exposed values; Replicas for a copy to another region or account; Rotation to
+///   mask values in a function's output.
 ///
 /// Plaintext enters through ``newVersion(_:_:of:at:under:by:)``: API writes, a replica's copies, a restore and an
 /// undo.

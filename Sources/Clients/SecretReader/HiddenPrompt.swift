@@ -1,12 +1,12 @@
 internal import CommandLine
-internal import Crypto
+package import Crypto
 internal import Glibc
 
 /// Reads one line from the terminal without echoing it.
 ///
 /// It handles the keys itself, because the terminal's line mode would truncate a line at 4,095 bytes and its Ctrl-C
 /// would leave echo turned off.
-enum HiddenPrompt {
+package enum HiddenPrompt {
     private enum Key {
         static let interrupt: UInt8 = 0x03
         static let endOfInput: UInt8 = 0x04
@@ -18,7 +18,7 @@ enum HiddenPrompt {
     /// Input that follows Enter within this time is treated as part of a paste.
     private static let pasteMilliseconds: CInt = 100
 
-    static func ask(_ question: String) throws -> SecretBytes {
+    package static func ask(_ question: String) throws -> SecretBytes {
         var originalSettings = termios()
         guard tcgetattr(STDIN_FILENO, &originalSettings) == 0 else {
             throw CommandFailure(attempt: "read the terminal's settings")
@@ -39,7 +39,7 @@ enum HiddenPrompt {
         let hasMoreLines = discardPaste()
         let value = try lineResult.get()
         guard !hasMoreLines else {
-            throw CommandFailure(description: "the prompt takes one line; give a longer value with --file or a pipe")
+            throw CommandFailure(description: "the prompt takes one line; give a longer value through a pipe")
         }
         return value
     }
