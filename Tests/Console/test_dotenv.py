@@ -5,11 +5,13 @@ import json
 import random
 import textwrap
 
+from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.env_import import TABLE, import_env_files, random_file, write_env_files
 from support.marks import LONG
 from support.node import new_value
+from support.operator import conclave
 
 READ = """async texts => {
     const { readDotenv } = await import("/console/secrets/dotenv.js");
@@ -141,3 +143,24 @@ def test_the_snippet_gives_a_program_the_variables_of_the_file(window, name):
     console.choose("Take", "The whole value")
     console.press("Hide", "Retrieve value")
     console.assert_text("DB_USER", "--env ", f"={name}")
+
+
+@LONG
+def test_file_is_stored_as_one_secret_per_variable_as_by_import(window, node, sm, name, tmp_path):
+    text = "TF_VAR_db_password='a b'\nConnectionStrings__Default=x\nlog.level=info\n"
+    sm.create_secret(Name=f"{name}/log.level", SecretString="debug")
+    console = window().load("new", name=name).sign_in()
+    console.press(".env file")
+    console.enter("Paste a .env file", f"{text}EMPTY=")
+    console.active_area.get_by_role("radio", name="One secret per variable").check()
+    check_accessibility(console, "new-secrets-from-dotenv")
+    console.press("Review secrets")
+    console.assert_text("Empty variables are left out", "EMPTY")
+    console.press("Save 3 secrets")
+    console.assert_text("Saved 2 secrets. 1 not saved.")
+    assert sm.get_secret_value(SecretId=f"{name}/log.level")["SecretString"] == "debug"
+    console.press(f"Use mine for {name}/log.level", "Save 1 secret")
+    console.assert_rows(["ConnectionStrings__Default", "TF_VAR_db_password", "log.level"])
+    (tmp_path / ".env").write_text(text)
+    imported = conclave("import", "env", tmp_path / ".env", "--prefix", f"{name}/", **node.client_environment())
+    assert "3 equal" in imported.stdout + imported.stderr

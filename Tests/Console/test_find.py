@@ -211,7 +211,7 @@ def test_the_quick_search_finds_secrets_parameters_and_pages(console, node, samp
         console.page.keyboard.press("Enter")
     else:
         console.active_area.get_by_role("option").click()
-    expect(console.active_area.locator("h1")).to_have_text("Compare folders")
+    expect(console.active_area.locator("h1")).to_have_text("Environments")
 
 
 def test_folder_reader_sees_only_that_folder_and_cannot_change_it(console, reader, sample_folder):

@@ -90,7 +90,7 @@ def test_nothing_that_a_restricted_person_is_offered_is_refused(window, node, ia
 def test_restricted_person_opens_on_their_secrets(console, node, sm, reader, name):
     sm.create_secret(Name=f"{name}/api", SecretString="x")
     console.load().sign_in(reader(f"{name}/")).assert_rows(["api"])
-    expect(menu(console)).to_have_text(["Overview", "Secrets"])
+    expect(menu(console)).to_have_text(["Overview", "Secrets", "Environments"])
     host = urlsplit(node.endpoint).netloc
     expect(console.page).to_have_title(f"Secrets · {host} · us-east-1 · Conclave")
     expect(console.page.get_by_role("banner")).to_contain_text(f"{host}us-east-1")
@@ -115,7 +115,7 @@ def test_partial_and_conditional_rights_keep_their_pages(window, iam, user):
         PolicyDocument=document("conclave:DescribeCluster", Resource="*", Condition=condition),
     )
     console = window().load().sign_in(key)
-    expect(menu(console)).to_have_text(["Overview", "Secrets", "Rotation", "Access", "Cluster"])
+    expect(menu(console)).to_have_text(["Overview", "Secrets", "Environments", "Rotation", "Access", "Cluster"])
     for area, text in {"Rotation": "Runners", "Access": "Create role", "Cluster": "3 of 3 answer"}.items():
         console.follow(area)
         console.assert_text(text)
@@ -123,7 +123,7 @@ def test_partial_and_conditional_rights_keep_their_pages(window, iam, user):
 
     iam.delete_user_policy(UserName=key["UserName"], PolicyName="work")
     console.follow("Secrets")
-    expect(menu(console)).to_have_text(["Overview", "Secrets", "Cluster"])
+    expect(menu(console)).to_have_text(["Overview", "Secrets", "Environments", "Cluster"])
 
 
 @LONG

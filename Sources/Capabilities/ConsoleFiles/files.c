@@ -174,6 +174,33 @@ static const ConsoleFile files[] = {
     {"drafts.js", (Text){
         #embed "pages/drafts.js" suffix(, 0)
     }},
+    {"environments/changes.js", (Text){
+        #embed "pages/environments/changes.js" suffix(, 0)
+    }},
+    {"environments/comparison.js", (Text){
+        #embed "pages/environments/comparison.js" suffix(, 0)
+    }},
+    {"environments/editing.js", (Text){
+        #embed "pages/environments/editing.js" suffix(, 0)
+    }},
+    {"environments/environments.css", (Text){
+        #embed "pages/environments/environments.css" suffix(, 0)
+    }},
+    {"environments/environments.js", (Text){
+        #embed "pages/environments/environments.js" suffix(, 0)
+    }},
+    {"environments/folders.js", (Text){
+        #embed "pages/environments/folders.js" suffix(, 0)
+    }},
+    {"environments/grid.js", (Text){
+        #embed "pages/environments/grid.js" suffix(, 0)
+    }},
+    {"environments/review.js", (Text){
+        #embed "pages/environments/review.js" suffix(, 0)
+    }},
+    {"environments/values.js", (Text){
+        #embed "pages/environments/values.js" suffix(, 0)
+    }},
     {"frame.css", (Text){
         #embed "pages/frame.css" suffix(, 0)
     }},
@@ -300,14 +327,8 @@ static const ConsoleFile files[] = {
     {"secrets/bulk.js", (Text){
         #embed "pages/secrets/bulk.js" suffix(, 0)
     }},
-    {"secrets/compare.js", (Text){
-        #embed "pages/secrets/compare.js" suffix(, 0)
-    }},
     {"secrets/create.js", (Text){
         #embed "pages/secrets/create.js" suffix(, 0)
-    }},
-    {"secrets/differences.js", (Text){
-        #embed "pages/secrets/differences.js" suffix(, 0)
     }},
     {"secrets/dotenv-editor.js", (Text){
         #embed "pages/secrets/dotenv-editor.js" suffix(, 0)
@@ -320,6 +341,9 @@ static const ConsoleFile files[] = {
     }},
     {"secrets/list-rows.js", (Text){
         #embed "pages/secrets/list-rows.js" suffix(, 0)
+    }},
+    {"secrets/list-value.js", (Text){
+        #embed "pages/secrets/list-value.js" suffix(, 0)
     }},
     {"secrets/list.css", (Text){
         #embed "pages/secrets/list.css" suffix(, 0)
@@ -395,6 +419,9 @@ static const ConsoleFile files[] = {
     }},
     {"ui/forms.js", (Text){
         #embed "pages/ui/forms.js" suffix(, 0)
+    }},
+    {"ui/icons.js", (Text){
+        #embed "pages/ui/icons.js" suffix(, 0)
     }},
     {"ui/layout.js", (Text){
         #embed "pages/ui/layout.js" suffix(, 0)

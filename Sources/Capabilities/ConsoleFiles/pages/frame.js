@@ -22,7 +22,8 @@ const PAGES = new Map([
   ["overview", ["overview", "overview/overview.js", "overviewPage"]],
   ["secrets", ["secrets", "secrets/list.js", "listPage"]],
   ["new", ["secrets", "secrets/create.js", "createPage"]],
-  ["compare", ["secrets", "secrets/compare.js", "comparePage"]],
+  ["environments", ["environments", "environments/environments.js", "environmentsPage"]],
+  ["compare", ["environments", "environments/environments.js", "comparePage"]],
   ["parameters", ["parameters", "parameters/parameters.js", "parametersPage"]],
   ["rotation", ["rotation", "rotation/rotations.js", "rotationsPage"]],
   ["access", ["access", "access/lists.js", "accessPage"]],
@@ -36,6 +37,7 @@ const outage = h("aside.outage", { "aria-label": "State of the cluster", "aria-l
 const menu = {
   overview: link("Overview", "overview"),
   secrets: link("Secrets", "secrets"),
+  environments: link("Environments", "environments"),
   parameters: link("Parameters", "parameters"),
   rotation: link("Rotation", "rotation"),
   access: link("Access", "access"),

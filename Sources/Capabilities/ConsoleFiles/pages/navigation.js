@@ -19,7 +19,7 @@ function destinations() {
     page("Overview", "overview", "home status findings"),
     page("Secrets", "secrets", ""),
     page("Store a new secret", "new", "create add", ["secretsmanager:CreateSecret"]),
-    page("Compare folders", "compare", "diff"),
+    page("Environments", "environments", "compare folders diff staging promote"),
     page("Parameters", "parameters", "ssm", ...PARAMETER_ACTIONS.map((action) => [`ssm:${action}`])),
     administrative("Rotations", "rotation", "", ["conclave:ListRotations", "*"]),
     administrative("Functions", "rotation/functions", "lambda", ["lambda:ListFunctions", "*"]),

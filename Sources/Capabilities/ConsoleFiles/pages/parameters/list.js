@@ -2,6 +2,7 @@
 
 import { conclave } from "../api/services.js";
 import { marked, tagChips } from "../secrets/list-rows.js";
+import { listValue } from "../secrets/list-value.js";
 import { button } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { asFolder, folderCrumbs, folderIcon, openByName } from "../ui/folders.js";
@@ -9,7 +10,7 @@ import { field, input } from "../ui/forms.js";
 import { address, ago, asked, badge, count, heading, keepInAddress, link, paged, quiet, table } from "../ui/layout.js";
 import { problem } from "../ui/problem.js";
 import { expiryBadge, folderAddress } from "./marks.js";
-import { pathOf, SECURE } from "./store.js";
+import { fetchValue, needs, pathOf, SECURE } from "./store.js";
 
 const TYPING_MILLISECONDS = 150;
 
@@ -61,11 +62,13 @@ async function page(search, start, report) {
   const scope = start || NextToken ? " on this page" : Folders.length > 0 && ` · ${count(total, "parameter")} in all`;
   report([parts.filter(Boolean).join(", "), scope]);
   if (!total && !start) return { content: nothing(search) };
+  const values = new Map(Parameters.map((each) => [each, listValue(each.Name, () => fetchValue(each), needs(each, "GetParameter"))]));
   const columns = {
-    Name: (entry) => nameCell(entry, search),
+    Name: (entry) => [nameCell(entry, search), values.get(entry)?.place],
     Type: (entry) => entry.Type && h(".row", entry.Type === SECURE ? badge(SECURE) : entry.Type, expiryBadge(entry)),
     Tags: tagChips,
     "Last changed": (entry) => entry.Version && [ago(entry.LastModifiedDate), h("small", `Version ${entry.Version}`)],
+    Actions: (entry) => values.get(entry)?.buttons,
   };
   return { content: table([...Folders, ...Parameters], columns, "There are no more."), next: NextToken };
 }

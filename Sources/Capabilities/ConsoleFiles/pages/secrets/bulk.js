@@ -106,7 +106,7 @@ function askForAll(all, settle, { verb, content, label = verb, tone, prepare, do
     left = left.filter((secret) => !succeeded.includes(secret));
     settle(succeeded);
     if (!left.length) return;
-    fill(names, table(left, { Secret: (secret) => secret.Name, "Why it failed": (secret) => reason(errors.get(secret)) }));
+    fill(names, table(left, { Secret: (secret) => secret.Name, "Why it failed": (secret) => failureReason(errors.get(secret)) }));
     if (!names.isConnected) throw new Error(`Stopped. ${all.length - left.length} of ${what} succeeded. Check the others.`);
     const others = left.length < all.length ? ` The other ${all.length - left.length} succeeded.` : "";
     throw new Error(`${left.length} of ${what} failed.${others} “${label}” retries only those that failed.`);
@@ -115,7 +115,7 @@ function askForAll(all, settle, { verb, content, label = verb, tone, prepare, do
   ask({ title: `${verb} ${what}`, content: [names, content, progress], label, tone, change, done: done(what) });
 }
 
-function reason(error) {
+export function failureReason(error) {
   if (!error) return "Not tried.";
   if (error.code === "NoAnswer") return "The node did not answer. Check whether this secret was changed.";
   return error.code === "NoMajority" ? "No majority of the nodes answers." : error.message;

@@ -7,10 +7,12 @@ import { load } from "../frame.js";
 import { keyChooser } from "../keys/keys.js";
 import { button, changed, copyable } from "../ui/actions.js";
 import { fill, h, notice } from "../ui/dom.js";
+import { asFolder } from "../ui/folders.js";
 import { field, form, input, submitButton } from "../ui/forms.js";
 import { address, asked, fold, heading, link } from "../ui/layout.js";
 import { pairsEditor } from "../ui/pairs.js";
 import { problem } from "../ui/problem.js";
+import { layoutChooser, variablesOf } from "./dotenv-editor.js";
 import { loginEditor } from "./login-editor.js";
 import { toPairs } from "./members.js";
 import { replicaEditor } from "./replication.js";
@@ -23,7 +25,9 @@ const NAME_RULE = "letters, digits and / _ + = . @ -";
 export function createPage() {
   const ClientRequestToken = crypto.randomUUID();
   const name = input({ required: true, maxlength: 512, value: asked().name, placeholder: "prod/shop/db" });
-  const value = valueEditor("", { more: { "Database login": loginEditor } });
+  const layout = layoutChooser(false, showLayout);
+  layout.element.hidden = true;
+  const value = valueEditor("", { more: { "Database login": loginEditor }, onDotenv: () => (layout.element.hidden = false) });
   const description = input({ maxlength: 2048 });
   const [tags, key, replicas] = [pairsEditor("tag", []), keyChooser(), replicasEditor()];
   const policy = policyEditor("Policy", "", { use: "resource" });
@@ -32,12 +36,39 @@ export function createPage() {
   function members() {
     const Name = name.value.trim();
     if (!/^[\w/+=.@-]+$/.test(Name)) throw new Error(`Enter a name of only ${NAME_RULE}`);
-    if (Name.endsWith("/")) throw new Error("The name ends with a slash, as a folder does. Add the secret's own name.");
+    if (Name.endsWith("/") && !layout.isSeparate()) throw new Error("The name ends with a slash, as a folder does. Add the secret's own name.");
     const all = { Name, Description: description.value, KmsKeyId: key.read(), Tags: tags.read(), AddReplicaRegions: replicas.read() };
     return Object.fromEntries(Object.entries(all).filter(([, member]) => member?.length));
   }
 
+  function showLayout(isSeparate) {
+    fill(name.labels[0], isSeparate ? "Folder" : "Name");
+    fill(submitter, isSeparate ? "Review secrets" : "Store secret");
+    codeFold.hidden = isSeparate;
+  }
+
+  /** Stages one secret for each variable, and opens the review that saves them. */
+  async function submitSeparately() {
+    const [{ Name, ...settings }, variables] = [members(), variablesOf(value.read())];
+    if (policy.read()) throw new Error("A resource policy is stored for one secret at a time. Clear the policy, or store one JSON secret.");
+    const [{ stageVariables }, { review }] = await Promise.all([load("environments/changes.js"), load("environments/review.js")]);
+    const folder = asFolder(Name);
+    const empty = [...variables.keys()].filter((each) => !variables.get(each));
+    const changes = await stageVariables(folder, variables, settings);
+    if (!changes.size) throw new Error("All variables are empty, and a secret has at least one character. Store one JSON secret.");
+    const note = empty.length > 0 && notice("warn", "Empty variables are left out, since a secret cannot be empty.", h("p", empty.join(", ")));
+    let savedCount = 0;
+    place.dataset.unsaved = "";
+    await review(changes, (saved) => {
+      savedCount += saved;
+      if (changes.size || !savedCount) return;
+      delete place.dataset.unsaved;
+      if (place.isConnected) location.hash = address("secrets", { folder });
+    }, note);
+  }
+
   async function submit() {
+    if (layout.isSeparate()) return submitSeparately();
     const [request, policyText] = [{ ...members(), SecretString: value.read(), ClientRequestToken }, policy.read()];
     const missing = policyText && (await missingRight(["secretsmanager:PutResourcePolicy"]));
     if (missing) throw new Error(`Storing a resource policy needs ${missing}. Ask an administrator for that right, or clear the policy.`);
@@ -56,19 +87,22 @@ export function createPage() {
   }
 
   const code = samples(() => [members(), policy.read()]);
+  const codeFold = fold("The same as code", code.element);
   const optional = [
     fold("Description and tags", field("Description", description, "Everybody who may list secrets sees it."), tags.element),
     fold("Encryption", key.element),
     fold("Replicas in other regions", replicas.element),
     fold("Resource policy", policy.element),
-    fold("The same as code", code.element),
+    codeFold,
   ];
   const content = [
     field("Name", name, `Slashes make folders. Use ${NAME_RULE}`),
     h("fieldset", h("legend", "Secret value"), value.element),
+    layout.element,
     h("fieldset.optional", h("legend", "Optional"), optional),
   ];
-  const buttons = [submitButton("Store secret", "", ["secretsmanager:CreateSecret"]), h("small", "You can set up rotation afterwards.")];
+  const submitter = submitButton("Store secret", "", ["secretsmanager:CreateSecret"]);
+  const buttons = [submitter, h("small", "You can set up rotation afterwards.")];
   const place = h(".card.new-secret", { oninput: code.update }, form(content, buttons, submit));
   return [heading("Store a new secret", { above: link("All secrets", "secrets") }), place];
 }

@@ -1,7 +1,7 @@
 // An editor that imports the variables of a pasted or selected .env file as JSON members of a value.
 
 import { button } from "../ui/actions.js";
-import { fill, h, notice } from "../ui/dom.js";
+import { fill, h, newID, notice } from "../ui/dom.js";
 import { field, textarea, typeInto } from "../ui/forms.js";
 import { count } from "../ui/layout.js";
 import { readDotenv, textOfFile } from "./dotenv.js";
@@ -22,9 +22,9 @@ function merged(pairs, variables) {
 
 /**
  * Creates the editor. Variables are merged into the JSON members of `text`; if `text` is not a JSON object, it is
- * treated as the .env file.
+ * treated as the .env file. `hint` replaces the text below the field.
  */
-export function dotenvEditor(text) {
+export function dotenvEditor(text, hint) {
   const pairs = toPairs(text);
   const status = h(".stack", { role: "status" });
   const area = textarea({ rows: 8, value: pairs ? "" : text, placeholder: "DB_USER=shop\nDB_PASSWORD='…'", oninput: report });
@@ -70,7 +70,29 @@ export function dotenvEditor(text) {
   }
 
   report();
-  const hint = `Each variable becomes a key of this secret.${pairs?.length ? " The other keys stay." : ""}`;
+  hint ??= `Each variable becomes a key of this secret.${pairs?.length ? " The other keys stay." : ""}`;
   const element = h(".stack", field("Paste a .env file", area, hint), button("Choose a file", () => chooser.click()), chooser, status);
   return { element, read, paste };
+}
+
+/** Returns a map from names to texts, given the JSON object that an editor has read. */
+export function variablesOf(text) {
+  const pairs = toPairs(text);
+  if (!pairs?.length) throw new Error("There are no variables. Paste a .env file, or choose one.");
+  return new Map(pairs.map(({ Key, Value }) => [Key, Value]));
+}
+
+/** Creates the choice between the two layouts of a .env file. `onChange` receives whether each variable is a secret. */
+export function layoutChooser(isSeparate, onChange) {
+  const name = newID();
+  const radio = (checked) => h("input", { type: "radio", name, checked, onchange: () => onChange(separate.checked) });
+  const [separate, together] = [radio(isSeparate), radio(!isSeparate)];
+  const choice = (box, label, hint) => h("label.check", box, h("span", label, h("small", hint)));
+  const element = h(
+    "fieldset.layouts",
+    h("legend", "Store the variables as"),
+    choice(separate, "One secret per variable", "Each is named FOLDER/VARIABLE, and has its own history and permissions."),
+    choice(together, "One JSON secret", "It is changed and rolled back as a whole, and can hold empty values."),
+  );
+  return { element, isSeparate: () => separate.checked };
 }

@@ -1,9 +1,12 @@
 // Renders one page of the secret list as a table.
 
+import { load } from "../frame.js";
 import { fill, h } from "../ui/dom.js";
 import { folderIcon } from "../ui/folders.js";
 import { address, ago, count, day, table } from "../ui/layout.js";
 import { badges } from "./badges.js";
+import { listValue } from "./list-value.js";
+import { needs } from "./needs.js";
 
 const TAGS_SHOWN = 3;
 
@@ -23,6 +26,9 @@ export function tagChips({ Tags = [], ConclaveExpiryDate }) {
   return texts.length > 0 && h(".row", texts.slice(0, TAGS_SHOWN).map((text) => h("span.tag-chip", { title: text }, text)), more);
 }
 
+/** value.js is loaded on demand, since it imports the editors. */
+const secretValue = (secret) => listValue(secret.Name, async () => (await load("secrets/value.js")).fetchValue(secret), needs(secret, "GetSecretValue"));
+
 /** Returns the table as `element`, and `showCounts`, which fills in the folders' secret counts once they are loaded. */
 export function rowsOf({ secrets, folders }, search, selection) {
   // In folder view, names are shown relative to the current folder.
@@ -30,9 +36,11 @@ export function rowsOf({ secrets, folders }, search, selection) {
   const counts = new Map(folders?.map((folder) => [folder.Name, h("small")]));
   const folderCell = ({ Name }) =>
     h(".entry", folderIcon(), h(".row", h("a", { href: address("secrets", { ...search, folder: Name }) }, short(Name)), counts.get(Name)));
+  const values = new Map(secrets.filter((secret) => !secret.DeletedDate).map((secret) => [secret, secretValue(secret)]));
   const secretCell = (secret) => {
     const name = h("a", { href: address("secrets", secret.Name) }, marked(short(secret.Name), !search.in && search.q));
-    return h(".entry", selection.box(secret), h("div", name, secret.Description && h("small.clamped", secret.Description)));
+    const description = secret.Description && h("small.clamped", secret.Description);
+    return [h(".entry", selection.box(secret), h("div", name, description)), values.get(secret)?.place];
   };
   const element = table([...(folders ?? []), ...secrets], {
     Name: (row) => (row.ARN ? secretCell(row) : folderCell(row)),
@@ -40,6 +48,7 @@ export function rowsOf({ secrets, folders }, search, selection) {
     State: badges,
     "Last changed": (row) => row.ARN && ago(row.LastChangedDate),
     "Last retrieved": (row) => row.ARN && (day(row.LastAccessedDate) ?? "Never"),
+    Actions: (row) => values.get(row)?.buttons,
   });
   const showCounts = (counted) => counted.forEach((folder) => counts.has(folder.Name) && fill(counts.get(folder.Name), secretCount(folder)));
   return { element, showCounts };

@@ -85,7 +85,7 @@ export async function listPage() {
   await begin();
   const place = h(".row.spread", crumbs, status);
   const actions = [
-    button("Compare folders", () => (location.hash = address("compare", { left: search.folder }))),
+    button("Compare folders", () => (location.hash = address("environments", { near: search.folder }))),
     button("Store a new secret", () => (location.hash = address("new", { name: search.folder })), {
       tone: "primary",
       needs: ["secretsmanager:CreateSecret"],

@@ -66,17 +66,19 @@ export function textEditor(text) {
 
 /**
  * Creates an editor that switches between the views. `more` maps labels to additional editor factories, which receive
- * the text and the password generator.
+ * the text and the password generator. `onDotenv` is called when the .env editor opens; the caller then offers layouts.
  */
-export function valueEditor(text, { isMasked = false, more = {} } = {}) {
+export function valueEditor(text, { isMasked = false, more = {}, onDotenv } = {}) {
   const passwords = generator();
   const masked = (isMasked && toPairs(text)) || [];
-  const editors = { [ROWS]: (now) => rowsEditor(now, passwords, masked), [PLAIN]: generatingEditor, [DOTENV]: dotenvEditor, ...more };
+  const fileEditor = (now) => dotenvEditor(now, onDotenv && "Choose below how its variables are stored.");
+  const editors = { [ROWS]: (now) => rowsEditor(now, passwords, masked), [PLAIN]: generatingEditor, [DOTENV]: fileEditor, ...more };
   const place = h("div", { onpaste });
   let editor;
   const views = switcher("Form of the value", Object.keys(editors), !text || toPairs(text) ? ROWS : PLAIN, (view) => {
     editor = editors[view](editor?.read(true) ?? text, passwords);
     passwords.element.hidden = view === DOTENV;
+    if (view === DOTENV) onDotenv?.();
     fill(place, editor.element);
   });
   const show = (view) => [...views.children].find((each) => each.textContent === view).click();

@@ -31,7 +31,8 @@ export function switcher(label, names, chosen, choose) {
   return h(".row", { role: "group", "aria-label": label }, buttons);
 }
 
-function openDialog(title, build) {
+/** Opens a modal dialog. `build` receives a function that closes it, and returns the content. */
+export function openDialog(title, build) {
   const id = newID();
   const dialog = h("dialog", { "aria-labelledby": id, onclose: () => dialog.remove() });
   dialog.append(h(".stack", h("h2", { id }, title), build(() => dialog.close())));

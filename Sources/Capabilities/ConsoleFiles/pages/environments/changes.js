@@ -1,0 +1,135 @@
+// Stages changes to secrets in memory, and saves each with compare-and-set.
+//
+// A change has the secret's `name`, its description `secret` unless it is new, the stored value `base`, the new `value`,
+// and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret }`.
+
+import { secrets, unless } from "../api/services.js";
+import { pendingVersion } from "../secrets/value.js";
+import { differences, isSamePart, membersOf, readValue, summaries, summarize, WHOLE, withParts } from "./values.js";
+
+const VALUE_BYTES_MAX = 65_536;
+const SAVE_ATTEMPTS = 3;
+/** The temporary label of a version that is not current yet. `conclave secret edit` uses the same. */
+const DRAFT_LABEL = "CONCLAVE_EDIT";
+
+export const DOTENV_ORIGIN = { label: "the .env file" };
+
+export const newChange = (name, secret, base) => ({ name, secret, base, value: base, origins: new Map(), edits: new Map() });
+export const originOf = ({ origins }, key) => origins.get(origins.has(key) ? key : WHOLE);
+
+function refuseCopyOverRotation(change) {
+  if (!change.secret?.RotationEnabled || ![...change.edits].some(([key, { before }]) => before && originOf(change, key))) return;
+  throw new Error("This secret rotates, so a copied value would not match its database. Edit the value if you must change it.");
+}
+
+/** Recomputes what depends on the change's values, and drops the change if it has no effect. */
+async function update(changes, change) {
+  const { base, value } = change;
+  change.edits = value ? differences(base, value) : new Map();
+  if (!change.edits.size) return void changes.delete(change.name);
+  const summary = await summarize(value);
+  if (change.value === value) change.summary = summary;
+}
+
+/** Applies `parts` to the staged change of the same secret, or else to `fresh`. `origin` is undefined for typed parts. */
+export async function stage(changes, fresh, parts, origin) {
+  const change = changes.get(fresh.name) ?? fresh;
+  const value = withParts(change.value, parts);
+  if (value && !value.isBinary && new TextEncoder().encode(value.text).length > VALUE_BYTES_MAX) {
+    throw new Error("The value is too long: a secret holds 64 KB.");
+  }
+  const origins = new Map([...(parts.has(WHOLE) ? [] : change.origins), ...[...parts.keys()].map((key) => [key, origin])]);
+  refuseCopyOverRotation({ ...change, origins, edits: differences(change.base, value) });
+  changes.set(change.name, Object.assign(change, { value, origins }));
+  await update(changes, change);
+}
+
+/** Returns changes that create a secret for each variable that is not empty. `settings` are members of CreateSecret. */
+export async function stageVariables(folder, variables, settings) {
+  const changes = new Map();
+  for (const [name, text] of variables) {
+    if (text) await stage(changes, { ...newChange(folder + name), settings }, new Map([[WHOLE, { text }]]), DOTENV_ORIGIN);
+  }
+  return changes;
+}
+
+export async function unstage(changes, name, key) {
+  const change = changes.get(name);
+  if (!change) return;
+  change.value = key === WHOLE ? undefined : withParts(change.value, new Map([[key, membersOf(change.base)?.get(key)]]));
+  await update(changes, change);
+}
+
+/**
+ * Moves a change onto the value that somebody else has stored. Their changes to other members are kept. Sets
+ * `hasConflict` if they changed a part that this change also does.
+ */
+function rebase(change, current) {
+  const theirs = change.base && !change.edits.has(WHOLE) && membersOf(current);
+  const collides = ([key, { before, after }]) => ![before, after].some((part) => isSamePart(part, theirs.get(key)));
+  const hasConflict = theirs ? [...change.edits].some(collides) : differences(change.base, current).size > 0;
+  if (theirs) change.value = withParts(current, new Map([...change.edits].map(([key, { after }]) => [key, after])));
+  Object.assign(change, { base: current, edits: differences(current, change.value) });
+  change.hasConflict ||= hasConflict;
+}
+
+const valueMembers = ({ text, isBinary }) => ({ [isBinary ? "SecretBinary" : "SecretString"]: text, ClientRequestToken: crypto.randomUUID() });
+
+async function noteStored(change, value, version) {
+  change.base = { ...value, version };
+  summaries.set(change.secret.ARN, await summarize(change.base));
+}
+
+/** Returns false if the name is taken. */
+async function create(change) {
+  const { name, value, settings } = change;
+  const created = await unless("ResourceExists", secrets("CreateSecret", { ...settings, Name: name, ...valueMembers(value) }));
+  if (!created) return false;
+  change.secret = { ARN: created.ARN, Name: name };
+  await noteStored(change, value, created.VersionId);
+  return true;
+}
+
+/**
+ * Replaces the value only if `base` is still current, and returns whether it was. PutSecretValue has no condition but
+ * moving a label does, so the value is written as a draft and then made current.
+ */
+async function replace(change) {
+  const { secret: { ARN: SecretId }, base, value } = change;
+  const move = (VersionStage, members) => secrets("UpdateSecretVersionStage", { SecretId, VersionStage, ...members });
+  const makeCurrent = (id) => unless("InvalidParameter", move("AWSCURRENT", { MoveToVersionId: id, RemoveFromVersionId: base?.version }));
+  // This no-op detects a missing permission before a draft exists.
+  if (base && !(await makeCurrent(base.version))) return false;
+  const { VersionId, VersionStages } = await secrets("PutSecretValue", { SecretId, VersionStages: [DRAFT_LABEL], ...valueMembers(value) });
+  try {
+    // A secret's first version is current at once.
+    if (!VersionStages.includes("AWSCURRENT") && !(await makeCurrent(VersionId))) return false;
+  } finally {
+    // A leftover label is harmless, and the next edit moves it.
+    await move(DRAFT_LABEL, { RemoveFromVersionId: VersionId }).catch(() => {});
+  }
+  await noteStored(change, value, VersionId);
+  return true;
+}
+
+async function store(change) {
+  if (!change.secret && (await create(change))) return;
+  for (let attempt = 0; attempt < SAVE_ATTEMPTS; attempt++) {
+    change.secret = await secrets("DescribeSecret", { SecretId: change.secret?.ARN ?? change.name });
+    const current = await unless("ResourceNotFound", readValue(change.secret));
+    if (current?.version !== change.base?.version) rebase(change, current);
+    // The value is already stored, for example by an earlier attempt whose answer was lost.
+    if (!change.edits.size) return;
+    refuseCopyOverRotation(change);
+    if (change.hasConflict) throw new Error("The secret has another value than you started from. Reveal shows it as “Before”.");
+    if (pendingVersion(change.secret)) throw new Error("A rotation has not finished. Save when it has, or cancel it on the secret's Rotation tab.");
+    if (await replace(change)) return;
+  }
+  throw new Error("The value keeps changing. Save again.");
+}
+
+/** Saves one change and removes it from `changes`. After a failure it stays there, with its `error`. */
+export async function save(changes, change) {
+  change.error = await store(change).catch((error) => error);
+  await update(changes, change);
+}

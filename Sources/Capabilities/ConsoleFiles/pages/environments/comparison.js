@@ -1,0 +1,120 @@
+// Lines up the secrets of several folders. An "entry" is a name relative to the folders, and has one "slot" for each
+// folder. A "row" is an entry or one of its JSON members, and has one "cell" for each slot.
+
+import { missingRight } from "../api/rights.js";
+import { ownARN, session } from "../api/session.js";
+import { isReplica } from "../secrets/badges.js";
+import { needs } from "../secrets/needs.js";
+import { searchUpTo } from "../secrets/search.js";
+import { currentVersion } from "../secrets/value.js";
+import { readValue, summaries, WHOLE } from "./values.js";
+
+const SECRETS_MAX = 5_000;
+
+/** The ARN that a secret of this name would have, with a placeholder for the random suffix. */
+const arnFor = (name) => ownARN("secretsmanager", session.region, `secret:${name}-AAAAAA`);
+const versionOf = (secret) => currentVersion({ VersionIdsToStages: secret.SecretVersionsToStages });
+
+async function secretsIn(folder) {
+  const { found, isWhole } = await searchUpTo(SECRETS_MAX, { Prefix: folder, IncludePlannedDeletion: true });
+  if (!isWhole) throw new Error(`${folder} has more than ${SECRETS_MAX.toLocaleString("en")} secrets. Choose the folders inside it.`);
+  for (const secret of found) if (summaries.get(secret.ARN)?.version !== versionOf(secret)) summaries.delete(secret.ARN);
+  return found;
+}
+
+/** A slot's `state` is "present", "empty" (no value yet), "deleted", "missing", or "hidden" if it may not be described. */
+async function newSlot(name, secret) {
+  if (secret) return { name, secret, state: secret.DeletedDate ? "deleted" : versionOf(secret) ? "present" : "empty" };
+  return { name, state: (await missingRight(["secretsmanager:DescribeSecret", arnFor(name)])) ? "hidden" : "missing" };
+}
+
+/** Lists the folders. Returns `entries`, a map by name, and `entry`, which adds an entry unless it exists. */
+export async function loadEntries(folders, stagedNames) {
+  const secrets = new Map((await Promise.all(folders.map(secretsIn))).flat().map((secret) => [secret.Name, secret]));
+  const entries = new Map();
+
+  async function entry(name) {
+    const slots = await Promise.all(folders.map((folder) => newSlot(folder + name, secrets.get(folder + name))));
+    if (!entries.has(name)) entries.set(name, { name, slots });
+    return entries.get(name);
+  }
+
+  const inUse = [...[...secrets.values()].filter((secret) => !secret.DeletedDate).map((secret) => secret.Name), ...stagedNames];
+  const names = folders.flatMap((folder) => inUse.filter((name) => name.startsWith(folder)).map((name) => name.slice(folder.length)));
+  await Promise.all([...new Set(names)].map(entry));
+  return { entries, entry };
+}
+
+export const writeNeeds = ({ name, secret }) =>
+  secret ? needs(secret, "PutSecretValue", "UpdateSecretVersionStage") : [["secretsmanager:CreateSecret", arnFor(name)]];
+
+/** Sets `deniedRight` if the caller may not read the slot's value. */
+export async function checkReading(slot) {
+  if (slot.state === "present") slot.deniedRight ??= await missingRight(needs(slot.secret, "GetSecretValue"));
+}
+
+/** Also sets `whyReadOnly` if the slot cannot be changed. */
+export async function checkRights(slot) {
+  if (slot.state === "hidden") return void (slot.whyReadOnly = "You may not see a secret of this name.");
+  if (slot.state === "deleted") return void (slot.whyReadOnly = "It is scheduled for deletion. Restore it first.");
+  const [lacking] = await Promise.all([missingRight(writeNeeds(slot)), checkReading(slot)]);
+  const right = slot.deniedRight ?? lacking;
+  const isCopy = slot.secret && isReplica(slot.secret);
+  slot.whyReadOnly = isCopy ? `It is a replica. Change it in ${slot.secret.PrimaryRegion}.` : right && `You need the right ${right}.`;
+}
+
+/** Reads the slot's stored value, if it has one. A failure is thrown, and also noted in the slot. */
+export async function readSlot(slot) {
+  if (slot.state !== "present") return undefined;
+  slot.error = undefined;
+  try {
+    return await readValue(slot.secret);
+  } catch (error) {
+    if (error.code !== "AccessDenied") slot.error = error;
+    else slot.deniedRight = error.message.startsWith("Access to KMS") ? "kms:Decrypt" : "secretsmanager:GetSecretValue";
+    throw error;
+  }
+}
+
+/**
+ * A cell shows the staged value if there is one. Its `state` is its slot's, except that "present" becomes "known" (with
+ * a `digest`), "unread", "denied" or "failed", and for a member also "missing" or "plain" (not in a JSON object).
+ */
+function newCell(slot, key, change) {
+  const summary = change?.summary ?? summaries.get(slot.secret?.ARN);
+  const cell = { slot, key, state: slot.state, isStaged: Boolean(change) && (key === WHOLE || change.edits.has(key)) };
+  if (!change && slot.state !== "present") return cell;
+  if (!change && (slot.deniedRight || slot.error)) cell.state = slot.deniedRight ? "denied" : "failed";
+  else if (!summary) cell.state = "unread";
+  else cell.state = (cell.digest = summary.digests.get(key)) ? "known" : summary.isObject ? "missing" : "plain";
+  return cell;
+}
+
+export const hasValue = (cell) => cell.state === "known" || cell.state === "unread";
+export const isAbsent = (cell) => ["missing", "empty", "deleted"].includes(cell.state);
+
+function newRow(entry, key, changes) {
+  const cells = entry.slots.map((slot) => newCell(slot, key, changes.get(slot.name)));
+  const digests = [...new Set(cells.map((cell) => cell.digest).filter(Boolean))];
+  const has = (...states) => cells.some((cell) => states.includes(cell.state));
+  return {
+    entry, key, cells, digests,
+    isMissing: cells.some(isAbsent),
+    isDifferent: digests.length > 1 || has("plain"),
+    isEqual: cells.length > 1 && digests.length === 1 && cells.every((cell) => cell.digest),
+    isUnknown: has("unread", "failed", "denied", "hidden"),
+    isUnread: has("unread", "failed"),
+    isStaged: cells.some((cell) => cell.isStaged),
+  };
+}
+
+/** Returns the row of each entry, sorted by name. Its `members` are the rows of the JSON members known so far. */
+export function buildRows(entries, changes) {
+  return [...entries.keys()].sort().flatMap((name) => {
+    const entry = entries.get(name);
+    if (!entry.slots.some((slot) => changes.has(slot.name) || (slot.secret && !slot.secret.DeletedDate))) return [];
+    const known = entry.slots.flatMap((slot) => [summaries.get(slot.secret?.ARN), changes.get(slot.name)?.summary]);
+    const keys = [...new Set(known.flatMap((summary) => [...(summary?.digests.keys() ?? [])]))].filter((key) => key !== WHOLE);
+    return { ...newRow(entry, WHOLE, changes), members: keys.sort().map((key) => newRow(entry, key, changes)) };
+  });
+}

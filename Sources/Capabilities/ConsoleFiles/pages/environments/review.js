@@ -1,0 +1,111 @@
+// The dialog in which staged changes are reviewed together and saved.
+
+import { failureReason } from "../secrets/bulk.js";
+import { valueText } from "../secrets/list-value.js";
+import { button, openDialog, say } from "../ui/actions.js";
+import { fill, h } from "../ui/dom.js";
+import { form, submitButton } from "../ui/forms.js";
+import { iconButton } from "../ui/icons.js";
+import { badge, count, inPages, quiet } from "../ui/layout.js";
+import { revealer } from "../ui/reveal.js";
+import { inTurns } from "../ui/turns.js";
+import { originOf, save, unstage } from "./changes.js";
+import { membersOf, WHOLE } from "./values.js";
+
+const PAGE_SIZE = 50;
+
+function warnings(change) {
+  const sources = [...change.edits.keys()].map((key) => originOf(change, key)?.secret).filter(Boolean);
+  const rotating = sources.find((source) => source.RotationEnabled);
+  const keyed = !change.secret?.KmsKeyId && sources.find((source) => source.KmsKeyId);
+  return [
+    change.secret?.RotationEnabled && "This secret rotates. Saving changes no password in its database.",
+    rotating && `${rotating.Name} rotates, and this copy will not follow it.`,
+    keyed && `${keyed.Name} has its own encryption key. This copy has the default key.`,
+    membersOf(change.base) && !membersOf(change.value) && "The old value is a JSON object, and the new one is not.",
+  ].filter(Boolean);
+}
+
+function editLine(change, key, { before, after }, discard) {
+  const of = key === WHOLE ? change.name : `${change.name}#${key}`;
+  const side = (label, part) => part && h("div", h("small", label), valueText(part));
+  const build = () => h(".columns.list-value", side("Before", before), side("After", after));
+  const { place, toggle } = revealer("Reveal", h("span", { hidden: true }), build, { of, isCompact: true });
+  const kind = !after ? badge("Removed", "bad") : before ? badge("Changed", "warn") : badge(change.secret ? "Added" : "New", "good");
+  const origin = originOf(change, key);
+  const title = h("div", key === WHOLE ? h("strong", change.name) : h("code", key), origin && h("small", `From ${origin.label}`));
+  return [h(".edit", title, kind, h(".icon-buttons", toggle, iconButton("undo", "Discard", () => discard(change, key), { of }))), place];
+}
+
+/**
+ * Opens the dialog. `changes` maps names to changes, and loses those that are saved or discarded. `onChange` is awaited
+ * after a discard, and with the number of saved secrets after each attempt to save.
+ */
+export async function review(changes, onChange, note) {
+  const [list, savedList, progress] = [h("div"), h("div"), h("small", { role: "status" })];
+  const submitter = submitButton("Save");
+  const saved = [];
+  let dialog;
+
+  async function discard(change, key) {
+    await unstage(changes, change.name, key);
+    if (changes.size) await draw();
+    else dialog.close();
+    await onChange(0);
+  }
+
+  function failure(change) {
+    const keepMine = () => {
+      change.hasConflict = change.error = undefined;
+      return draw();
+    };
+    const of = `for ${change.name}`;
+    const choices = [button("Use mine", keepMine, { of }), button("Keep theirs", () => discard(change, WHOLE), { of })];
+    return h(".notice.stack.bad", h("p", h("strong", "Not saved. "), failureReason(change.error)), change.hasConflict && h(".row", choices));
+  }
+
+  const item = (change) =>
+    h(
+      "li",
+      !change.edits.has(WHOLE) && h("strong", change.name),
+      [...change.edits].map(([key, edit]) => editLine(change, key, edit, discard)),
+      warnings(change).map((text) => h("p.notice.warn", text)),
+      change.error && failure(change),
+    );
+
+  async function draw() {
+    const sorted = [...changes.values()].sort((one, other) => Boolean(other.error) - Boolean(one.error) || (one.name < other.name ? -1 : 1));
+    fill(list, await inPages(sorted, PAGE_SIZE, (some) => h("ul.changes", some.map(item))));
+    fill(submitter, `Save ${count(changes.size, "secret")}`);
+    const names = h("ul.chosen", { tabindex: 0, "aria-label": "Saved secrets" }, saved.map((name) => h("li", name)));
+    fill(savedList, saved.length > 0 && [h("h3", "Saved"), names]);
+  }
+
+  async function saveAll() {
+    const [all, savedBefore] = [[...changes.values()], saved.length];
+    let done = 0;
+    async function work(change) {
+      if (changes.get(change.name) !== change) return;
+      await save(changes, change);
+      if (!change.error) saved.push(change.name);
+      fill(progress, `${++done} of ${all.length}…`);
+    }
+    // Closing the dialog skips the secrets that have not been started.
+    await inTurns(all, work, () => list.isConnected);
+    fill(progress);
+    await onChange(saved.length - savedBefore);
+    const outcome = `Saved ${count(saved.length, "secret")}.`;
+    if (!changes.size) dialog.close();
+    if (!dialog.open) return say(changes.size ? `${outcome} ${changes.size} not saved.` : outcome);
+    await draw();
+    throw new Error(`${outcome} ${changes.size} not saved. Your input is kept.`);
+  }
+
+  await draw();
+  const about = quiet("Each secret gets a new version, unless somebody else has changed the same value meanwhile.");
+  dialog = openDialog("Review changes", (close) => form([about, note, list, savedList], [submitter, button("Back", close), progress], saveAll));
+  dialog.classList.add("review");
+  // The first control would otherwise be a Reveal button.
+  Object.assign(dialog.querySelector("h2"), { tabIndex: -1 }).focus();
+  dialog.addEventListener("close", () => dispatchEvent(new Event("conceal")));
+}

@@ -1,0 +1,71 @@
+// Reads and compares values. A value is `{ text, isBinary }`, and a member of a JSON object is `{ text, isJSON }`. A
+// "part" is either: the key WHOLE stands for the whole value.
+
+import { session } from "../api/session.js";
+import { toPairs, withPairs } from "../secrets/members.js";
+import { fetchValue } from "../secrets/value.js";
+
+/** No member has this key, since `toPairs` rejects an empty one. */
+export const WHOLE = "";
+
+/**
+ * Maps the ARN of each secret that was read to the result of `summarize`. Values are not kept: each reveal or copy reads
+ * again, so that the audit trail records it.
+ */
+export const summaries = new Map();
+session.addEventListener("end", () => summaries.clear());
+
+/** Digests are keyed, so that they cannot be used to guess a value. */
+const digestKey = crypto.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
+
+async function digest(...data) {
+  const bytes = await crypto.subtle.sign("HMAC", await digestKey, new TextEncoder().encode(JSON.stringify(data)));
+  return String.fromCharCode(...new Uint8Array(bytes));
+}
+
+/** Returns a map from keys to members, or undefined if the value is not a JSON object. */
+export function membersOf(value) {
+  const pairs = value && !value.isBinary ? toPairs(value.text) : undefined;
+  return pairs && new Map(pairs.map(({ Key, Value, isJSON }) => [Key, { text: Value, isJSON }]));
+}
+
+export const partOf = (value, key) => (key === WHOLE ? value : membersOf(value)?.get(key));
+
+const identity = (part) => [part?.text, Boolean(part?.isBinary), Boolean(part?.isJSON)];
+export const isSamePart = (one, other) => identity(one).every((each, index) => each === identity(other)[index]);
+
+/**
+ * Returns `digests`, a map from WHOLE and each member's key to a digest. JSON objects with equal members are equal,
+ * whatever their order and spacing.
+ */
+export async function summarize(value) {
+  const members = membersOf(value);
+  const digests = await Promise.all([...(members ?? [])].map(async ([key, part]) => [key, await digest(...identity(part))]));
+  const whole = members ? [digests.toSorted(([one], [other]) => (one < other ? -1 : 1))] : identity(value);
+  return { version: value.version, isObject: Boolean(members), digests: new Map([[WHOLE, await digest(...whole)], ...digests]) };
+}
+
+export async function readValue(secret) {
+  const value = await fetchValue(secret);
+  summaries.set(secret.ARN, await summarize(value));
+  return value;
+}
+
+/** Returns `value` with `parts`, a map from keys to parts, applied. An undefined part removes its member. */
+export function withParts(value, parts) {
+  if (parts.has(WHOLE)) return parts.get(WHOLE);
+  const members = value ? membersOf(value) : new Map();
+  if (!members) throw new Error("The value is not a JSON object, so it cannot have members.");
+  const pairs = [...new Map([...members, ...parts])].filter(([, part]) => part).map(([Key, { text, isJSON }]) => ({ Key, Value: text, isJSON }));
+  const text = withPairs(value?.text ?? "", pairs);
+  return text ? { text } : undefined;
+}
+
+/** Returns a map from each key whose part differs to `{ before, after }`. Only JSON objects are compared by member. */
+export function differences(before, after) {
+  const [old, fresh] = [before ? membersOf(before) : new Map(), membersOf(after)];
+  const sides = old && fresh?.size ? [old, fresh] : [before, after].map((value) => new Map([[WHOLE, value]]));
+  const keys = [...new Set(sides.flatMap((side) => [...side.keys()]))];
+  const all = keys.map((key) => [key, { before: sides[0].get(key), after: sides[1].get(key) }]);
+  return new Map(all.filter(([, each]) => !isSamePart(each.before, each.after)));
+}
