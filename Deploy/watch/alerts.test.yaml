@@ -308,6 +308,18 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="ConclaveNeedsAttention", alertstate="firing", code="upgrade-held", severity="warning"}', value: 1}
 
+  - name: a secret reaches its last week
+    interval: 1m
+    input_series:
+      - {series: 'conclave_findings{instance="a", code="secret-expiring", severity="advice"}', values: 1x60}
+      - {series: 'conclave_findings{instance="a", code="secret-expiring", severity="warning"}', values: _x30 1x30}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 29m}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 46m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ConclaveNeedsAttention", alertstate="firing", code="secret-expiring", severity="warning"}', value: 1}
+
   - name: a node cannot write its audit trail
     interval: 1m
     input_series:

@@ -9,6 +9,13 @@ package struct Expiry: Equatable, Sendable {
     package let warningStart: Timestamp
     package let end: Timestamp
 
+    /// When the finding turns from advice into a warning: a week before the end, or halfway from ``warningStart`` if
+    /// that is later. So a short-lived value that is renewed in time raises no alert.
+    var alertStart: Timestamp {
+        let noticeMilliseconds = end.millisecondsSince1970 - warningStart.millisecondsSince1970
+        return end.adding(milliseconds: -min(noticeMilliseconds / 2, 7 * 86_400_000))
+    }
+
     /// The warning starts 30 days before the end or, for a lifetime shorter than 90 days, with its last third.
     ///
     /// - Parameter start: Nil if the lifetime is unknown.

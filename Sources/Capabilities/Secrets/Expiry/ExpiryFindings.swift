@@ -7,15 +7,23 @@ internal import State
 /// Reports secrets that have expired or will expire soon, and expiry tags that cannot be parsed. Only the records of
 /// the listed secrets are read.
 struct ExpiryFindings {
-    private enum Problem: String, CaseIterable {
-        case expired = "secret-expired"
-        case expiring = "secret-expiring"
-        case invalidTag = "expiry-tag-invalid"
+    private enum Problem: CaseIterable {
+        case expired, expiringSoon, expiring, invalidTag
+
+        var code: String {
+            switch self {
+            case .expired: "secret-expired"
+            case .expiringSoon, .expiring: "secret-expiring"
+            case .invalidTag: "expiry-tag-invalid"
+            }
+        }
+
+        var severity: Finding.Severity { self == .expired || self == .expiringSoon ? .warning : .advice }
     }
 
     private typealias Index = TableIndex<ExpiryGroup>
 
-    static let codes = Set(Problem.allCases.map(\.rawValue))
+    static let codes = Set(Problem.allCases.map(\.code))
 
     let store: StateStore
     let now: Timestamp
@@ -27,7 +35,7 @@ struct ExpiryFindings {
                 $0.rawValue < $1.rawValue
             }
             var findings: [Finding] = []
-            for problem in [Problem.expired, .expiring, .invalidTag] {
+            for problem in Problem.allCases {
                 var remainingCount = scope.listedTotalMax
                 for account in accounts {
                     let (keys, count) = secrets(
@@ -53,6 +61,7 @@ struct ExpiryFindings {
         keys: [[UInt8]], count: Int
     ) {
         let byWarningStart = ExpiryGroup(account: account, kind: .byWarningStart)
+        let byAlertStart = ExpiryGroup(account: account, kind: .byAlertStart)
         let byEnd = ExpiryGroup(account: account, kind: .byEnd)
         let expiredEntries = index.entries(of: byEnd, before: now)
         switch problem {
@@ -60,16 +69,16 @@ struct ExpiryFindings {
         case .invalidTag:
             let invalidEntries = index.entries[ExpiryGroup(account: account, kind: .invalidTag)] ?? []
             return (invalidEntries.prefix(limit).map(\.key), invalidEntries.count)
-        case .expiring:
-            let count = index.entries(of: byWarningStart, before: now).count - expiredEntries.count
+        case .expiringSoon, .expiring:
+            let (start, end) = problem == .expiring ? (byWarningStart, byAlertStart) : (byAlertStart, byEnd)
+            let count = index.entries(of: start, before: now).count - index.entries(of: end, before: now).count
+            func hasPassed(_ group: ExpiryGroup, _ key: [UInt8]) -> Bool { index.time(of: key, in: group) ?? now < now }
             var keys: [[UInt8]] = []
             // A short-lived value may expire before another one and yet start its warning period later, so each entry
             // is checked.
             for entry in index.entries[byEnd]?.dropFirst(expiredEntries.count) ?? [] {
                 guard keys.count < min(count, limit) else { break }
-                if let warningStart = index.time(of: entry.key, in: byWarningStart), warningStart < now {
-                    keys.append(entry.key)
-                }
+                if hasPassed(start, entry.key), !hasPassed(end, entry.key) { keys.append(entry.key) }
             }
             return (keys, count)
         }
@@ -105,7 +114,7 @@ struct ExpiryFindings {
         _ problem: Problem, owner: Finding.Owner, subject: String, text: String, advice: String, since: Timestamp? = nil
     ) -> Finding {
         Finding(
-            problem.rawValue, problem == .expired ? .warning : .advice, subject: subject, owner: owner, text: text,
+            problem.code, problem.severity, subject: subject, owner: owner, text: text,
             advice: advice, since: since,
             isConfidential: true)
     }

@@ -7,6 +7,7 @@ internal import State
 struct ExpiryGroup: RowGroup {
     enum Kind {
         case byWarningStart
+        case byAlertStart
         case byEnd
         case invalidTag
     }
@@ -25,6 +26,7 @@ struct ExpiryGroup: RowGroup {
         let expiry = record.expiry
         var groups: [Self: Timestamp] = [:]
         groups[Self(account: record.account, kind: .byWarningStart)] = expiry?.warningStart
+        groups[Self(account: record.account, kind: .byAlertStart)] = expiry?.alertStart
         groups[Self(account: record.account, kind: .byEnd)] = expiry?.end
         if record.expiryTag == .invalid { groups[Self(account: record.account, kind: .invalidTag)] = record.createdAt }
         return groups

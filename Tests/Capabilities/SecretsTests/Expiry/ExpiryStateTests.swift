@@ -40,8 +40,20 @@ struct ExpiryStateTests {
         try fixture.apply(creation("short", from: 30, to: 39))
         #expect(try findings(on: 9) == [])
         #expect(try findings(on: 10) == ["secret-expiring long"])
-        #expect(try findings(on: 36) == ["secret-expiring short", "secret-expiring long"])
+        #expect(try findings(on: 36) == ["secret-expiring long", "secret-expiring short"])
+        #expect(try findings(on: 38) == ["secret-expiring short", "secret-expiring long"])
         #expect(try findings(on: 39) == ["secret-expired short", "secret-expiring long"])
+    }
+
+    @Test("advice becomes a warning in the last week, or in the last sixth of a short lifetime")
+    func severity() throws {
+        try fixture.apply(creation("long", to: 40))
+        try fixture.apply(creation("short", from: 28, to: 40))
+        let severities = try [32, 33, 37, 38].map {
+            try ExpiryFindings(store: fixture.store, now: day($0).adding(milliseconds: 1)).collectFindings().map(
+                \.severity)
+        }
+        #expect(severities == [[.advice], [.warning], [.warning, .advice], [.warning, .warning]])
     }
 
     @Test("the date follows AWSCURRENT, even to a deprecated version, and a deleted secret has none")
@@ -79,10 +91,10 @@ struct ExpiryStateTests {
             }
         }
         let first = try findings(on: 100)
-        #expect(first.count == 42)
+        #expect(first.count == 49)
         #expect(
-            [first[0], first[20], first[21], first[41]] == [
-                "secret-expired s0", "secret-expired +80", "secret-expiring s100", "secret-expiring +10",
+            [first[0], first[20], first[21], first[48]] == [
+                "secret-expired s0", "secret-expired +80", "secret-expiring s100", "secret-expiring +3",
             ])
         _ = try fixture.put("s0", "v2")
         _ = try fixture.create("plain", token: "v1")
