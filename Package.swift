@@ -188,6 +188,7 @@ let package = Package(
             module("Audit", on: ["S3", "Secrets"], small),
             module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
+            module("Notifications", on: ["Providers", "Webhooks"], unoptimized),
             module("Explain", on: ["Audit", "SecretsManager", "SignIn"], unoptimized),
             module("Exposure", on: ["Explain", "SecretReader"], small),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
@@ -205,7 +206,7 @@ let package = Package(
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
-                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Regions", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
             program("conclave-client", on: ["Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
@@ -293,6 +294,7 @@ let package = Package(
             tests("AuditTests", on: ["Audit", "SecretsSupport"]),
             tests("BackupsTests", on: ["Backups", "StateSupport"]),
             tests("SignInTests", on: ["SignIn", "StateSupport"]),
+            tests("NotificationsTests", on: ["Notifications", "StateSupport"]),
             tests("ExplainTests", on: ["Explain", "SecretsManagerSupport"]),
             tests("ExposureTests", on: ["Exposure"]),
             tests("KubernetesTests", on: ["Kubernetes", "StateSupport"]),

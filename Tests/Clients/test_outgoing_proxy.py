@@ -28,6 +28,7 @@ from support.debian import unpack_packages
 from support.hosts import can_change_hosts, with_hosts
 from support.marks import LONG
 from support.node import Node, executable, new_value
+from support.notifications import notify, running_receiver
 from support.operator import conclave, refusal
 from support.relay import relay
 from support.seals import operator, stdout_of
@@ -278,6 +279,15 @@ def test_import_and_the_agent_go_through_the_proxy(network: CorporateNetwork, cl
             agent.terminate()
     assert json.loads(file.read_text()) == value
     file.unlink()
+
+
+def test_notifications_give_the_proxy_a_name_that_the_node_cannot_resolve(network: CorporateNetwork, make_node) -> None:
+    node = make_node().start(environment={"HTTPS_PROXY": network.proxy.url})
+    with running_receiver(network.folder, network.issue(), network.root) as receiver:
+        receiver.host = f"{OUTSIDE}:{network.expose(receiver.server_address[1])}"
+        receiver.add_to(node)
+        notify(node, "test", "ops")
+        assert receiver.events("test") and network.proxy.connect_targets == [receiver.host]
 
 
 def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(

@@ -102,9 +102,9 @@ def iam(node):
 
 
 def test_each_finding_leads_to_its_fix(console):
-    # A ninth finding appears once the rotation's retry has waited for a runner.
+    # A tenth finding appears once the rotation's retry has waited for a runner.
     console.load().sign_in().assert_text(
-        re.compile("Findings[89] to fix"), "5 expired", "1 of 1 answer", "Not scheduled", MARKUP
+        re.compile("Findings(9|10) to fix"), "5 expired", "1 of 1 answer", "Not scheduled", MARKUP
     )
     expect(console.page.locator("main img")).to_have_count(0)
     expect(card(console, "Needs attention").locator(".good")).to_have_count(0)

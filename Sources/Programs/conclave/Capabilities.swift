@@ -8,6 +8,7 @@ internal import Exposure
 internal import IAM
 internal import KMS
 internal import Kubernetes
+internal import Notifications
 internal import Operator
 internal import ParameterStore
 internal import Providers
@@ -43,6 +44,7 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
             ExposureCapability.self,
             ConsoleCapability.self,
             KubernetesCapability.self,
+            NotificationsCapability.self,
         ]
     }
 

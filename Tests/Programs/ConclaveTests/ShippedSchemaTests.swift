@@ -3,6 +3,7 @@ import Testing
 @testable import Standby
 @testable import Backups
 @testable import KMS
+@testable import Notifications
 @testable import Operator
 @testable import ParameterStore
 @testable import Providers
@@ -49,6 +50,7 @@ struct ShippedSchemaTests {
                 (ReadinessCommand.self, [41]),
                 (StandbyKeysCommand.self, [42]),
                 (SwitchOverCommand.self, [40]),
+                (NotificationCommand.self, [45]),
             ], in: schema.commandDecoders)
     }
 
@@ -89,7 +91,7 @@ struct ShippedSchemaTests {
             "code", "invocations",
             "alarms", "audit", "keys", "keyMaterial", "dated", "signIn", "removals", "parameters", "parameterVersions",
             "parameterCounts",
-            "parameterPolicies", "parameterRemovals", "meta",
+            "parameterPolicies", "parameterRemovals", "notifications", "meta",
         ]
         #expect(schema.tables.map(\.name) == names)
         #expect(try StoreFixture(schema: schema).store.tables.all.map(\.name) == names)
@@ -102,10 +104,10 @@ struct ShippedSchemaTests {
             "functions", "code",
             "invocations", "audit", "policies", "replication", "rotations", "secrets", "versions", "values", "signIn",
             "removals", "parameters",
-            "parameterVersions", "parameterRemovals",
+            "parameterVersions", "parameterRemovals", "notifications",
         ]
         #expect(schema.sweeps.map(\.table.name) == names)
-        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...23))
+        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...23) + [25])
     }
 
     @Test func everyTableIsSweptOrHasNothingEncrypted() {

@@ -1,6 +1,5 @@
 internal import ArgumentParser
 package import CommandLine
-internal import TLS
 
 /// Operator-supplied settings for connecting to a provider.
 package struct ProviderConnectionSettings: Codable, Equatable, Sendable {
@@ -27,21 +26,7 @@ package struct ProviderOptions: ParsableArguments {
 
     package func connectionSettings() throws(CommandFailure) -> ProviderConnectionSettings {
         guard let caFile else { return ProviderConnectionSettings(hosts: allowHost) }
-        // Copy only the certificates, so that a private key in the same file is never sent.
-        let begin = "-----BEGIN CERTIFICATE-----"
-        let end = "-----END CERTIFICATE-----"
-        var pem = ""
-        var isInCertificate = false
-        for line in try TextFile.readPEM(caFile).split(whereSeparator: \.isNewline).map({ String($0).trimmed }) {
-            if line == begin { isInCertificate = true }
-            if isInCertificate { pem += line + "\n" }
-            if line == end { isInCertificate = false }
-        }
-        guard !pem.isEmpty, (try? TLSContext.apiClient(trusting: pem)) != nil else {
-            throw CommandFailure(
-                description:
-                    "'\(caFile)' holds no PEM certificates; give --ca-file the certificate of the provider's CA")
-        }
-        return ProviderConnectionSettings(hosts: allowHost, authorities: pem)
+        return ProviderConnectionSettings(
+            hosts: allowHost, authorities: try CAFile.certificates(in: caFile, of: "provider"))
     }
 }

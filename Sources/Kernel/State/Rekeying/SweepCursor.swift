@@ -10,7 +10,7 @@ package struct SweptTable: RawRepresentable, Hashable, Comparable, Sendable {
     package static func < (a: SweptTable, b: SweptTable) -> Bool { a.rawValue < b.rawValue }
 
     /// The lowest feature level at which the sweep visits the table. Nodes of earlier releases end the sweep before it.
-    var level: FeatureLevel { rawValue > 18 ? .v0_9 : .v0_1 }
+    var level: FeatureLevel { rawValue > 23 ? .v0_10 : rawValue > 18 ? .v0_9 : .v0_1 }
 
     static let identities = SweptTable(rawValue: 1)
     static let accessKeys = SweptTable(rawValue: 2)

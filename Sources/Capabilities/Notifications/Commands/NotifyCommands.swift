@@ -1,0 +1,119 @@
+internal import ArgumentParser
+internal import CommandLine
+internal import Crypto
+internal import Operator
+internal import Providers
+
+extension Receiver.Kind: ExpressibleByArgument {}
+
+/// `conclave notify`: the receivers of notifications.
+struct NotifyCommands: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "notify", abstract: "Send findings to Slack, Teams or a webhook.",
+        discussion: """
+            A receiver is told when a warning or a critical finding of this region begins, and when it ends.
+
+            Example:
+              conclave notify add ops --kind slack --url-file slack-url.txt
+            """,
+        subcommands: [List.self, Add.self, Test.self, Remove.self], defaultSubcommand: List.self)
+
+    private static let nameHelp: ArgumentHelp = "The receiver's name."
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "Show the receivers, with only the host of each URL.",
+            discussion: "Example:\n  conclave notify list")
+        @OptionGroup var node: LocalNodeOptions
+
+        func run() async throws {
+            let json = try send(.list, to: node)
+            if node.format == .json { return FileHandles.print(json) }
+            let response = try JSONText.value(NotifyRequest.ListResponse.self, from: json)
+            let rows = response.receivers.map {
+                [$0.name, $0.kind.rawValue, $0.host, $0.waitingSince.map { "since \($0)" } ?? "nothing"]
+            }
+            FileHandles.print(
+                rows.isEmpty
+                    ? "There is no receiver. Add one with 'conclave notify add'.\n"
+                    : TextTable.text(["NAME", "KIND", "HOST", "WAITING"], rows))
+            if response.paused { warnOfPause() }
+        }
+    }
+
+    struct Add: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "add", abstract: "Add a receiver.",
+            discussion: """
+                The URL is stored like a secret, and never shown again. For a webhook, the command prints the key that \
+                signs its messages, also only once.
+
+                Example:
+                  conclave notify add ops --kind slack --url-file slack-url.txt
+                """)
+        @OptionGroup var node: LocalNodeOptions
+        @Argument(help: nameHelp)
+        var name: String
+        @Option(help: "The format of the messages. Mattermost takes that of Slack.")
+        var kind: Receiver.Kind
+        @Option(help: ArgumentHelp("File with the receiver's URL, or '-' for standard input.", valueName: "file"))
+        var urlFile: String
+        @Option(
+            help: ArgumentHelp(
+                "PEM file with the receiver's CA. The cluster stores it. (default: the system's)", valueName: "file"))
+        var caFile: String?
+
+        func run() async throws {
+            guard !urlFile.contains("://") else {
+                throw CommandFailure(
+                    description: "--url-file takes a file that holds the URL, or '-', because the URL is a secret")
+            }
+            let url = try TextFile.read(urlFile == "-" ? "/dev/stdin" : urlFile).split(whereSeparator: \.isWhitespace)
+            let caCertificates = try caFile.map { try CAFile.certificates(in: $0, of: "receiver") }
+            let json = try send(
+                .add(name: name, kind: kind, url: url.joined(separator: " "), caCertificates: caCertificates), to: node)
+            let response = try JSONText.value(NotifyRequest.AddResponse.self, from: json)
+            if response.paused { warnOfPause() }
+            if node.format == .json { return FileHandles.print(json) }
+            FileHandles.print("Added \(name), at \(response.host). Try it with 'conclave notify test \(name)'.\n")
+            if let key = response.signingKey {
+                FileHandles.print("Verify its messages with this key, which is shown only once: \(key)\n")
+            }
+        }
+    }
+
+    struct Test: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "test", abstract: "Send a test message from this node.",
+            discussion: "Example:\n  conclave notify test ops")
+        @OptionGroup var node: LocalNodeOptions
+        @Argument(help: nameHelp)
+        var name: String
+
+        func run() async throws {
+            _ = try send(.test(name: name), to: node)
+            node.printSuccess("The receiver has accepted a test message.")
+        }
+    }
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "remove", abstract: "Remove a receiver, with its URL and any message that waits for it.",
+            discussion: "Example:\n  conclave notify remove ops")
+        @OptionGroup var node: LocalNodeOptions
+        @Argument(help: nameHelp)
+        var name: String
+
+        func run() async throws {
+            _ = try send(.remove(name: name), to: node)
+            node.printSuccess("Removed \(name).")
+        }
+    }
+
+    private static func send(_ request: NotifyRequest, to node: LocalNodeOptions) throws -> SecretBytes {
+        try request.validate()
+        return try node.sendRequest(request)
+    }
+
+    private static func warnOfPause() { FileHandles.printToStandardError("Warning: \(NotifyRequest.pausedMessage).") }
+}

@@ -1,0 +1,15 @@
+/// What one receiver has been told. The next message is the difference between this and an ``Observation``.
+struct DeliveryState: Codable, Equatable, Sendable {
+    struct EndedFinding: Codable, Equatable, Sendable {
+        let key: FindingSummary.Key
+        /// In milliseconds since 1970.
+        let endedAt: Int64
+    }
+
+    /// The findings whose beginning is announced, and whose end is not.
+    var openFindings: [FindingSummary] = []
+    /// The most recently announced ends, to recognize flapping.
+    var endedFindings: [EndedFinding] = []
+    /// The message that the receiver has not accepted yet. The other members already include its events.
+    var pendingMessage: Message?
+}

@@ -1,0 +1,109 @@
+internal import Operator
+internal import State
+
+/// Decides when a receiver gets a message, and what is in it. Does no I/O.
+///
+/// The timers are not stored. A new leader restarts them, which only delays a message.
+struct MessagePlanner: Sendable {
+    typealias Instant = ContinuousClock.Instant
+
+    /// Further events wait for the next message. Together with the next two, this bounds the stored state.
+    static let eventCountMax = 100
+    /// Further findings of one code are only counted.
+    static let subjectsPerCodeMax = 20
+    private static let endedCountMax = 100
+
+    var state: DeliveryState
+    private let timing: Timing
+    private var presentSince: [FindingSummary.Key: Instant] = [:]
+    private var absentSince: [FindingSummary.Key: Instant] = [:]
+    private var batchStart: Instant?
+    private var lastMessageAt: Instant?
+
+    init(state: DeliveryState, timing: Timing) {
+        self.state = state
+        self.timing = timing
+    }
+
+    /// Takes a new observation. If a message is due and none is pending, makes it the state's pending message.
+    mutating func update(with observation: Observation, at now: Instant, time: Timestamp) {
+        let findings = limitingSubjects(of: observation)
+        presentSince = Dictionary(findings.map { ($0.key, presentSince[$0.key] ?? now) }) { first, _ in first }
+        let absentFindings = state.openFindings.filter { presentSince[$0.key] == nil && observation.provesEnd(of: $0) }
+        absentSince = Dictionary(absentFindings.map { ($0.key, absentSince[$0.key] ?? now) }) { first, _ in first }
+
+        let beginnings = observation.allowsBeginnings ? beginnings(among: findings, at: now, time: time) : []
+        let ends = absentFindings.filter {
+            now - absentSince[$0.key, default: now] >= ($0.flapping == true ? timing.flappingWindow : timing.endDelay)
+        }
+        let events =
+            beginnings.map { Event(type: .findingBegan, finding: $0) }
+            + ends.map { Event(type: .findingEnded, finding: $0) }
+        batchStart = events.isEmpty ? nil : batchStart ?? now
+        guard state.pendingMessage == nil, let batchStart, now - batchStart >= timing.batchWindow else { return }
+        let isUrgent = beginnings.contains { $0.severity == .critical }
+        if let lastMessageAt, !isUrgent, now - lastMessageAt < timing.warningInterval { return }
+
+        let message = Message(timestamp: time.secondsText, events: Array(events.prefix(Self.eventCountMax)))
+        for event in message.events { record(event, at: time) }
+        state.pendingMessage = message
+        self.batchStart = nil
+        lastMessageAt = now
+    }
+
+    /// Returns the settled findings that are new, or worse than announced; critical ones first.
+    private func beginnings(among findings: [FindingSummary], at now: Instant, time: Timestamp) -> [FindingSummary] {
+        let announced = Dictionary(state.openFindings.map { ($0.key, $0) }) { first, _ in first }
+        let recentlyEnded = Set(state.endedFindings.filter { isRecent($0, at: time) }.map(\.key))
+        return findings.compactMap { finding -> FindingSummary? in
+            guard now - presentSince[finding.key, default: now] >= timing.settleTime else { return nil }
+            var finding = finding
+            if let known = announced[finding.key] {
+                guard finding.severity < known.severity || finding.count ?? 1 > known.count ?? 1 else { return nil }
+                finding.flapping = known.flapping
+            } else if recentlyEnded.contains(finding.key) {
+                finding.flapping = true
+            }
+            return finding
+        }.sorted { $0.severity < $1.severity }
+    }
+
+    /// Keeps the findings that are announced or have room, and replaces the others of each code with their count.
+    private func limitingSubjects(of observation: Observation) -> [FindingSummary] {
+        let announcedKeys = Set(state.openFindings.filter { $0.count == nil }.map(\.key))
+        var subjectCounts = Dictionary(announcedKeys.map { ($0.code, 1) }, uniquingKeysWith: +)
+        var listed: [FindingSummary] = []
+        var others: [String: FindingSummary] = [:]
+        var seenKeys: Set<FindingSummary.Key> = []
+        for finding in observation.findings where finding.count != nil || seenKeys.insert(finding.key).inserted {
+            if finding.count == nil, announcedKeys.contains(finding.key) {
+                listed.append(finding)
+            } else if finding.count == nil, subjectCounts[finding.code, default: 0] < Self.subjectsPerCodeMax {
+                subjectCounts[finding.code, default: 0] += 1
+                listed.append(finding)
+            } else {
+                let earlier = others[finding.code]
+                others[finding.code] = FindingSummary(
+                    code: finding.code, severity: min(finding.severity, earlier?.severity ?? finding.severity),
+                    subject: FindingSummary.othersSubject, count: (earlier?.count ?? 0) + (finding.count ?? 1))
+            }
+        }
+        return listed + others.values.sorted { $0.code < $1.code }
+    }
+
+    private mutating func record(_ event: Event, at time: Timestamp) {
+        guard let finding = event.finding else { return }
+        state.openFindings.removeAll { $0.key == finding.key }
+        var endedFindings = state.endedFindings.filter { $0.key != finding.key && isRecent($0, at: time) }
+        if event.type == .findingBegan {
+            state.openFindings.append(finding)
+        } else {
+            endedFindings.append(DeliveryState.EndedFinding(key: finding.key, endedAt: time.millisecondsSince1970))
+        }
+        state.endedFindings = endedFindings.suffix(Self.endedCountMax)
+    }
+
+    private func isRecent(_ ended: DeliveryState.EndedFinding, at time: Timestamp) -> Bool {
+        .milliseconds(time.millisecondsSince1970 - ended.endedAt) < timing.flappingWindow
+    }
+}

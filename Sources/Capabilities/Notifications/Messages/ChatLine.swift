@@ -1,0 +1,62 @@
+internal import CommandLine
+
+/// One line of a chat message. It keeps users' text apart, so that the text can neither mention anybody nor form a
+/// link.
+struct ChatLine {
+    enum Part {
+        case fixed(String)
+        case untrusted(String)
+    }
+
+    static let countMax = 20
+    /// Keeps a message below Mattermost's limit of 16,383 characters, and Teams' limit of 28 KB.
+    static let totalByteCountMax = 8_000
+
+    let parts: [Part]
+
+    /// The line in Slack's markup, which Mattermost also takes. Users' text is a code span.
+    var slackText: String {
+        parts.map { part in
+            switch part {
+            case .fixed(let text): text
+            case .untrusted(let text): "`" + Self.defused(text).unicodeScalars.map(Self.slackEscape).joined() + "`"
+            }
+        }.joined()
+    }
+
+    var plainText: String {
+        parts.map { part in
+            switch part {
+            case .fixed(let text): text
+            case .untrusted(let text): Self.defused(text)
+            }
+        }.joined()
+    }
+
+    private static func slackEscape(_ scalar: Unicode.Scalar) -> String {
+        switch scalar {
+        case "&": "&amp;"
+        case "<": "&lt;"
+        case ">": "&gt;"
+        case "`": "'"
+        default: String(scalar)
+        }
+    }
+
+    /// Inserts zero-width spaces into mentions, host names and URLs, which chat programs recognize even in plain text.
+    private static func defused(_ text: String) -> String {
+        var result = ""
+        var previous: Unicode.Scalar = " "
+        for scalar in text.asOneLine.unicodeScalars {
+            let isMentionOrHost = ["@", "#", "."].contains(previous) && scalar != " "
+            if isMentionOrHost || (previous == ":" && scalar == "/") { result += "\u{200B}" }
+            result.unicodeScalars.append(scalar)
+            previous = scalar
+        }
+        return result
+    }
+}
+
+extension ChatLine {
+    init(_ text: String) { self.init(parts: [.fixed(text)]) }
+}

@@ -1,0 +1,83 @@
+internal import FoundationEssentials
+internal import Operator
+
+/// The cluster that sends a message.
+struct Origin: Sendable {
+    let cluster: String
+    let region: String
+}
+
+extension Message {
+    /// The JSON to post to a receiver of the given kind.
+    func body(for kind: Receiver.Kind, from origin: Origin) throws -> String {
+        let body: any Encodable =
+            switch kind {
+            case .slack: ["text": chatLines(from: origin).map(\.slackText).joined(separator: "\n")]
+            case .teams: TeamsBody(chatLines(from: origin))
+            case .webhook:
+                WebhookBody(
+                    timestamp: timestamp,
+                    data: WebhookBody.Data(cluster: origin.cluster, region: origin.region, events: events))
+            }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return String(decoding: try encoder.encode(body), as: UTF8.self)
+    }
+
+    /// Lists the first events, and counts the others.
+    private func chatLines(from origin: Origin) -> [ChatLine] {
+        var lines = [ChatLine("Conclave cluster \(origin.cluster), region \(origin.region)")]
+        var byteCount = 0
+        for line in events.prefix(ChatLine.countMax).map(\.chatLine) {
+            byteCount += line.slackText.utf8.count
+            guard byteCount <= ChatLine.totalByteCountMax else { break }
+            lines.append(line)
+        }
+        let omittedEvents = events.dropFirst(lines.count - 1)
+        if !omittedEvents.isEmpty {
+            let counts = Dictionary(omittedEvents.map { ($0.category, $0.finding?.count ?? 1) }, uniquingKeysWith: +)
+            lines.append(
+                ChatLine("Not listed: " + counts.map { "\($0.value) \($0.key)" }.sorted().joined(separator: ", ") + ".")
+            )
+        }
+        if events.contains(where: { $0.type == .findingBegan }) {
+            lines.append(ChatLine("Run 'conclave status' for causes and fixes."))
+        }
+        return lines
+    }
+}
+
+extension Event {
+    fileprivate var category: String {
+        guard let finding else { return type.rawValue }
+        return type == .findingEnded ? "\(finding.code) ended" : finding.code
+    }
+
+    fileprivate var chatLine: ChatLine {
+        guard let finding else { return ChatLine("This is a test. Notifications reach this channel.") }
+        guard type == .findingBegan else {
+            return ChatLine(parts: [.fixed("Ended: \(finding.code): "), .untrusted(finding.subject)])
+        }
+        let label = finding.severity == .critical ? "CRITICAL" : "Warning"
+        let details = [
+            finding.expires.map { ", expiry \($0)" }, finding.flapping.map { _ in " (comes and goes)" },
+        ]
+        return ChatLine(parts: [
+            .fixed("\(label): \(finding.code): "),
+            finding.count.map { .fixed("\($0) others") } ?? .untrusted(finding.subject),
+            .fixed(details.compactMap { $0 }.joined()),
+        ])
+    }
+}
+
+private struct WebhookBody: Encodable {
+    struct Data: Encodable {
+        let cluster: String
+        let region: String
+        let events: [Event]
+    }
+
+    let type = "conclave.notification"
+    let timestamp: String
+    let data: Data
+}

@@ -1,0 +1,39 @@
+internal import Operator
+internal import State
+
+/// What there is to announce at one moment.
+struct Observation: Sendable {
+    /// The findings that mean that the cluster has no leader.
+    static let outageCodes: Set = ["no-majority", "no-leader"]
+    /// The findings that mean that a node's own findings are unknown.
+    private static let silentNodeCodes: Set = ["node-unreachable", "node-sealed", "node-starting"]
+
+    /// The warnings and critical findings, most severe first.
+    let findings: [FindingSummary]
+    /// False if another node announces the findings that begin.
+    var allowsBeginnings = true
+    /// False if the other nodes could not be asked for their findings.
+    var isComplete = true
+    /// The codes of which some findings are only counted.
+    private let truncatedCodes: Set<String>
+    /// Subjects such as `node 2`.
+    private let silentNodes: [String]
+
+    init(_ findings: [Finding]) {
+        self.findings = findings.filter { $0.severity != .advice }.map { finding in
+            let isOverflow = finding.subject.split(separator: " ").first == FindingSummary.othersSubject[...]
+            return FindingSummary(
+                code: finding.code, severity: finding.severity,
+                subject: finding.subject.shortened(toByteCount: FindingSummary.subjectByteCountMax),
+                expires: finding.expires?.secondsText, count: isOverflow ? finding.count : nil)
+        }
+        truncatedCodes = Set(self.findings.filter { $0.count != nil }.map(\.code))
+        silentNodes = findings.filter { Self.silentNodeCodes.contains($0.code) }.map(\.subject)
+    }
+
+    /// Whether the absence of a finding means that it has ended. It may instead be cut from a long list, or be known
+    /// only to a node that does not answer.
+    func provesEnd(of finding: FindingSummary) -> Bool {
+        isComplete && !truncatedCodes.contains(finding.code) && !silentNodes.contains { finding.subject.hasSuffix($0) }
+    }
+}

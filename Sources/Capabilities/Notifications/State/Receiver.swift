@@ -1,0 +1,83 @@
+internal import ByteCodec
+internal import CommandLine
+internal import Crypto
+internal import Keyring
+internal import State
+
+/// A chat channel or webhook that gets the region's notifications.
+struct Receiver: Equatable, Sendable {
+    /// The format of the messages.
+    enum Kind: String, CaseIterable, Codable, Sendable { case slack, teams, webhook }
+
+    static let countMax = 16
+    static let nameByteCountMax = 64
+    static let urlByteCountMax = 4_096
+    static let caByteCountMax = 64 << 10
+    private static let format: UInt8 = 1
+    private static let signingKeyByteCount = 32
+
+    let name: String
+    /// Random, so that a receiver inherits nothing from a removed one of the same name.
+    let id: String
+    let kind: Kind
+    /// The URL's host and port, which are not secret.
+    let host: String
+    /// The trusted CAs in PEM format; nil for the system's.
+    let caCertificates: String?
+    let addedAt: Timestamp
+    /// The signing key followed by the URL, wrapped like the secret of an access key.
+    var wrappedSecrets: [UInt8]
+
+    /// The ID under which the secrets are wrapped. No real access key has it.
+    var secretID: String { "notifications/\(id)" }
+
+    static func isValid(name: String) -> Bool {
+        (1...nameByteCountMax).contains(name.utf8.count)
+            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") }
+    }
+
+    static func newID() -> String {
+        SecureRandom.bytes(16).map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+    }
+
+    /// Stores the URL together with a new signing key.
+    mutating func wrap(url: String, with keyring: Keyring) {
+        let secrets = SecretBytes("", .random(count: Self.signingKeyByteCount), url)
+        wrappedSecrets = keyring.wrapCredential(secrets, accessKeyID: secretID, account: "")
+    }
+
+    func unwrap(with keyring: Keyring) throws -> (url: String, signingKey: SecretBytes) {
+        try keyring.unwrapCredential(wrappedSecrets.span.bytes, accessKeyID: secretID, account: "").withUnsafeBytes {
+            (
+                String(decoding: $0.dropFirst(Self.signingKeyByteCount), as: UTF8.self),
+                SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.prefix(Self.signingKeyByteCount)))
+            )
+        }
+    }
+}
+
+extension Receiver {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        name = try reader.receiverName()
+        id = try reader.text()
+        guard let kind = Kind(rawValue: try reader.text()) else { throw .unknownValue }
+        self.kind = kind
+        host = try reader.text()
+        caCertificates = try reader.optionalText(max: Self.caByteCountMax)
+        addedAt = try reader.timestamp()
+        wrappedSecrets = try reader.field()
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        for text in [name, id, kind.rawValue, host] { bytes.write(text) }
+        bytes.write(optional: caCertificates) { $0.write($1) }
+        bytes.write(addedAt)
+        bytes.write(field: wrappedSecrets)
+    }
+}
+
+extension ByteReader {
+    mutating func receiverName() throws(DecodingFailure) -> String { try text(max: Receiver.nameByteCountMax) }
+}

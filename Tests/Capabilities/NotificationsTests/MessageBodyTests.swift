@@ -1,0 +1,37 @@
+import Operator
+import Testing
+
+@testable import Notifications
+
+@Suite("What a receiver gets")
+struct MessageBodyTests {
+    private func body(_ kind: Receiver.Kind, subjects: [String]) throws -> String {
+        let findings = subjects.map { Finding("disk-low", .critical, subject: $0, text: "TEXT", advice: "ADVICE") }
+        let events = Observation(findings).findings.map { Event(type: .findingBegan, finding: $0) }
+        return try Message(timestamp: "T", events: events).body(for: kind, from: Origin(cluster: "c", region: "r"))
+    }
+
+    @Test func webhookAndSlackHaveStableFormats() throws {
+        #expect(
+            try body(.webhook, subjects: ["node 2"])
+                == #"{"data":{"cluster":"c","events":[{"finding":{"code":"disk-low","severity":"critical","#
+                + #""subject":"node 2"},"type":"finding.began"}],"region":"r"},"timestamp":"T","#
+                + #""type":"conclave.notification"}"#)
+        #expect(
+            try body(.slack, subjects: ["node 2"])
+                == #"{"text":"Conclave cluster c, region r\nCRITICAL: disk-low: `node 2`\n"#
+                + #"Run 'conclave status' for causes and fixes."}"#)
+    }
+
+    @Test func usersTextCanNeitherMentionNorLink() {
+        let line = ChatLine(parts: [.untrusted("` <!channel> @here #general\nhttps://a.example & [x](y)")])
+        let visible = String(line.slackText.unicodeScalars.map { $0 == "\u{200B}" ? "|" : Character($0) })
+        #expect(visible == #"`' &lt;!channel&gt; @|here #|general\u000ahttps:|//a.|example &amp; [x](y)`"#)
+    }
+
+    @Test(arguments: [Receiver.Kind.slack, .teams], ["a", "<", "\u{1}", "@", "😀"])
+    func longMessageStaysWithinTheLimitsOfChatPrograms(kind: Receiver.Kind, character: String) throws {
+        let text = try body(kind, subjects: (0..<100).map { String(repeating: character, count: 600) + "\($0)" })
+        #expect(text.utf8.count < 16_000 && text.split(separator: "Not listed: ").count == 2)
+    }
+}
