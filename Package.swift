@@ -157,6 +157,7 @@ let package = Package(
             module("AWSClient", on: ["Access", "AgentConfig", "HTTPClient", "Processes"], small),
             module("Webhooks", on: ["HTTPClient", "Processes"], small),
             module("S3", on: ["AWSClient"], small),
+            module("AccessRequestClient", on: ["AWSClient"], unoptimized),
             module("SecretReader", on: ["AWSClient"], small),
         ]),
 
@@ -189,7 +190,8 @@ let package = Package(
             module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
             module("Notifications", on: ["Providers", "Webhooks"], unoptimized),
-            module("Explain", on: ["Audit", "SecretsManager", "SignIn"], unoptimized),
+            module("AccessRequests", on: ["SignIn"], small),
+            module("Explain", on: ["AccessRequestClient", "AccessRequests", "Audit", "SecretsManager", "SignIn"], unoptimized),
             module("Exposure", on: ["Explain", "SecretReader"], small),
             .target(name: "ConsoleFiles", exclude: ["pages"]),
             module("Console", on: ["ConsoleFiles", "Replicas"]),
@@ -207,7 +209,7 @@ let package = Package(
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
                 "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
-            program("conclave-client", on: ["Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
+            program("conclave-client", on: ["AccessRequestClient", "Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),
         ]),
@@ -295,6 +297,7 @@ let package = Package(
             tests("BackupsTests", on: ["Backups", "StateSupport"]),
             tests("SignInTests", on: ["SignIn", "StateSupport"]),
             tests("NotificationsTests", on: ["Notifications", "StateSupport"]),
+            tests("AccessRequestsTests", on: ["AccessRequests", "StateSupport"]),
             tests("ExplainTests", on: ["Explain", "SecretsManagerSupport"]),
             tests("ExposureTests", on: ["Exposure"]),
             tests("KubernetesTests", on: ["Kubernetes", "StateSupport"]),

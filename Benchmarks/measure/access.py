@@ -1,4 +1,6 @@
-"""Measures the CPU cost of a read that policies must authorize, compared with a read by the account root."""
+"""Measures the CPU cost of a read that policies must authorize, compared with a read by the account root, and
+that of a read through grants, compared with a read by a role.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +9,10 @@ import statistics
 from pathlib import Path
 from typing import Any
 
+from support.grants import Person, put_grant
 from support.node import ACCOUNT, Node, with_options
+from support.operator import conclave
+from support.sign_in import ScriptedProvider, enable
 
 from .load import CONNECTIONS, value, without_trail, wrk
 from .table import Table, say
@@ -16,6 +21,9 @@ STATEMENTS = 10
 # A user can be in at most ten groups, and a group can have at most ten policies.
 POLICIES_PER_GROUP = 10
 RATIO_MAX = 1 / 0.9
+GRANTS = 5_000
+TEAMS = 200
+GRANT_RATIO_MAX = 1.1
 
 
 def policy_document(number: int) -> str:
@@ -55,6 +63,53 @@ def make_user(iam: Any, count: int) -> tuple[str, str]:
     return key["AccessKeyId"], key["SecretAccessKey"]
 
 
+def measure_costs(node: Node, requests: dict, place: Path, loops: int, rounds: int, seconds: int) -> dict:
+    """Returns the processor seconds of each request in each round. `requests` holds functions that sign them."""
+    costs: dict = {key: [] for key in requests}
+    for number in range(rounds):
+        keys = list(requests)
+        for key in keys[number % len(keys) :] + keys[: number % len(keys)]:
+            request = requests[key]().render()
+            load = wrk(node.endpoint, [request], place, again=True, seconds=seconds, threads=loops, pids=[node.pid])
+            costs[key].append(load.server_cores / load.requests_per_second)
+    return costs
+
+
+def measure_grants(table: Table, node: Node, place: Path, loops: int, rounds: int, seconds: int) -> None:
+    """Each team has one grant. The peer is signed in as well, but has no grant and gets its right from its role."""
+    say(f"a person in {TEAMS} teams, among {GRANTS} grants")
+    name = f"team-{TEAMS - 1}/password"
+    node.client().create_secret(Name=name, SecretString=value())
+    with ScriptedProvider(place) as provider:
+        enable(node, provider)
+        for number in range(GRANTS):
+            put_grant(node, Team=f"team-{number}", Pattern=f"team-{number}/*")
+        for command in (("sign-in", "grant", "--group", "peer"), ("access", "grant", "--read", name)):
+            conclave(*command, "--role", "peer", **node.client_environment()).check_returncode()
+        person = Person(node, provider, *(f"team-{number}" for number in range(TEAMS)))
+        peer = Person(node, provider, "peer", signs_in=False).sign_in("peer")
+
+    def sign(caller: Person) -> Any:
+        key = caller.credentials
+        by = with_options(node.signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
+        token = [("X-Amz-Security-Token", key["SessionToken"])]
+        return node.sign("GetSecretValue", {"SecretId": name}, by=by, signed=token)
+
+    costs = measure_costs(
+        node, {"person": lambda: sign(person), "role": lambda: sign(peer)}, place, loops, rounds, seconds
+    )
+    ratio = statistics.median(ours / other for ours, other in zip(costs["person"], costs["role"]))
+    table.add(
+        f"GetSecretValue by a person in {TEAMS} teams, among {GRANTS} grants, {CONNECTIONS} connections: "
+        "processor time, us; peer a role's session",
+        f"{statistics.median(costs['person']) * 1e6:.1f}",
+        f"{statistics.median(costs['role']) * 1e6:.1f}",
+        f"{ratio:.3f}",
+        f"<= {GRANT_RATIO_MAX:.2f}",
+        ratio <= GRANT_RATIO_MAX,
+    )
+
+
 def measure_access(table: Table, place: Path, loops: int, rounds: int, seconds: int) -> None:
     node = Node(
         place / "access",
@@ -73,13 +128,11 @@ def measure_access(table: Table, place: Path, loops: int, rounds: int, seconds: 
         names = {count: f"application-{max(count, 1) - 1:03d}-{STATEMENTS - 1}/password" for count in callers}
         for name in set(names.values()):
             node.client().create_secret(Name=name, SecretString=value())
-        costs: dict[int, list[float]] = {count: [] for count in callers}
-        for number in range(rounds):
-            order = list(callers)[number % len(callers) :] + list(callers)[: number % len(callers)]
-            for count in order:
-                request = node.sign("GetSecretValue", {"SecretId": names[count]}, by=callers[count]).render()
-                load = wrk(node.endpoint, [request], place, again=True, seconds=seconds, threads=loops, pids=[node.pid])
-                costs[count].append(load.server_cores / load.requests_per_second)
+        requests = {
+            count: lambda count=count: node.sign("GetSecretValue", {"SecretId": names[count]}, by=callers[count])
+            for count in callers
+        }
+        costs = measure_costs(node, requests, place, loops, rounds, seconds)
         root = statistics.median(costs[0]) * 1e6
         for count in list(callers)[1:]:
             ratio = statistics.median(user / other for user, other in zip(costs[count], costs[0]))
@@ -93,5 +146,6 @@ def measure_access(table: Table, place: Path, loops: int, rounds: int, seconds: 
                 f"<= {RATIO_MAX:.2f}",
                 ratio <= RATIO_MAX,
             )
+        measure_grants(table, node, place, loops, rounds, seconds)
     finally:
         node.end()

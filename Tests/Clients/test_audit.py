@@ -30,6 +30,8 @@ pytestmark = pytest.mark.about("audit")
 # Operations that need no permission, or that decide for themselves which callers to accept.
 NO_PERMISSION_NEEDED = {
     "SearchParameters",
+    "ListAccessRequests",
+    "ListRequestableAccess",
     "GetCallerIdentity",
     "GetSessionToken",
     "GetConsoleSession",

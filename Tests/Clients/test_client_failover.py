@@ -15,6 +15,7 @@ import pytest
 from support.agent import FakeCluster
 from support.company import create_certificate
 from support.functions import Invocation, make_role, register, wait_for_event
+from support.grants import OnRequest, put_grant
 from support.laptop import Laptop
 from support.marks import LONG, long_cases
 from support.node import ACCOUNT, Node, executable, new_name, new_value, plain_environment
@@ -124,6 +125,14 @@ def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple]:
 @pytest.fixture
 def client(servers: tuple, tmp_path: Path) -> Client:
     return Client(*servers, tmp_path)
+
+
+def with_request(client: Client, who: str, *arguments: str) -> str:
+    """Runs `conclave access` as the `person` who has made a request, or as its `approver`."""
+    scene = OnRequest(client.node, client.provider)
+    put_grant(client.node, Team=scene.team, Right="admin", Approvers=scene.approvers)
+    request = scene.person.request(scene.db)
+    return client("access", *(word.format(id=request) for word in arguments), **getattr(scene, who).environment)
 
 
 def secret_set(client: Client) -> bool:
@@ -269,6 +278,12 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
         "access", "explain", "--principal", c.role(), "--action", "GetSecretValue", "--resource", c.secret()
     ),
     "access grant": grant_and_revoke("access", "--read", "app/*"),
+    "access list": lambda c: "staff" in c("access", "list"),
+    "access request": lambda c: "Requested" in with_request(c, "person", "request", "--admin", "--reason", "{id}"),
+    "access requests": lambda c: "pending" in with_request(c, "person", "requests", "{id}"),
+    "access approve": lambda c: "Approved" in with_request(c, "approver", "approve", "{id}"),
+    "access deny": lambda c: "Denied" in with_request(c, "approver", "deny", "{id}"),
+    "access end": lambda c: "Ended" in with_request(c, "person", "end", "{id}"),
     "access revoke": grant_and_revoke("access", "--write", "app/*"),
     "access who-can": lambda c: c.role() in c("access", "who-can", c.secret()),
     "agent credentials": agent_credentials,

@@ -23,6 +23,7 @@ from support.keys import allow_statement
 from support.marks import sample
 from support.node import new_name, new_token, new_value
 from support.regions import AWAY, Regions
+from support.sign_in import ScriptedProvider
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam", "secretsmanager", "parameterstore")
@@ -334,6 +335,8 @@ OTHERS = {
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
         CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals
+        DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess
+        ApproveAccessRequest CreateAccessRequest DenyAccessRequest EndAccessRequest ListAccessRequests
         DescribeCluster DescribeRotation ExplainAccess GetAuditCost GetClusterStatus GetFunctionCode GetSecretUsage GetStatus ListRegions
         DescribeSignIn ListRotations ListSecretAccess ListSignInSessions ListSnapshots SearchAuditRecords SearchSecrets VerifyAuditTrail
         EndConsoleSession ListMissingRights EndSignInSessions RenewConsoleSession SearchParameters WatchSecrets""",
@@ -375,7 +378,8 @@ OTHERS = {
 def shared_regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SharedRegions]:
     regions = Regions(tmp_path_factory.mktemp("denials"))
     try:
-        yield SharedRegions(regions)
+        with ScriptedProvider(tmp_path_factory.mktemp("provider")) as provider:
+            yield SharedRegions(regions, provider)
     finally:
         regions.end()
 

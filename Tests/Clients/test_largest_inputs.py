@@ -21,6 +21,7 @@ from support.node import Node, new_token
 pytestmark = pytest.mark.about("kernel")
 
 SERVICES = ("secretsmanager", "iam", "sts", "kms", "ssm", "lambda", "cloudtrail")
+ANSWERS_TO_REQUESTS = ("ApproveAccessRequest", "DenyAccessRequest", "EndAccessRequest")
 
 # Largest inputs of Conclave's own operations, for which botocore has no model.
 CONCLAVE_INPUTS = {
@@ -65,6 +66,15 @@ CONCLAVE_INPUTS = {
     },
     **dict.fromkeys(("DescribeSignIn", "EndConsoleSession", "RenewConsoleSession"), lambda stock: {}),
     "EndSignInSessions": lambda stock: {"Subject": text(255)},
+    **dict.fromkeys(
+        ("PutAccessGrant", "DeleteAccessGrant"),
+        lambda stock: {"Team": "a" * 255, "Right": "write", "Pattern": "*?" * 256},
+    ),
+    "ListAccessGrants": lambda stock: {"NextToken": "A" * 8_192},
+    "ListRequestableAccess": lambda stock: {"Name": "*?" * 256},
+    "CreateAccessRequest": lambda stock: {"Pattern": "*?" * 256, "Reason": text(500)},
+    "ListAccessRequests": lambda stock: {"IncludeEnded": True},
+    **dict.fromkeys(ANSWERS_TO_REQUESTS, lambda stock: {"RequestId": "a" * 64}),
     "ListSignInSessions": lambda stock: {"person": "a" * 255},
     "ListSecretAccess": lambda stock: {"secret": stock.secret},
     "GetSecretUsage": lambda stock: {"secret": stock.secret, "days": 36_500},
@@ -97,6 +107,9 @@ EXPECTED_ERRORS = {
     "GetFunctionCode": "ResourceNotFoundException",
     "StopReplicationToReplica": "InvalidParameterException",
     **dict.fromkeys(("CheckStandby", "DescribeBackups", "ListSeals", "ListSnapshots"), "AccessDeniedException"),
+    "PutAccessGrant": "InvalidRequestException",
+    "CreateAccessRequest": "AccessDeniedException",
+    **dict.fromkeys(ANSWERS_TO_REQUESTS, "ResourceNotFoundException"),
     "EndConsoleSession": "AccessDeniedException",
     "RenewConsoleSession": "AccessDeniedException",
 }

@@ -24,17 +24,20 @@ extension AccessQuery {
         if SignInEvaluator.applies(to: self) {
             return try SignInEvaluator(query: self, services: services, onlyAccount: account).answer()
         }
-        let sessions = try QueriedCaller.sessions(ofPerson: principal, services, in: account)
+        let (sessions, isSignedIn) = try personSessions(services, in: account)
         guard !sessions.isEmpty else {
             return try await answer(
                 for: try QueriedCaller(principal, services, in: account), by: services, within: account)
         }
         var answers: [AccessAnswer] = []
-        for caller in sessions { answers.append(try await answer(for: caller, by: services, within: account)) }
+        var query = self
+        query.context["groups"] = nil
+        for caller in sessions { answers.append(try await query.answer(for: caller, by: services, within: account)) }
         let selectedIndex = answers.firstIndex(where: \.allowed) ?? 0
         let roles = sessions.map(\.displayName).joined(separator: ", ")
         answers[selectedIndex].notes.append(
-            "They are signed in to \(roles). This answer is for \(sessions[selectedIndex].displayName).")
+            (isSignedIn ? "They are signed in to \(roles)." : assumptionsNote)
+                + " This answer is for \(sessions[selectedIndex].displayName).")
         return answers[selectedIndex]
     }
 
@@ -50,7 +53,10 @@ extension AccessQuery {
             answer = AccessAnswer(
                 decision: .allowed, principal: answer.principal, action: answer.action, resource: answer.resource,
                 reason:
-                    "This needs no permission, and no policy forbids it. It shows only secrets that the caller has rights to.",
+                    "This needs no permission, and no policy forbids it. "
+                    + (action.concernsAccessRequests
+                        ? "The person's grants and teams decide."
+                        : "It shows only secrets that the caller has rights to."),
                 notes: [])
         }
         guard answer.allowed else { return answer }
@@ -122,7 +128,10 @@ extension AccessQuery {
         within account: AccountID?
     ) throws -> AccessAnswer {
         var notes = resource.note.map { [$0] } ?? []
-        guard let permissions = CallerPermissions(caller.principal, in: caller.account, person: caller.person) else {
+        guard
+            let permissions = CallerPermissions(
+                caller.principal, in: caller.account, person: caller.person, grants: caller.grants)
+        else {
             throw OperatorError(
                 "a policy of \(caller.displayName) cannot be read, so all its calls are refused; write its policies again"
             )

@@ -1,4 +1,6 @@
+internal import API
 internal import Access
+internal import CommandLine
 internal import IAM
 internal import Identities
 internal import Policies
@@ -75,8 +77,23 @@ struct DecisionExplainer {
         case .implicitlyDenied(lacking: let kind):
             let kinds = kind == .identity && isSameAccount ? [.identity, .resource] : [kind]
             return explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }.compactMap(
-                nearMissNote) + suggestions(lacking: kind)
+                nearMissNote) + (kind == .identity ? grantSuggestions : []) + suggestions(lacking: kind)
         }
+    }
+
+    /// Suggests to a signed-in person the request or the grant that would allow the call.
+    private var grantSuggestions: [String] {
+        guard let person = caller.person?.identity, isSameAccount else { return [] }
+        let request = AccessRequest(
+            caller: .roleSession(arn: caller.principal.arn, roleID: nil), action: action, resource: resource.name)
+        if let command = caller.grants?.requestCommand(for: request, context: conditionValue) {
+            return ["They can request it: \(command)"]
+        }
+        guard let pattern = SecretPattern(arn: resource.name.text),
+            ["secretsmanager:GetSecretValue", "ssm:GetParameter"].contains(action.name)
+        else { return [] }
+        let name = person.email ?? AccessGrant.Grantee.person(subject: person.subject).name
+        return ["Grant it: conclave access grant --person \(name.asShellWord) --read \(pattern.text.asShellWord)"]
     }
 
     /// Whether the secret's or role's policy admits the caller or the caller's account.
@@ -112,6 +129,8 @@ struct DecisionExplainer {
         let locationText = location(of: statement.reference).capitalizingFirstLetter
         switch statement.applicability {
         case .applies, .actionMismatch: return nil
+        // A person may have hundreds of grants for other names.
+        case .resourceMismatch where locator.grantLabel(of: statement.reference) != nil: return nil
         case .resourceMismatch:
             return "\(locationText) allows the action on something else: let its Resource cover \(resource.text), too."
         // Do not suggest adding the caller to a key policy's statement: the default one allows everything, including
@@ -199,7 +218,13 @@ struct StatementLocator {
     let sources: [PolicySource]
     let resourcePolicyLabel: String
 
+    /// Nil unless the statement belongs to a grant to people.
+    func grantLabel(of reference: StatementReference) -> String? {
+        reference.kind == .identity ? sources[reference.position.policyIndex].grantLabel : nil
+    }
+
     func location(of reference: StatementReference) -> String {
+        if let label = grantLabel(of: reference) { return label }
         let name = reference.sid.map { " (\($0))" } ?? ""
         return "statement \(reference.position.statementIndex + 1)\(name) of \(policy(of: reference))"
     }

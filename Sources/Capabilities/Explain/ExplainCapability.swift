@@ -8,7 +8,7 @@ package import State
 package struct ExplainCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] {
-        [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck]
+        [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck, .accessGrants]
     }
     package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }

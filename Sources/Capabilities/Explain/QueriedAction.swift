@@ -1,4 +1,5 @@
 internal import API
+internal import AccessRequests
 internal import IAM
 internal import KMS
 internal import Operator
@@ -119,9 +120,11 @@ struct QueriedAction {
         return operation is RetryRotation.Type || operation is TestRotation.Type
             ? Action("secretsmanager:\(RotateSecret.name)") : nil
     }
-    /// A second action that the call always needs on the same secret. It mirrors
+    /// A second action that the call always needs on the same resource. It mirrors
     /// ``Operation/additionalPermissions(_:_:)`` of the operation.
     var additionalAction: String? {
+        if operation is PutAccessGrant.Type { return PutAccessGrant.iamActions[0] }
+        if operation is DeleteAccessGrant.Type { return DeleteAccessGrant.iamActions[0] }
         if operation is ValidateResourcePolicy.Type { return "secretsmanager:\(PutResourcePolicy.name)" }
         return operation is AssociateCrossAccountReplica.Type ? "secretsmanager:\(GetSecretValue.name)" : nil
     }
@@ -131,8 +134,11 @@ struct QueriedAction {
     /// Whether only an explicit Deny refuses the action, because its results are authorized secret by secret.
     var isAllowedUnlessDenied: Bool {
         ["conclave:ListMissingRights", "conclave:SearchParameters", "conclave:SearchSecrets", "conclave:WatchSecrets"]
-            .contains(action.name)
+            .contains(action.name) || concernsAccessRequests
     }
+
+    /// Whether grants and teams decide about the action.
+    var concernsAccessRequests: Bool { AccessRequestsCapability.operations.contains { $0 == operation } }
     /// Whether a role's trust policy decides when the action targets that role.
     var usesTrustPolicy: Bool {
         ["sts:assumerole", "sts:tagsession", "sts:setsourceidentity"].contains(action.name.lowercased())

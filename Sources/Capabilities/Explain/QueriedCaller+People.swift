@@ -1,32 +1,74 @@
 internal import API
 internal import Access
 internal import IAM
+internal import Identities
 internal import Operator
 internal import SignIn
 internal import State
 
-extension QueriedCaller {
-    /// Returns one caller for each role that the person is signed in to, newest first. Empty if `name` is an ARN or the
-    /// name of a user or role.
-    static func sessions(ofPerson name: String, _ services: Services, in account: AccountID?) throws -> [QueriedCaller]
-    {
-        guard !name.hasPrefix("arn:"), try arn(ofName: name, services, in: account) == nil,
+extension AccessQuery {
+    /// Returns one caller for each role that the person is signed in to, newest first. A person without a session gets
+    /// one in each account where they have a grant. Empty if the principal is an ARN or the name of a user or role.
+    func personSessions(_ services: Services, in account: AccountID?) throws -> ([QueriedCaller], isSignedIn: Bool) {
+        guard !principal.hasPrefix("arn:"), try QueriedCaller.arn(ofName: principal, services, in: account) == nil,
             let settings = try services.state.store.signInSettings()
-        else { return [] }
+        else { return ([], false) }
         var seenRoleARNs: Set<String> = []
-        let partition = services.scope.partition
-        return try services.signIns(of: name, in: account).filter { seenRoleARNs.insert($0.role.arn).inserted }.map {
-            session in
-            let role = session.role
-            let person = session.person
-            let provider = settings.providerARN(account: role.account.description, partition: partition)
-            return try QueriedCaller(
-                "arn:\(partition):sts::\(role.account):assumed-role/\(role.name)/\(person.name)", services
-            ).signedIn(
-                as: person.attributes, session.reference,
-                Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),
-                partition: partition)
+        let sessions = try services.signIns(of: principal, in: account)
+            .filter { seenRoleARNs.insert($0.role.arn).inserted }
+            .map { try QueriedCaller(of: $0.person, $0.reference, inRole: $0.role.name, settings, services) }
+        guard sessions.isEmpty, let person = assumedPerson(settings, at: services.now()) else {
+            return (sessions, true)
         }
+        let now = services.now().millisecondsSince1970 / 1_000
+        let accounts = try (account.map { [$0] } ?? services.identities.accountIDs()).filter {
+            try services.identities.account($0)?.identities.hasGrant(for: person.identity, at: now) == true
+        }
+        let assumedSessions = try accounts.map { account in
+            let signIn = Session.SignIn(
+                id: [], account: account.description, personName: person.name, hasSecondFactor: false, expiresAt: now)
+            return try QueriedCaller(of: person, signIn, inRole: AccessGrant.roleName, settings, services)
+        }
+        return (assumedSessions, false)
+    }
+
+    private var assumedGroups: [String] {
+        context.filter { $0.key.lowercased().split(separator: ":").last == "groups" }.flatMap(\.value)
+    }
+
+    /// Returns a person without a session, with claims derived from the name and from `--context groups=`.
+    func assumedPerson(_ settings: SignInSettings, at now: Timestamp) -> Person? {
+        var token: [String: Claims.Value] = [
+            "sub": .single(principal), "aud": .single(settings.clientId), "email": .single(principal),
+            "email_verified": .single("true"),
+        ]
+        if let claim = settings.nameClaim?.lowercased() { token[claim] = .single(principal) }
+        token["hd"] = principal.split(separator: "@").dropFirst().last.map { .single(String($0)) }
+        if !assumedGroups.isEmpty { token[settings.groupsClaim.lowercased()] = .list(assumedGroups) }
+        return try? Person(token: token, settings: settings, at: now)
+    }
+
+    /// What ``assumedPerson(_:at:)`` takes for granted.
+    var assumptionsNote: String {
+        "They have no session, so an address counts as verified"
+            + (assumedGroups.isEmpty ? " and their groups are not known. Give each: --context groups=GROUP" : ".")
+    }
+}
+
+extension QueriedCaller {
+    fileprivate init(
+        of person: Person, _ signIn: Session.SignIn, inRole role: String, _ settings: SignInSettings,
+        _ services: Services
+    ) throws {
+        let partition = services.scope.partition
+        let provider = settings.providerARN(account: signIn.account, partition: partition)
+        let caller = try QueriedCaller(
+            "arn:\(partition):sts::\(signIn.account):assumed-role/\(role)/\(person.name)", services
+        ).signedIn(
+            as: person.attributes, signIn,
+            Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),
+            partition: partition)
+        self = caller.holding(try services.identities.grants(of: caller.principal, caller.person, in: caller.account))
     }
 }
 

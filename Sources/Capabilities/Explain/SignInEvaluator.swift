@@ -1,6 +1,7 @@
 internal import API
 internal import Access
 internal import CommandLine
+internal import Identities
 internal import Operator
 internal import Policies
 internal import SignIn
@@ -75,7 +76,12 @@ struct SignInEvaluator {
     }
 
     private static func grantAdvice(for person: Person, _ role: SignInRole) -> String {
-        "Admit them, with a key of account \(role.account): conclave sign-in grant --role \(role.name.asShellWord) "
+        guard role.name != AccessGrant.roleName else {
+            return "Grant them something, with a key of account \(role.account): "
+                + "conclave access grant --team TEAM --read 'FOLDER/*'"
+        }
+        return
+            "Admit them, with a key of account \(role.account): conclave sign-in grant --role \(role.name.asShellWord) "
             + (person.groups.isEmpty
                 ? person.email.map { "--email \($0.asShellWord)" } ?? "--group GROUP" : "--group GROUP")
     }
@@ -109,18 +115,10 @@ struct SignInEvaluator {
         if let newestSession = try services.signIns(of: name, in: onlyAccount).first {
             return (newestSession.person, "Groups and other claims are those of their newest session.")
         }
-        var token: [String: Claims.Value] = [
-            "sub": .single(name), "aud": .single(settings.clientId), "email": .single(name),
-            "email_verified": .single("true"),
-        ]
-        if let claim = settings.nameClaim?.lowercased() { token[claim] = .single(name) }
-        token["hd"] = name.split(separator: "@").dropFirst().last.map { .single(String($0)) }
-        guard let person = try? Person(token: token, settings: settings, at: now) else {
+        guard let person = query.assumedPerson(settings, at: now) else {
             throw OperatorError("name the person by an address, or by the provider's subject")
         }
-        let hasGroups = query.context.contains { key, _ in key.lowercased().split(separator: ":").last == "groups" }
-        let groupsNote = hasGroups ? "." : " and their groups are not known. Give each: --context groups=GROUP"
-        return (person, "They have no session, so an address counts as verified\(groupsNote)")
+        return (person, query.assumptionsNote)
     }
 
     private func checkRoleTrust(of person: Person, _ settings: SignInSettings) throws -> RoleTrustCheck {

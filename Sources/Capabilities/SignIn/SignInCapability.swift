@@ -1,6 +1,7 @@
 package import API
 package import ArgumentParser
 internal import AuditRecords
+internal import Node
 package import Operator
 internal import Providers
 package import State
@@ -33,7 +34,12 @@ package struct SignInCapability: SimpleCapability {
     }
 
     package func makeComponents() -> [any Component] { [SignInLookupCache(store: node.store), site] }
-    package func serve(_ services: Services) -> [any LeaderTask] { [SignInSweeper(logger: node.logger)] }
+    package func serve(_ services: Services) -> [any LeaderTask] {
+        [
+            SignInSweeper(logger: node.logger),
+            GrantSweeper(identities: services.identities, clock: node.member.node.clock, logger: node.logger),
+        ]
+    }
     package func addMetrics(to page: inout MetricsPage) { site.addMetrics(to: &page) }
 
     package func findings() async throws -> [Finding] {

@@ -1,3 +1,4 @@
+internal import AccessRequestClient
 internal import Agent
 internal import ArgumentParser
 internal import CommandLine
@@ -23,7 +24,7 @@ struct ConclaveClient: AsyncParsableCommand, Sendable {
         version: Release.version,
         subcommands: [
             SecretGroup.self, RunCommand.self, RenderCommand.self, AgentCommands.self, LoginCommand.self,
-            LogoutCommand.self, WhoamiCommand.self, ImportCommands.self, CompletionCommand<Self>.self,
+            LogoutCommand.self, WhoamiCommand.self, AccessGroup.self, ImportCommands.self, CompletionCommand<Self>.self,
             ConnectionHelp.self,
         ])
 
@@ -50,4 +51,10 @@ struct ConclaveClient: AsyncParsableCommand, Sendable {
 struct SecretGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "secret", abstract: "Read, write, find and delete secrets.", subcommands: SecretCommands.all)
+}
+
+struct AccessGroup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "access", abstract: "Request access to secrets, and answer requests.",
+        subcommands: RequestCommands.all)
 }

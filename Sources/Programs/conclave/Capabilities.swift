@@ -1,4 +1,5 @@
 internal import API
+internal import AccessRequests
 internal import ArgumentParser
 internal import Audit
 internal import Backups
@@ -40,6 +41,7 @@ extension Conclave: Program, SecretObserverProvider, ParameterObserverProvider, 
             WatchCapability<Conclave>.self,
             BackupsCapability<Conclave>.self,
             SignInCapability.self,
+            AccessRequestsCapability.self,
             ExplainCapability.self,
             ExposureCapability.self,
             ConsoleCapability.self,

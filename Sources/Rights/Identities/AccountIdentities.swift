@@ -1,3 +1,5 @@
+internal import Policies
+
 /// The complete IAM state of one account, as a value that is built from the account's rows and tracks which rows have
 /// changed.
 ///
@@ -20,12 +22,14 @@ package struct AccountIdentities: Sendable {
     var openIDProviders = Table<OpenIDProviderRecord>()
     var providerKeys = Table<ProviderKeysRecord>()
     var lastUses = Table<LastUseRecord>()
+    var grants = Table<GrantRecord>()
 
     /// The number of records that hold each reference.
     private var referenceCounts = ShardedDictionary<RecordReference, Int>()
     private(set) var dirtyKeys: Set<RowKey> = []
     /// The compiled policies of this state. Copies share the cache until one of them changes.
-    private(set) var policyCache = CompiledPolicyCache()
+    private(set) var policyCache = CompiledPolicyCache<CallerPolicies>()
+    private(set) var grantCache = CompiledPolicyCache<PersonGrants>()
 
     /// - Parameter account: The 12-digit account ID.
     package init(account: String, partition: String, otherAccounts: (any OtherAccounts)? = nil) {
@@ -69,14 +73,18 @@ package struct AccountIdentities: Sendable {
         adjustReferenceCounts(self[keyPath: Record.table][record.sortKey]?.references ?? [], by: -1)
         self[keyPath: Record.table].put(record, byteCount: byteCount + record.reservedByteCount)
         adjustReferenceCounts(record.references, by: 1)
-        if Record.kind.affectsAuthorization { policyCache = CompiledPolicyCache() }
+        if Record.kind.affectsAuthorization {
+            (policyCache, grantCache) = (CompiledPolicyCache(), CompiledPolicyCache())
+        }
     }
 
     /// Drops a record and updates the derived state, without marking its row as changed.
     private mutating func uninstall<Record: IdentityRecord>(_ type: Record.Type, at sortKey: SortKey) {
         adjustReferenceCounts(self[keyPath: Record.table][sortKey]?.references ?? [], by: -1)
         self[keyPath: Record.table].remove(at: sortKey)
-        if Record.kind.affectsAuthorization { policyCache = CompiledPolicyCache() }
+        if Record.kind.affectsAuthorization {
+            (policyCache, grantCache) = (CompiledPolicyCache(), CompiledPolicyCache())
+        }
     }
 
     private mutating func adjustReferenceCounts(_ references: [RecordReference], by difference: Int) {
@@ -92,7 +100,7 @@ package struct AccountIdentities: Sendable {
     private var byteCount: Int {
         accountSettings.byteCount + users.byteCount + groups.byteCount + roles.byteCount + policies.byteCount
             + instanceProfiles.byteCount
-            + openIDProviders.byteCount + providerKeys.byteCount + lastUses.byteCount
+            + openIDProviders.byteCount + providerKeys.byteCount + lastUses.byteCount + grants.byteCount
     }
 
     /// Rejects a change that grows the account beyond its size quota.

@@ -15,6 +15,7 @@ package struct Quota: Sendable {
     static let roles = Quota("RolesPerAccount", 1_000)
     static let policies = Quota("PoliciesPerAccount", 1_500)
     static let instanceProfiles = Quota("InstanceProfilesPerAccount", 1_000)
+    static let grants = Quota("AccessGrantsPerAccount", 10_000)
     static let openIDProviders = Quota("OpenIdConnectProvidersPerAccount", 100)
 
     /// Total stored bytes of users, groups, roles and policies. AWS has no such limit, but its other quotas would allow

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Explain
+@testable import Identities
 
 @Suite("Predefined grants")
 struct GrantTests {

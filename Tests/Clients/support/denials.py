@@ -17,10 +17,12 @@ from urllib.parse import urlencode
 from botocore.exceptions import ClientError
 
 from support.functions import TRUST, Invocation, make_role, policy, register
+from support.grants import Person, put_grant
 from support.identities import client_with_credentials
 from support.keys import allow_statement, new_account_root
 from support.node import MARKER, Node, new_name, new_token, new_value
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
+from support.sign_in import ScriptedProvider, enable
 from support.signing import Signer
 from support.waiting import wait_for
 
@@ -72,8 +74,10 @@ class Account:
 class SharedRegions:
     """Two regions that share their accounts."""
 
-    def __init__(self, regions: Regions) -> None:
+    def __init__(self, regions: Regions, provider: ScriptedProvider) -> None:
         self.regions = regions
+        self.provider = provider
+        enable(regions.home, provider)
         regions.region_command(regions.home, "accounts", "share", AWAY)
         regions.region_command(regions.away, "accounts", "follow", HOME)
         root = {"AccessKeyId": regions.home.access_key_id, "SecretAccessKey": regions.home.secret_access_key}
@@ -134,6 +138,7 @@ class Scenario:
     previous: str = field(default_factory=new_token)
     caller: str = field(default_factory=lambda: new_name("caller"))
     is_role: bool = False
+    own_allow: dict = field(default_factory=lambda: EVERYTHING)
     credentials: dict = field(default_factory=dict)
     caller_arn: str = ""
     assume: Callable[[str], dict] | None = None
@@ -173,9 +178,9 @@ class Scenario:
         )
 
     def set_own_policy(self, *statements: dict) -> None:
-        """Sets the caller's inline policy: full access plus `statements`."""
+        """Sets the caller's inline policy: `own_allow` plus `statements`."""
         iam = self.account.iam
-        members = {"PolicyName": "own", "PolicyDocument": policy(EVERYTHING, *statements)}
+        members = {"PolicyName": "own", "PolicyDocument": policy(self.own_allow, *statements)}
         iam.put_role_policy(RoleName=self.caller, **members) if self.is_role else iam.put_user_policy(
             UserName=self.caller, **members
         )
@@ -273,6 +278,30 @@ def in_role(scene: Scenario) -> None:
     scene.credentials = scene.assume(policy(EVERYTHING))
 
 
+def signed_in(scene: Scenario, **terms: Any) -> Person:
+    """Signs a person in to a role that allows nothing, and gives them an administrator's grant."""
+    provider = scene.world.provider
+    person = Person(scene.node, provider, signs_in=False)
+    put_grant(scene.node, Person=person.email, Right="admin", **terms)
+    scene.own_allow = {**EVERYTHING, "Action": "sts:GetCallerIdentity"}
+    condition = {"Bool": {"conclave:SignIn": "true", "conclave:HasGrant": "true"}}
+    scene.new_role(
+        {
+            "Effect": "Allow",
+            "Action": "sts:AssumeRoleWithWebIdentity",
+            "Principal": {"AWS": "*"},
+            "Condition": condition,
+        }
+    )
+    scene.credentials = person.sign_in(scene.caller).credentials
+    return person
+
+
+def with_approval(scene: Scenario) -> None:
+    request = signed_in(scene, Approvers="approvers").call("CreateAccessRequest", Right="admin", Reason="test")
+    Person(scene.node, scene.world.provider, "approvers").approve(request["Request"]["RequestId"])
+
+
 def from_other_account(scene: Scenario) -> None:
     scene.account = scene.world.other
     scene.new_user()
@@ -334,6 +363,8 @@ PATHS = {
     "user": as_user,
     "console": in_console,
     "role": in_role,
+    "grant": signed_in,
+    "approval": with_approval,
     "other account": from_other_account,
     "step": in_rotation_step,
     "region replica": at_region_replica,

@@ -108,7 +108,7 @@ class Page(HTMLParser):
         return [
             attributes["value"]
             for _, attributes in self.tags
-            if attributes.get("type") == "radio" and attributes["value"]
+            if attributes.get("name") == "role" and attributes["value"]
         ]
 
     @property

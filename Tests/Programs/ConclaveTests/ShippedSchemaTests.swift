@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Standby
+@testable import AccessRequests
 @testable import Backups
 @testable import KMS
 @testable import Notifications
@@ -50,6 +51,7 @@ struct ShippedSchemaTests {
                 (ReadinessCommand.self, [41]),
                 (StandbyKeysCommand.self, [42]),
                 (SwitchOverCommand.self, [40]),
+                (AccessRequestCommand.self, [43]),
                 (NotificationCommand.self, [45]),
             ], in: schema.commandDecoders)
     }
@@ -72,6 +74,7 @@ struct ShippedSchemaTests {
                 (SealFailure.self, [cluster | 20, cluster | 21, cluster | 22]), (ParameterFailure.self, [40]),
                 (StandbyFailure.self, [41]),
                 (SwitchOverFailure.self, [42]),
+                (AccessRequestFailure.self, [43]),
             ], in: schema.refusalDecoders)
         let own: [StoreFailure] = [
             .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired, .cluster(.lastNode),
@@ -91,7 +94,7 @@ struct ShippedSchemaTests {
             "code", "invocations",
             "alarms", "audit", "keys", "keyMaterial", "dated", "signIn", "removals", "parameters", "parameterVersions",
             "parameterCounts",
-            "parameterPolicies", "parameterRemovals", "notifications", "meta",
+            "parameterPolicies", "parameterRemovals", "accessRequests", "notifications", "meta",
         ]
         #expect(schema.tables.map(\.name) == names)
         #expect(try StoreFixture(schema: schema).store.tables.all.map(\.name) == names)
@@ -104,10 +107,10 @@ struct ShippedSchemaTests {
             "functions", "code",
             "invocations", "audit", "policies", "replication", "rotations", "secrets", "versions", "values", "signIn",
             "removals", "parameters",
-            "parameterVersions", "parameterRemovals", "notifications",
+            "parameterVersions", "parameterRemovals", "accessRequests", "notifications",
         ]
         #expect(schema.sweeps.map(\.table.name) == names)
-        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...23) + [25])
+        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...25))
     }
 
     @Test func everyTableIsSweptOrHasNothingEncrypted() {
@@ -123,6 +126,7 @@ struct ShippedSchemaTests {
         let values = SweepCursor(table: SweptTable(rawValue: 18))
         #expect(values.nextTable(in: schema, at: .v0_8) == nil)
         #expect(values.nextTable(in: schema, at: .v0_9)?.table == .signIn)
+        #expect(SweepCursor(table: SweptTable(rawValue: 23)).nextTable(in: schema, at: .v0_9) == nil)
     }
 
     @Test("the order of secret observers is fixed, since it affects the state hash")

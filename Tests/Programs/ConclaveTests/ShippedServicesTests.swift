@@ -11,11 +11,14 @@ struct ShippedServicesTests {
         }.sorted()
     }
 
-    @Test func `only session operations and those that filter their results authorize themselves`() {
+    @Test
+    func `only operations on sessions and access requests, and those that filter their results authorize themselves`() {
         let deciding = operations { $0.isSelfAuthorizing && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
-                "conclave:EndConsoleSession", "conclave:ListMissingRights", "conclave:RenewConsoleSession",
+                "conclave:ApproveAccessRequest", "conclave:CreateAccessRequest", "conclave:DenyAccessRequest",
+                "conclave:EndAccessRequest", "conclave:EndConsoleSession", "conclave:ListAccessRequests",
+                "conclave:ListMissingRights", "conclave:ListRequestableAccess", "conclave:RenewConsoleSession",
                 "conclave:SearchParameters",
                 "conclave:SearchSecrets", "conclave:WatchSecrets", "ssm:GetParameters", "sts:AssumeRole",
                 "sts:AssumeRoleWithWebIdentity",

@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import AuditTrail
+internal import Identities
 internal import JSON
 
 /// One line of an archive object. Reverses ``CloudTrailEvent`` for the fields that searches match and tables show.
@@ -58,7 +59,11 @@ struct ArchivedRecord {
         addResources(of: event, to: &fields)
         guard case .object(let members)? = event["additionalEventData"] else { return fields }
         for member in members {
-            if let text = member.value.text {
+            if member.name == "accessRequest" {
+                for id in member.value.text?.split(separator: ", ") ?? [] {
+                    fields.add(.detail, ApprovedAccess.auditDetail(String(id)))
+                }
+            } else if let text = member.value.text {
                 if !isSystemEvent || member.name != "SecretId" { fields.add(.detail, "\(member.name)=\(text)") }
             } else if member.name == "denied" {
                 fields = fields.with(.denied)

@@ -24,6 +24,9 @@ struct AuditFilter: ParsableArguments {
     @Option(help: "The id of a request, as its answer had it.")
     var requestId: String?
 
+    @Option(help: ArgumentHelp("An access request: its own steps, and the calls that it allowed.", valueName: "id"))
+    var accessRequest: String?
+
     @Option(
         help:
             "From this time on: yesterday, today, 2026-01-31 (days begin at 00:00 UTC), 2026-01-31T12:00:00Z, or an age: 30m, 1h, 2d, 1w."
@@ -47,6 +50,7 @@ struct AuditFilter: ParsableArguments {
         var search = SearchAuditRecords(
             principal: principal, secret: secret, action: action, outcome: outcome, requestId: requestId)
         search.account = account
+        search.accessRequest = accessRequest
         search.since = since
         search.until = until
         search.order = order

@@ -3,6 +3,7 @@ internal import AuditRecords
 internal import AuditTrail
 internal import CommandLine
 internal import FoundationEssentials
+internal import Identities
 internal import Node
 internal import Operator
 internal import State
@@ -16,6 +17,7 @@ extension SearchAuditRecords {
         if let principal { try query.require(caller: PrincipalName(principal)) }
         if let secret { try query.require(secret: secret) }
         if let account { query.require(account, in: .account) }
+        if let accessRequest { query.require(ApprovedAccess.auditDetail(accessRequest), in: .detail) }
         if let action { try query.require(ActionName(action), knownActions: actions) }
         if let outcome {
             guard AuditOutcome(rawValue: outcome) != nil else {

@@ -57,6 +57,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
     let outcome: String?
     let requestId: String?
     var account: String?
+    var accessRequest: String?
     var since: String?
     var until: String?
     /// Default: newest first.

@@ -1,3 +1,4 @@
+internal import AccessRequestClient
 internal import ArgumentParser
 internal import Audit
 internal import AuditRecords
@@ -10,8 +11,9 @@ struct AccessCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "access",
         abstract:
-            "Grant rights to secrets; find out who may do what, and why; register the keys of identity providers.",
-        subcommands: [Grant.self, Revoke.self, Explain.self, WhoCan.self, ProviderKeysCommand.self])
+            "Grant and request rights to secrets; find out who may do what, and why; register the keys of identity providers.",
+        subcommands: [Grant.self, Revoke.self, List.self] + RequestCommands.all
+            + [Explain.self, WhoCan.self, ProviderKeysCommand.self])
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -26,7 +28,7 @@ struct AccessCommands: AsyncParsableCommand {
         @OptionGroup var options: AdminQueryOptions
         @Option(
             help:
-                "Who would call: the name or ARN of a user or a role, the ARN of a session in a role, or an account's root."
+                "Who would call: a person, the name or ARN of a user or a role, the ARN of a session in a role, or an account's root."
         )
         var principal: String?
         @Option(

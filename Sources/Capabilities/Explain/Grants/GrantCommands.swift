@@ -1,17 +1,19 @@
 internal import AWSClient
 internal import ArgumentParser
 internal import CommandLine
+internal import Identities
 
 /// The commands `grant` and `revoke`. Both use the public API, with the caller's own permissions.
 extension AccessCommands {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "grant", abstract: "Allow a role, user or group to read or write some secrets.",
+            commandName: "grant", abstract: "Allow a team, person, role, user or group to read or write some secrets.",
             discussion: """
-                It adds a policy for these secrets and their KMS keys. Grants add up. None allows ListSecrets, which shows all names.
+                A grant covers the secrets and their KMS keys. Grants add up. Only --admin allows ListSecrets, which shows all names.
 
                 Example:
-                  conclave access grant --role payments --read 'prod/payments/*'
+                  conclave access grant --team payments --read 'prod/payments/*'
+                  conclave access grant --team payments --write 'prod/*' --approvers security --max-duration 4h
                 """)
 
         @OptionGroup var target: SecretGrantOptions
@@ -20,6 +22,10 @@ extension AccessCommands {
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
+            if target.isForPeople {
+                guard !dryRun else { throw ValidationError("--dry-run is for --role, --user and --group.") }
+                return try await grantToPeople()
+            }
             let (grantee, grant) = try await target.resolve(options)
             if dryRun { return FileHandles.print(grant.document + "\n") }
             let arn = try await grantee.arn()
@@ -29,6 +35,7 @@ extension AccessCommands {
                 Change(principal: arn, policyName: grant.policyName, changed: changed),
                 "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(permissionText)\n"
             )
+            await grantee.client.warnIfNothingMatches(grant.pattern)
         }
     }
 
@@ -39,13 +46,14 @@ extension AccessCommands {
                 It then lists the other statements that may still allow reading any of these secrets.
 
                 Example:
-                  conclave access revoke --role payments --read 'prod/payments/*'
+                  conclave access revoke --team payments --read 'prod/payments/*'
                 """)
 
         @OptionGroup var target: SecretGrantOptions
         @OptionGroup var options: ClientOptions
 
         func run() async throws {
+            if target.isForPeople { return try await revokeFromPeople() }
             let (grantee, grant) = try await target.resolve(options)
             let arn = try await grantee.arn()
             let changed = try await grantee.remove(grant)
@@ -79,55 +87,5 @@ extension AccessCommands {
         let changed: Bool
         var stillAllowedBy: [String]?
         var unchecked: [String]?
-    }
-}
-
-/// The grantee and the secrets of a grant. The options are arrays only so that a repeated one can be rejected; the
-/// parser would silently keep the last value.
-struct SecretGrantOptions: ParsableArguments {
-    @Option(help: "The name of a role in the caller's account.")
-    var role: [String] = []
-    @Option(help: "The name of a user.")
-    var user: [String] = []
-    @Option(
-        help:
-            "The name of a group of users in IAM. For a group of your company's provider, give the role that it signs in to."
-    )
-    var group: [String] = []
-    @Option(
-        help: ArgumentHelp("The secrets to read: a name, or a pattern with * and ? in quotes.", valueName: "pattern"))
-    var read: [String] = []
-    @Option(help: ArgumentHelp("The secrets to read, create, change and delete.", valueName: "pattern"))
-    var write: [String] = []
-
-    func validate() throws {
-        guard (role + user + group).count == 1 else {
-            throw ValidationError("Give one of --role, --user and --group, once.")
-        }
-        guard (read + write).count == 1 else {
-            throw ValidationError("Give one of --read and --write, once. Repeat the command for more grants.")
-        }
-    }
-
-    func resolve(_ options: ClientOptions) async throws -> (Grantee, SecretGrant) {
-        let kind: Grantee.Kind = !role.isEmpty ? .role : !user.isEmpty ? .user : .group
-        let access: SecretGrant.Access = read.isEmpty ? .write : .read
-        let pattern = try RawSetting(text: (read + write)[0].asOneLine, origin: "--\(access)").parse(SecretPattern.init)
-        if kind == .role, pattern.usesUsernameVariable {
-            throw CommandFailure(
-                description:
-                    "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}"
-            )
-        }
-        let client = try options.client(retryPolicy: .conflicts)
-        let callerARNFields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
-            String.init)
-        guard callerARNFields.count > 4 else {
-            throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
-        }
-        return (
-            Grantee(kind: kind, name: (role + user + group)[0], client: client),
-            SecretGrant(access: access, pattern: pattern, partition: callerARNFields[1], account: callerARNFields[4])
-        )
     }
 }

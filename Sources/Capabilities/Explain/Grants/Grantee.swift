@@ -2,6 +2,7 @@ internal import AWSClient
 internal import CommandLine
 internal import Encodings
 internal import HTTPClient
+internal import Identities
 internal import JSON
 
 /// A role, user or group whose policies a command reads and changes through IAM's API. Every call is idempotent.
@@ -26,7 +27,8 @@ struct Grantee {
         else {
             let command = kind == .role ? "conclave sign-in grant" : "aws iam create-\(kind.rawValue.lowercased())"
             throw CommandFailure(
-                description: "\(displayName) does not exist; check the name, or create it with '\(command)'")
+                description: "\(displayName) does not exist; check the name, or create it with '\(command)'"
+                    + (kind == .group ? "; for a group of your identity provider, use --team" : ""))
         }
         return arn
     }

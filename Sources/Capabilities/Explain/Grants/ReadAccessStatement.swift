@@ -1,3 +1,4 @@
+internal import Identities
 internal import JSON
 
 /// A statement that allows GetSecretValue. Only its text is examined, so a `Deny` or a condition may still prevent what

@@ -1,5 +1,6 @@
 internal import AWSClient
 internal import CommandLine
+internal import Identities
 internal import JSON
 
 /// Finds the statements that may still let a grantee read the secrets of a revoked grant.
@@ -12,6 +13,10 @@ struct RemainingAccess {
     private(set) var unchecked: [String] = []
 
     init(of grantee: Grantee, arn: String, after grant: SecretGrant) async {
+        guard !grant.pattern.isForParameters else {
+            unchecked.append("other rights to parameters; ask 'conclave access explain'")
+            return
+        }
         do {
             for policyOwner in [grantee] + (try await grantee.groups()) {
                 try await searchPolicies(of: policyOwner, grant)
@@ -29,13 +34,13 @@ struct RemainingAccess {
             collectStatements(
                 try await policyOwner.inlinePolicy(name), "the policy \(name) of \(policyOwner.displayName)"
             ) {
-                $0.covers(grant.secretsARN)
+                $0.covers(grant.resourceARN)
             }
         }
         for arn in try await policyOwner.attachedPolicyARNs() {
             collectStatements(
                 try await policyOwner.managedPolicy(arn), "the policy \(arn), attached to \(policyOwner.displayName)"
-            ) { $0.covers(grant.secretsARN) }
+            ) { $0.covers(grant.resourceARN) }
         }
     }
 

@@ -3,6 +3,7 @@ internal import Access
 internal import IAM
 internal import Identities
 internal import Policies
+internal import SignIn
 internal import State
 
 /// Provides the principals of one account, and placeholders for those of other accounts.
@@ -23,6 +24,19 @@ struct AccountPrincipals {
         let roleARNPrefix = "arn:\(partition):iam::\(accountID):role/"
         return account.identities.principalARNs.map {
             AnalyzedPrincipal.Name(kind: $0.hasPrefix(roleARNPrefix) ? .role : .user, text: $0)
+        }
+    }
+
+    /// The teams and people of the current issuer whose unexpired grants may concern a secret.
+    func grantees(of secretName: String) throws -> [AnalyzedPrincipal.Name] {
+        let issuer = try services.state.store.signInSettings()?.issuerName
+        let now = services.now().millisecondsSince1970 / 1_000
+        let grants = account.identities.allGrants.filter {
+            $0.issuer == issuer && !$0.hasExpired(at: now) && $0.overlaps(secretName)
+        }
+        return Dictionary(grouping: grants, by: \.grantee).map { grantee, grants in
+            AnalyzedPrincipal.Name(
+                kind: grantee.kind == .team ? .team : .person, text: grantee.name, grantIDs: grants.map(\.id))
         }
     }
 
@@ -59,7 +73,21 @@ struct AccountPrincipals {
         case .root, .user, .role, .session:
             try name.text.contains(":sts::\(accountID):federated-user/") ? placeholder(for: name) : localPrincipal(name)
         case .account, .external, .public: try placeholder(for: name)
+        case .team, .person: try grantee(name)
         case .service, .provider: nil
+        }
+    }
+
+    /// Evaluates a team or a person as a session in the role of grants.
+    private func grantee(_ name: AnalyzedPrincipal.Name) throws -> AnalyzedPrincipal? {
+        let identities = account.identities
+        guard !identities.isDisabled, let role = identities.grantRole else { return nil }
+        let caller = try QueriedCaller(role.arn, services)
+            .holding(identities.analyzedGrants(name.grantIDs.compactMap(identities.grant(id:)), inRole: role.id))
+        return CallerPermissions(caller.principal, in: account, grants: caller.grants).map {
+            AnalyzedPrincipal(
+                name: name, principal: caller.principal, permissions: $0, now: caller.now, region: caller.region,
+                localCaller: caller)
         }
     }
 

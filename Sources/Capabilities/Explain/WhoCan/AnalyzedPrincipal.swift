@@ -9,17 +9,19 @@ internal import State
 struct AnalyzedPrincipal: RequestOrigin {
     struct Name: Hashable {
         private static let order: [SecretAccess.Kind] = [
-            .root, .user, .role, .session, .account, .external, .public, .service, .provider,
+            .root, .user, .role, .session, .account, .external, .public, .service, .provider, .team, .person,
         ]
 
         let kind: SecretAccess.Kind
-        /// An ARN, `*`, or the name of a service or an identity provider.
+        /// An ARN, `*`, or the name of a service, an identity provider, a team or a person.
         let text: String
         /// The unique ID of a user or role in another account.
         var id: String?
+        /// For a team or a person, the IDs of their grants that may concern the secret.
+        var grantIDs: [String] = []
 
         /// Orders the principals in an answer. Also serves as the page token.
-        var sortKey: String { "\(Self.order.firstIndex(of: kind) ?? 0) \(text)" }
+        var sortKey: String { "\(String(Self.order.firstIndex(of: kind) ?? 0, radix: 16)) \(text)" }
     }
 
     struct Role {
@@ -48,7 +50,7 @@ struct AnalyzedPrincipal: RequestOrigin {
     /// Whether the key's value is unknown here, or varies between this principal's calls regardless of their input.
     func isUndetermined(_ key: ConditionKey) -> Bool {
         let isWildcardPrincipal = [.account, .public].contains(name.kind)
-        let hasSessions = name.kind == .role || localCaller == nil || name.kind == .session
+        let hasSessions = [.role, .session, .team, .person].contains(name.kind) || localCaller == nil
         switch key {
         case .known(.currentTime), .known(.epochTime), .known(.sourceIP), .known(.userAgent), .known(.referer):
             return true
@@ -58,6 +60,7 @@ struct AnalyzedPrincipal: RequestOrigin {
         case .known(.principalARN), .known(.principalType), .known(.userName): return isWildcardPrincipal
         case .known(.principalAccount), .other("kms:calleraccount"): return name.kind == .public
         case .principalTag: return localCaller == nil || allowsSessionTags
+        case ConditionKey(PersonGrants.approvalKey): return true
         case .other: return hasSessions && key.isWebIdentitySessionClaim
         case .known, .requestTag, .resourceTag: return false
         }

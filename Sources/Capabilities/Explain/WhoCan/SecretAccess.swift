@@ -4,6 +4,8 @@ internal import Operator
 struct SecretAccess: Codable, Sendable, PagedAnswer {
     enum Kind: String, Codable, Sendable {
         case root, user, role
+        /// People who sign in, and have a grant.
+        case team, person
         /// A session that a policy names by its own ARN.
         case session
         /// Another account, which can delegate the permission to its own users and roles.
@@ -46,7 +48,7 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
     }
 
     struct Entry: Codable, Sendable {
-        /// An ARN, or `*`.
+        /// An ARN, `*`, or the name of a team or a person.
         let principal: String
         let type: Kind
         let read: Certainty

@@ -92,6 +92,7 @@ struct SecretAccessAnalyzer {
         }
         let names = Set(
             [accountPrincipals.root] + accountPrincipals.usersAndRoles
+                + (try accountPrincipals.grantees(of: record.name.rawValue))
                 + (try namedPrincipals.compactMap(accountPrincipals.name)))
         return names.map { ($0.sortKey, $0) }.sorted { $0.0 < $1.0 }.map(\.1)
     }

@@ -1,6 +1,6 @@
-internal import API
+package import API
 internal import Access
-internal import Identities
+package import Identities
 internal import State
 
 /// Lets IAM operations read and change users, groups, roles and policies. It applies the rules of `Identities` and maps
@@ -18,7 +18,7 @@ extension Call {
 
     /// Changes the identities of the caller's account. After a concurrent change, `changeCommand` runs again on the newer
     /// identities.
-    func changeIdentities<Output: Sendable>(
+    package func changeIdentities<Output: Sendable>(
         _ change: @escaping @Sendable (inout AccountIdentities) throws(IdentityFailure) -> Output
     ) throws(APIError) -> Reply<Output> {
         try changeIdentities(attemptsLeft: Authorizer.attemptsMax, change)

@@ -12,6 +12,7 @@ package struct QueriedCaller: RequestOrigin {
     package private(set) var principal: Principal
     /// The signed-in person, if the caller is a session from a sign-in.
     package private(set) var person: SignedInPerson?
+    package private(set) var grants: PersonGrants?
     package let now: Timestamp
     package let region: String
     package let sourceAddress: String? = nil
@@ -22,7 +23,7 @@ package struct QueriedCaller: RequestOrigin {
     /// policies.
     package let displayName: String
     /// Where each of the caller's policies is attached.
-    package let policySources: [PolicySource]
+    package private(set) var policySources: [PolicySource]
 
     /// - Parameter text: The ARN of a user, a role, a role session or an account's root; or a ``PrincipalName`` that
     ///   identifies exactly one of them.
@@ -102,6 +103,14 @@ package struct QueriedCaller: RequestOrigin {
         var caller = self
         caller.principal = Principal(.session(session), in: principal.account, accessKeyID: "", partition: partition)
         caller.person = person
+        return caller
+    }
+
+    /// Returns a copy of this role session that has a person's grants.
+    package func holding(_ grants: PersonGrants?) -> QueriedCaller {
+        var caller = self
+        caller.grants = grants
+        caller.policySources += grants?.held.map(\.source) ?? []
         return caller
     }
 

@@ -39,7 +39,7 @@ extension Call {
         guard let resource = ResourceName(arn: arn) else { return false }
         let requestAttributes = RequestAttributes(
             call: self, permissions: permissions, resource: nil, inputConditions: condition)
-        let decision = permissions.policies.decide(
+        let decision = requestAttributes.decide(
             AccessRequest(caller: permissions.caller, action: Action(action), resource: resource),
             resourcePolicy: trustPolicy
         ) { key in key == .known(.resourceAccount) ? .text(resource.account) : requestAttributes.value(key) }

@@ -1,5 +1,5 @@
-internal import API
-internal import Access
+package import API
+package import Access
 internal import Providers
 
 extension Service {
@@ -21,7 +21,7 @@ extension Principal {
     /// Whether IAM refuses the caller because its credentials come from GetSessionToken or GetFederationToken. AWS lets
     /// the former call IAM only with MFA, which is not supported here, and the latter never, because what they create
     /// in IAM would outlive the session.
-    var isBarredFromIAM: Bool {
+    package var isBarredFromIAM: Bool {
         guard let session, !session.isConsoleSession else { return false }
         return if case .role = session.source { false } else { true }
     }
@@ -30,5 +30,6 @@ extension Principal {
 extension APIError {
     /// The error for a caller that may not call IAM. As in AWS, its message is that for an unknown access key without
     /// the final period (iam-api.md 3.3).
-    static let barredFromIAM = APIError(.unrecognizedClient, "The security token included in the request is invalid")
+    package static let barredFromIAM = APIError(
+        .unrecognizedClient, "The security token included in the request is invalid")
 }

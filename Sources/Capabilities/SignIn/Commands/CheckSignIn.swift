@@ -38,11 +38,12 @@ struct CheckSignIn: AdminRequest {
         }
         let grants = try GrantSummary(issuer: settings.issuer, services)
         let checks =
-            await Self.checks(of: RelyingParty(settings: settings, services: services)) + Self.roleChecks(grants)
+            await Self.checks(of: RelyingParty(settings: settings, services: services), grants)
+            + Self.roleChecks(grants)
         return AdminHandler.Response(json: Report(redirectUrl: settings.redirectURL, checks: checks))
     }
 
-    private static func checks(of relyingParty: RelyingParty) async -> [Check] {
+    private static func checks(of relyingParty: RelyingParty, _ grants: GrantSummary) async -> [Check] {
         let (issuer, keys, discovery): (String, JSONWebKeySet, DiscoveryDocument)
         do {
             issuer = relyingParty.settings.issuer
@@ -57,6 +58,13 @@ struct CheckSignIn: AdminRequest {
         }
         checks.append(Check(name: "keys", result: .ok, detail: keyCount == 1 ? "1 key" : "\(keyCount) keys"))
         checks += settingsChecks(relyingParty.settings, discovery)
+        if grants.hasTeamGrants, relyingParty.settings.groupsClaim == "groups",
+            !relyingParty.settings.scopes.contains("groups"),
+            discovery.stringArray("scopes_supported")?.contains("groups") == true
+        {
+            let detail = "teams have grants, but the provider's scope groups is not requested; add --scope groups"
+            checks.append(Check(name: "settings", result: .warning, detail: detail))
+        }
         return problems.isEmpty ? checks + [await checkClient(relyingParty, discovery)] : checks
     }
 
@@ -147,7 +155,9 @@ struct CheckSignIn: AdminRequest {
         let staleGrantWarnings = grants.warning.map { [Check(name: "roles", result: .warning, detail: $0)] }
         guard roleCount > 0 else {
             return staleGrantWarnings ?? [
-                Check(name: "roles", result: .warning, detail: "no role admits anybody; run 'conclave sign-in grant'")
+                Check(
+                    name: "roles", result: .warning,
+                    detail: "no role admits anybody; run 'conclave access grant --team'")
             ]
         }
         let detail = "\(roleCount == 1 ? "1 role has" : "\(roleCount) roles have") a trust policy for sign-in"

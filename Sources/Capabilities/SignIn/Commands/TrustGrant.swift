@@ -1,5 +1,6 @@
 internal import CommandLine
 internal import Encodings
+package import Identities
 internal import JSON
 internal import NIOCore
 internal import Policies
@@ -111,7 +112,7 @@ struct TrustGrant: Equatable {
 
     /// - Returns: This grant as the statement would express it, possibly for an earlier provider, and the values that
     ///   the statement admits. Nil unless the statement holds grants of this kind.
-    private func parseStatement(_ statement: JSONValue) -> (grant: Self, values: [String])? {
+    fileprivate func parseStatement(_ statement: JSONValue) -> (grant: Self, values: [String])? {
         guard let provider = Self.providers(of: statement).first else { return nil }
         for requiresSecondFactor in [false, true] {
             let grant = Self(grantee: grantee, providerARN: provider, requiresSecondFactor: requiresSecondFactor)
@@ -181,5 +182,24 @@ struct TrustGrant: Equatable {
         case .bool(let flag): text(.string("\(flag)"))
         case .null, .number, .string, .secret: text(value)
         }
+    }
+}
+
+extension Role {
+    /// What `conclave sign-in grant` has added to the trust policy. `kind` is `team`, `person` or `domain`.
+    package var signInGrants: [(kind: String, name: String, issuer: String?, requiresSecondFactor: Bool)] {
+        let kinds: [(String, TrustGrant.SignInGrantee)] = [
+            ("team", .group("")), ("person", .email("")), ("domain", .domain("")),
+        ]
+        var grants: [(kind: String, name: String, issuer: String?, requiresSecondFactor: Bool)] = []
+        for statement in TrustGrant.statements(of: try? JSONReader.read(trustPolicy.utf8.span.bytes)) {
+            for (kind, grantee) in kinds {
+                let parser = TrustGrant(grantee: grantee, providerARN: "", requiresSecondFactor: false)
+                guard let (grant, values) = parser.parseStatement(statement) else { continue }
+                let issuer = Issuer(provider: grant.providerARN)?.name
+                grants += values.map { (kind, $0.replacing("${$}{", with: "${"), issuer, grant.requiresSecondFactor) }
+            }
+        }
+        return grants
     }
 }

@@ -1,4 +1,5 @@
 internal import HTTPServer
+internal import Identities
 internal import NIOCore
 internal import State
 
@@ -10,6 +11,9 @@ struct RoleChoice {
     /// The browser's IP address.
     let address: String?
     let region: String
+
+    /// The role of grants, if it is the only choice. People do not know about that role, so they are not asked.
+    var impliedRole: SignInRole? { roles.count == 1 && roles[0].name == AccessGrant.roleName ? roles[0] : nil }
 }
 
 /// An HTML page of the sign-in flow, in the console's style. It contains no scripts.
@@ -81,6 +85,12 @@ struct FlowPage {
         }
         let otherRoleField: Markup =
             #"<label class="field stack">You have more roles. To use another, enter its ARN<input name="other"></label>"#
+        var roleFields: Markup = """
+            <fieldset class="stack"><legend>Role</legend>
+            \(markup: options + (choice.hasMore ? [otherRoleField] : []))
+            </fieldset>
+            """
+        if let role = choice.impliedRole { roleFields = #"<input type="hidden" name="role" value="\#(role.arn)">"# }
         let content: Markup = """
             \(markup: warning(for: authorization))
             <dl class="facts">
@@ -90,9 +100,7 @@ struct FlowPage {
             </dl>
             <form class="stack" method="post" action="\(authorization.client == .crossDevice ? FlowPath.confirmation : FlowPath.authorize)">
             <input type="hidden" name="ticket" value="\(ticket)">
-            <fieldset class="stack"><legend>Role</legend>
-            \(markup: options + (choice.hasMore ? [otherRoleField] : []))
-            </fieldset>
+            \(markup: roleFields)
             <div class="row"><button class="primary">Continue</button><button name="cancel" value="yes" formnovalidate>Cancel</button></div>
             </form>
             """

@@ -86,7 +86,13 @@ extension FlowStep {
         let choice = RoleChoice(
             person: person.name, roles: roles, hasMore: hasMore, address: request.origin.address,
             region: services.scope.region)
-        var response = FlowPage.roleSelection(choice, for: state.authorization, ticket: ticket).response()
+        // A command line always needs the page, as its confirmation. The console's code stays in this browser.
+        var response =
+            if let role = choice.impliedRole, state.authorization.client == .console {
+                try await issueCode(for: role.arn, to: person, state.authorization, settings)
+            } else {
+                FlowPage.roleSelection(choice, for: state.authorization, ticket: ticket).response()
+            }
         let cookie = try sealTicket(ReturningUserTicket(person), settings, seconds: Self.returningUserSeconds)
         response.headers.append(
             Self.setCookieHeader(Self.returningUserCookieName, cookie, seconds: Self.returningUserSeconds))
@@ -107,8 +113,14 @@ extension FlowStep {
             return clientRequest.cancelLocation.map { FlowPage.redirect(to: $0) } ?? FlowPage.cancelled.response()
         }
         guard let role = form["other"] ?? form["role"] else { throw FlowRefusal.invalidRequest("No role was chosen.") }
+        return try await issueCode(for: role, to: choice.person, clientRequest, settings)
+    }
+
+    private func issueCode(
+        for role: String, to person: Person, _ clientRequest: OAuthAuthorizationRequest, _ settings: SignInSettings
+    ) async throws -> HTTPResponse {
         let offer = try await signInService.createPendingSession(
-            role, to: choice.person, client: clientRequest.client.name, from: request.origin)
+            role, to: person, client: clientRequest.client.name, from: request.origin)
         let code = try signInService.ticketCipher.seal(
             CodeTicket(sessionID: offer.id, clientRequest), under: settings, until: offer.endsAt)
         if let location = clientRequest.redirectLocation(with: "code", code) {
@@ -154,8 +166,8 @@ extension FlowStep {
         let advice =
             person.groups.isEmpty
             ? "If you should be in a group, ask an administrator to check your membership at the provider, and --groups-claim, --scope and "
-                + "--userinfo of 'conclave sign-in enable'. Otherwise ask for a grant ('conclave sign-in grant')."
-            : "Ask an administrator to check your membership at the provider, and the grants ('conclave sign-in grant')."
+                + "--userinfo of 'conclave sign-in enable'. Otherwise ask for a grant ('conclave access grant')."
+            : "Ask an administrator to check your membership at the provider, and the grants ('conclave access list')."
         return FlowRefusal(
             .notAuthorized,
             "No role admits \(person.name). The provider sent \(groups) for you\(names). \(address) \(advice)")

@@ -22,6 +22,11 @@ struct GrantedIssuers {
         }
     }
 
+    init(of grants: [AccessGrant], current: Issuer?) {
+        hasCurrentIssuer = grants.contains { $0.issuer == current?.name }
+        otherIssuers = Set(grants.map(\.issuer).filter { $0 != current?.name })
+    }
+
     private static func allowsSignIn(_ statement: JSONValue) -> Bool {
         guard statement["Effect"]?.text == "Allow", case .object(let comparisons)? = statement["Condition"] else {
             return false
@@ -41,12 +46,25 @@ struct GrantSummary {
     private(set) var currentRoleCount = 0
     /// Each entry is a role's ARN, followed by the other issuers that its grants name.
     private var staleRoles: [String] = []
+    /// Whether any grant of the current issuer is to a team.
+    private(set) var hasTeamGrants = false
 
     init(issuer: String, _ services: Services) throws {
         let lookupCache = services.state.component(SignInLookupCache.self)
         for account in try services.identities.accountIDs().compactMap(services.identities.account) {
-            for (role, _) in lookupCache.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy) {
-                let issuers = GrantedIssuers(trustPolicy: role.trustPolicy, current: Issuer(url: issuer))
+            let grants = account.identities.allGrants
+            let current = Issuer(url: issuer)
+            if grants.contains(where: { $0.grantee.kind == .team && $0.issuer == current?.name }) {
+                hasTeamGrants = true
+            }
+            for (role, policy) in lookupCache.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy) {
+                let issuers =
+                    policy.admitsByGrant
+                    ? GrantedIssuers(of: grants, current: current)
+                    : GrantedIssuers(trustPolicy: role.trustPolicy, current: current)
+                if role.signInGrants.contains(where: { $0.kind == "team" && $0.issuer == current?.name }) {
+                    hasTeamGrants = true
+                }
                 if issuers.hasCurrentIssuer { currentRoleCount += 1 }
                 if !issuers.otherIssuers.isEmpty {
                     staleRoles.append("\(role.identity.arn) (\(issuers.otherIssuers.sorted().joined(separator: ", ")))")
@@ -62,6 +80,6 @@ struct GrantSummary {
             staleRoles.count > Self.listedRolesMax ? " and \(staleRoles.count - Self.listedRolesMax) more" : ""
         let roles = staleRoles.sorted().prefix(Self.listedRolesMax).joined(separator: ", ")
         return
-            "grants for another issuer admit nobody here: \(roles)\(overflowText); run 'conclave sign-in grant' again for each, or 'revoke'"
+            "grants for another issuer admit nobody here: \(roles)\(overflowText); run 'conclave sign-in grant' or 'conclave access grant' again for each, or 'revoke'"
     }
 }

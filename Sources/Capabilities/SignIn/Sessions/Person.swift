@@ -2,6 +2,7 @@ package import API
 internal import Access
 internal import CommandLine
 internal import Encodings
+package import Identities
 internal import JSON
 internal import Policies
 internal import State
@@ -71,6 +72,10 @@ package struct Person: Equatable, Sendable {
         subject.hasSameBytes(as: text) || [name, email].contains { $0?.isSameName(as: text) == true }
     }
 
+    package var identity: PersonIdentity {
+        PersonIdentity(issuer: Issuer(url: issuer)?.name ?? issuer, subject: subject, email: email, teams: groups)
+    }
+
     /// The attributes that policies and the audit trail see.
     package var attributes: SignedInPerson {
         var values = claims.mapValues { claim -> ContextValue in
@@ -93,7 +98,7 @@ package struct Person: Equatable, Sendable {
         let checkedAt = min(
             verifiedAt, authTimeMilliseconds.map { Timestamp(millisecondsSince1970: max(0, $0)) } ?? verifiedAt)
         return SignedInPerson(
-            names: (email.map { [$0] } ?? []) + otherNames + [subject], issuer: issuer, claims: values,
+            names: (email.map { [$0] } ?? []) + otherNames + [subject], identity: identity, claims: values,
             secondFactorAt: hasSecondFactor ? checkedAt : nil)
     }
 

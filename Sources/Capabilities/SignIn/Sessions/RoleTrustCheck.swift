@@ -25,6 +25,7 @@ package struct RoleTrustCheck: RequestOrigin {
     package let now: Timestamp
     package let region: String
     private let trustPolicyText: String
+    private let account: IdentityCache.Account
     private let person: Person
     private let personAttributes: SignedInPerson
     private let origin: SignInOrigin
@@ -53,6 +54,7 @@ package struct RoleTrustCheck: RequestOrigin {
             arn: storedRole.identity.arn)
         let provider = settings.providerARN(account: role.account.description, partition: services.scope.partition)
         identity = Session.WebIdentity(provider: provider, subject: person.subject, audience: person.audience)
+        self.account = account
         self.person = person
         self.origin = origin
         self.resource = resource
@@ -85,6 +87,8 @@ package struct RoleTrustCheck: RequestOrigin {
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.signIn), .known(.multiFactorAuthAge), .other: return personAttributes.value(key, at: now)
+        case .known(.hasGrant):
+            return .flag(account.identities.hasGrant(for: person.identity, at: now.millisecondsSince1970 / 1_000))
         case .known(.multiFactorAuthPresent): return .flag(person.hasSecondFactor)
         case .known(.roleSessionName), .known(.requestedSourceIdentity):
             return personAttributes.conditionValue(ofName: person.name)

@@ -24,7 +24,7 @@ package enum SignInFailure: Error, Equatable, Sendable {
         case .settingsChanged: "The sign-in settings have changed meanwhile. Sign in again."
         case .unusableClaims(let cause): "\(cause) Ask an operator to check the provider's settings."
         case .notAuthorized:
-            "The role does not admit you. Ask an administrator to run 'conclave sign-in grant', or sign in with another role."
+            "The role does not admit you. Ask an administrator to check the grants ('conclave access list'), or sign in with another role."
         case .usedOrExpired: "This sign-in was used already, or has expired. Sign in again."
         case .ended: "Your session has ended. Sign in again."
         case .wrongBinding: "The session belongs to another key. Sign in again."

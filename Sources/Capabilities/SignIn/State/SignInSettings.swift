@@ -30,6 +30,9 @@ package struct SignInSettings: Codable, Equatable, Sendable {
         self.publicUrl = publicUrl
     }
 
+    /// The issuer as grants name it, which is the same for all its spellings.
+    package var issuerName: String { Issuer(url: issuer)?.name ?? issuer }
+
     /// The redirect URI that the operator registers at the provider.
     package var redirectURL: String { publicUrl + "/v1/callback" }
 

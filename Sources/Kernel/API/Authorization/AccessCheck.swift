@@ -96,9 +96,16 @@ package struct AccessCheck {
     /// Returns AWS's access-denied message, or nil if the action is allowed.
     package func refusal(of action: Action) throws(APIError) -> String? {
         let principal = attributes.call.principal
-        guard !isLockoutExemption(action),
-            var refusal = try decide(action).refusal(of: action, to: principal.arn, on: displayName)
-        else { return nil }
+        guard !isLockoutExemption(action) else { return nil }
+        let decision = try decide(action)
+        guard var refusal = decision.refusal(of: action, to: principal.arn, on: displayName) else { return nil }
+        if decision == .implicitlyDenied(lacking: .identity), customDecision == nil,
+            let command = attributes.permissions.grants?.requestCommand(
+                for: AccessRequest(caller: attributes.permissions.caller, action: action, resource: name),
+                context: attributes.value)
+        {
+            refusal += ". You can request access: \(command)"
+        }
         if let primaryRegion, decide(action, in: nil).isAllowed {
             refusal += " (evaluated for the primary of this standby replica, in \(primaryRegion))"
         }
@@ -124,7 +131,7 @@ package struct AccessCheck {
         let attributes = attributes.inRegion(region)
         let request = AccessRequest(
             caller: attributes.permissions.caller, action: action, resource: region.map(name.inRegion) ?? name)
-        return attributes.permissions.policies.decide(request, resourcePolicy: policy) { attributes.value($0) }
+        return attributes.decide(request, resourcePolicy: policy) { attributes.value($0) }
     }
 
     private func isLockoutExemption(_ action: Action) -> Bool {

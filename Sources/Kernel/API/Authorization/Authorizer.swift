@@ -111,7 +111,7 @@ package struct Authorizer: Sendable {
     /// case, and costs one lookup.
     func cachedPermissions(of call: Call) -> CallerPermissions? {
         cache.permissions(of: call.principal, asOf: applier.accountChangeIndex).flatMap {
-            $0.basis.account == call.account ? $0 : nil
+            $0.basis.account == call.account ? $0.applying(to: call) : nil
         }
     }
 
@@ -124,6 +124,6 @@ package struct Authorizer: Sendable {
             let permissions = try cache.permissions(
                 of: call.principal, in: account, sourceAccount: try identityCache.sourceAccount(of: call.principal))
         else { throw .unrecognizedClient }
-        return permissions
+        return permissions.applying(to: call)
     }
 }

@@ -1,5 +1,5 @@
 package import Access
-internal import Identities
+package import Identities
 package import Policies
 package import State
 internal import Threads
@@ -19,14 +19,24 @@ package final class CallerPermissions: Sendable {
     /// cross-account.
     let sourceAccountBasis: AuthorizationRevision?
     /// Set if the session originates from a sign-in.
-    let person: SignedInPerson?
+    package let person: SignedInPerson?
+    /// The person's grants, which ``policies`` includes. Nil if the caller has none.
+    package let grants: PersonGrants?
+    /// The same caller without approved requests; nil if there are none.
+    let withoutApprovals: CallerPermissions?
 
     package init(
         caller: Caller, policies: CallerPolicies, tags: [String: String], arn: String, basis: AuthorizationRevision,
         sourceAccountBasis: AuthorizationRevision? = nil,
-        person: SignedInPerson? = nil
+        person: SignedInPerson? = nil, grants: PersonGrants? = nil
     ) {
         self.person = person
+        self.grants = grants
+        withoutApprovals = grants?.policiesWithoutApprovals.map {
+            CallerPermissions(
+                caller: caller, policies: $0, tags: tags, arn: arn, basis: basis,
+                sourceAccountBasis: sourceAccountBasis, person: person)
+        }
         self.caller = caller
         self.policies = policies
         self.tags = tags
@@ -97,7 +107,8 @@ package final class CallerPermissionsCache: Sendable {
         if try identityCache.hasSignedOut(principal) { return nil }
         guard
             let permissions = CallerPermissions(
-                principal, in: account, sourceAccountBasis: sourceAccount?.basis, person: person)
+                principal, in: account, sourceAccountBasis: sourceAccount?.basis, person: person,
+                grants: try identityCache.grants(of: principal, person, in: account))
         else { return nil }
         entries.insert(
             CachedPermissions(principal: principal, permissions: permissions, appliedIndex: appliedIndex), for: id)
@@ -109,10 +120,11 @@ extension CallerPermissions {
     /// - Returns: Nil if the caller no longer exists, or has a policy that cannot be evaluated.
     package convenience init?(
         _ principal: Principal, in account: IdentityCache.Account, sourceAccountBasis: AuthorizationRevision? = nil,
-        person: SignedInPerson? = nil
+        person: SignedInPerson? = nil, grants: PersonGrants? = nil
     ) {
         let identities = account.identities
-        guard let policies = Self.policies(of: principal, identities) else { return nil }
+        guard var policies = Self.policies(of: principal, identities) else { return nil }
+        if let grants { policies.identity = grants.policies.identity }
         var tags: [String: String] = [:]
         for tag in principal.identityID.map(identities.tags(ofPrincipal:)) ?? [] {
             tags[tag.key.lowercased()] = tag.value
@@ -125,7 +137,7 @@ extension CallerPermissions {
         self.init(
             caller: Caller(principal, arn: arn, partition: identities.partition), policies: policies, tags: tags,
             arn: arn, basis: account.basis,
-            sourceAccountBasis: sourceAccountBasis, person: person)
+            sourceAccountBasis: sourceAccountBasis, person: person, grants: grants)
     }
 
     private static func policies(of principal: Principal, _ identities: AccountIdentities) -> CallerPolicies? {

@@ -42,11 +42,14 @@ package final class IdentityCache: Sendable {
     private let store: StateStore
     private let applier: Applier
     private let signIns: (any SignInRegistry)?
+    private let approvals: (any ApprovalRegistry)?
     private let accounts = Mutex<[AccountID: Account]>([:])
     private let policies = SharedCache<String, Policy?>(countMax: policyCountMax)
     private let keySets = Mutex<[String: JSONWebKeySet]>([:])
 
-    init(store: StateStore, applier: Applier, signIns: (any SignInRegistry)?) {
+    init(store: StateStore, applier: Applier, signIns: (any SignInRegistry)?, approvals: (any ApprovalRegistry)? = nil)
+    {
+        self.approvals = approvals
         self.signIns = signIns
         self.store = store
         self.applier = applier
@@ -138,6 +141,18 @@ package final class IdentityCache: Sendable {
     /// - Returns: Nil if the sign-in has ended.
     func person(behind signIn: Session.SignIn) throws(APIError) -> SignedInPerson? {
         do { return try signIns?.person(behind: signIn) } catch { throw .internalFailure }
+    }
+
+    /// Returns the grants and approvals that count for the caller. Only a person's own sign-in session has any.
+    package func grants(of principal: Principal, _ person: SignedInPerson?, in account: Account) throws(APIError)
+        -> PersonGrants?
+    {
+        guard let person = person?.identity, principal.isDirectSignIn, account.identities.hasGrants else { return nil }
+        do {
+            return account.identities.grants(
+                of: person, approvals: try approvals?.approvals(of: person, in: account.basis.account) ?? [],
+                inRole: principal.ownerID)
+        } catch { throw .internalFailure }
     }
 
     func hasSignedOut(_ principal: Principal) throws(APIError) -> Bool {

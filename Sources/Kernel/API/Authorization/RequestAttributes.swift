@@ -1,4 +1,5 @@
 package import Access
+package import AuditRecords
 internal import HTTPServer
 internal import NIOCore
 package import Policies
@@ -13,9 +14,16 @@ package protocol RequestOrigin {
     var sourceAddress: String? { get }
     var userAgent: String? { get }
     var referer: String? { get }
+    /// Nil for a hypothetical request, and while calls are not recorded.
+    var auditRecord: AuditRecordBuilder? { get }
+}
+
+extension RequestOrigin {
+    package var auditRecord: AuditRecordBuilder? { nil }
 }
 
 extension Call: RequestOrigin {
+    package var auditRecord: AuditRecordBuilder? { state.audit }
     package var region: String { services.scope.region }
     package var sourceAddress: String? { remoteAddress?.addressText }
 }

@@ -1,3 +1,4 @@
+package import Identities
 package import Policies
 package import State
 
@@ -7,6 +8,7 @@ package struct SignedInPerson: Sendable {
     /// Every name that the provider sent, verified or not. Use them only to search for the person, never as proof of
     /// identity.
     package let names: [String]
+    package let identity: PersonIdentity
     private let issuer: Issuer?
     private let claims: [String: ContextValue]
     private let secondFactorAt: Timestamp?
@@ -14,9 +16,12 @@ package struct SignedInPerson: Sendable {
     /// - Parameters:
     ///   - claims: Keyed by lowercase claim name.
     ///   - secondFactorAt: Nil if the person used no second factor.
-    package init(names: [String], issuer: String, claims: [String: ContextValue], secondFactorAt: Timestamp?) {
+    package init(
+        names: [String], identity: PersonIdentity, claims: [String: ContextValue], secondFactorAt: Timestamp?
+    ) {
         self.names = names
-        self.issuer = Issuer(url: issuer)
+        self.identity = identity
+        issuer = Issuer(provider: identity.issuer)
         self.claims = claims
         self.secondFactorAt = secondFactorAt
     }

@@ -50,7 +50,8 @@ package final class Services: Sendable {
         stateHandle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)
         recordedParameters = RecordedParameters(joining: offeredServices.map(\.recordedParameters))
         identities = IdentityCache(
-            store: state.store, applier: state.applier, signIns: state.components(of: (any SignInRegistry).self).first)
+            store: state.store, applier: state.applier, signIns: state.components(of: (any SignInRegistry).self).first,
+            approvals: state.components(of: (any ApprovalRegistry).self).first)
         authorizer = Authorizer(
             identityCache: identities, applier: state.applier,
             runnerSessions: state.components(of: (any RunnerSessionIssuer).self).first)

@@ -38,6 +38,9 @@ struct ClockTally: Sendable {
     /// The offset of a voter's clock that a majority agrees with, if there is one.
     var confirmedOffset: Int64? { voterOffsets.first(where: hasMajority) }
 
+    /// The median of the voters' offsets; of two middle ones, the later.
+    var medianOffset: Int64? { voterOffsets.sorted().dropFirst(voterOffsets.count / 2).first }
+
     private var voterOffsets: [Int64] { membership.allVoters.compactMap { offsets[$0] } }
 
     private func hasMajority(_ offset: Int64) -> Bool {

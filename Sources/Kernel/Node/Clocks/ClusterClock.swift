@@ -74,6 +74,15 @@ package final class ClusterClock: Sendable {
     /// The trusted time if there is one; otherwise the local wall-clock time.
     package var now: Timestamp { trustedNow ?? Timestamp(millisecondsSince1970: readClocks().wall) }
 
+    /// The median of the voters' clocks. Unlike ``now``, it does not follow a local error within the tolerated skew.
+    package var medianNow: Timestamp {
+        let reading = readClocks()
+        let offset = state.withLock { state in
+            computeVerdict(nil, &state, reading) == .confirmed ? state.tally.medianOffset : nil
+        }
+        return offset.map { Timestamp(millisecondsSince1970: reading.monotonic + $0) } ?? now
+    }
+
     // MARK: Verdicts
 
     /// The current verdict on this node's wall clock.

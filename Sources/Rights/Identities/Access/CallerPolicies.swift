@@ -65,15 +65,15 @@ extension AccountIdentities {
 }
 
 /// Caches callers' compiled policies for one state of an account.
-final class CompiledPolicyCache: Sendable {
+final class CompiledPolicyCache<Compiled: Sendable>: Sendable {
     /// Maximum number of cached callers. When it is exceeded, the whole cache is cleared.
-    private static let callerCountMax = 1_024
+    private static var callerCountMax: Int { 1_024 }
 
-    private let policies = Mutex<[String: CallerPolicies]>([:])
+    private let policies = Mutex<[String: Compiled]>([:])
 
     /// - Parameter compile: Called without the lock, so that callers do not wait for one another; two may do the same
     ///   work.
-    func policies(of id: String, _ compile: () -> CallerPolicies?) -> CallerPolicies? {
+    func policies(of id: String, _ compile: () -> Compiled?) -> Compiled? {
         if let cached = policies.withLock({ $0[id] }) { return cached }
         let compiledPolicies = compile()
         policies.withLock { policies in

@@ -6,6 +6,8 @@ package struct PolicySource: Hashable, Sendable {
     package let policyName: String
     /// The ARN of a managed policy; nil for an inline policy.
     package let arn: String?
+    /// Set for a grant to people, whose ``AccessGrant/label`` replaces the other members in sentences.
+    package var grantLabel: String?
 }
 
 extension AccountIdentities {
@@ -24,7 +26,7 @@ extension AccountIdentities {
         return holders.flatMap { sources(of: $0) }
     }
 
-    private func sources<Holder: PolicyHolding>(of holder: Holder) -> [PolicySource] {
+    func sources<Holder: PolicyHolding>(of holder: Holder) -> [PolicySource] {
         holder.inlinePolicies.map {
             PolicySource(holderKind: Holder.kindName, holderName: holder.name, policyName: $0.name, arn: nil)
         }

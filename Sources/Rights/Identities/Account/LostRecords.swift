@@ -19,6 +19,7 @@ extension AccountIdentities {
             case .policy: "policy"
             case .instanceProfile: "instance profile"
             case .openIDProvider, .providerKeys: "OpenID Connect provider"
+            case .grant: "grant to people with the key"
             case .account, .lastUse: nil
             }
         return kind.map { "\($0) \(key.sortKey.text)" }

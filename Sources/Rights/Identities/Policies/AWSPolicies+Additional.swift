@@ -12,6 +12,7 @@ extension AWSPolicies {
         "conclave:ExplainAccess","conclave:GetAuditCost","conclave:GetClusterStatus","conclave:GetSecretUsage","conclave:GetStatus",
         "conclave:ListRegions","conclave:ListSecretAccess","conclave:ListSnapshots","conclave:SearchAuditRecords","conclave:VerifyAuditTrail",
         "conclave:CheckStandby","conclave:DescribeBackups","conclave:ListSeals","conclave:DescribeSignIn","conclave:ListSignInSessions",
+        "conclave:ListAccessGrants","conclave:ListAccessRequests",
         "secretsmanager:DescribeSecret","secretsmanager:GetResourcePolicy","secretsmanager:ListSecrets","secretsmanager:ListSecretVersionIds",
         "ssm:DescribeParameters","ssm:ListTagsForResource"],"Resource":"*"}]}
         """#)

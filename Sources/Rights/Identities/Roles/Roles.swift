@@ -60,6 +60,10 @@ extension AccountIdentities {
         guard !isReferenced(.instanceProfile(record.id)) else {
             throw .deletionBlocked("remove roles from instance profile")
         }
+        // The next grant would create the role again, without the boundary and the Denies that it has.
+        guard grants.count == 0 || record.sortKey != SortKey(ignoringCase: AccessGrant.roleName) else {
+            throw .deletionBlocked("revoke all grants to teams and people")
+        }
         try requireNoPolicies(record)
         remove(record)
         removeLastUse(of: record.id)

@@ -30,6 +30,7 @@ enum RowKind: UInt8, CaseIterable, Sendable {
     case openIDProvider = 7
     case lastUse = 8
     case providerKeys = 9
+    case grant = 10
 
     var recordType: any IdentityRecord.Type {
         switch self {
@@ -42,13 +43,14 @@ enum RowKind: UInt8, CaseIterable, Sendable {
         case .openIDProvider: OpenIDProviderRecord.self
         case .lastUse: LastUseRecord.self
         case .providerKeys: ProviderKeysRecord.self
+        case .grant: GrantRecord.self
         }
     }
 
     /// Whether rows of this kind affect authorization.
     var affectsAuthorization: Bool {
         switch self {
-        case .user, .group, .role, .policy: true
+        case .user, .group, .role, .policy, .grant: true
         case .account, .instanceProfile, .openIDProvider, .lastUse, .providerKeys: false
         }
     }
@@ -64,6 +66,8 @@ enum RecordReference: Hashable, Sendable {
     case membership(String)
     /// A role is in an instance profile.
     case instanceProfile(String)
+    /// A team approves requests under a grant. The team is identified by ``AccessGrant/Grantee/key(at:)``.
+    case approvers(String)
 }
 
 // MARK: Traits shared by several record types

@@ -61,6 +61,9 @@ package struct IdentityRowSummary: Equatable, Sendable {
                 type: "identity-provider-keys", arn: arnPrefix + "oidc-provider/" + keys.url,
                 uniqueID: "\(keys.createdAt)")
             attributes["key set"] = [keys.keySet]
+        case .grant:
+            let grant = try decode(GrantRecord.self).grant
+            self.init(type: "access-grant", arn: "\(grant.label) in \(account)", uniqueID: grant.id)
         }
     }
 

@@ -103,4 +103,6 @@ package enum KnownKey: String, Sendable {
 
     /// Conclave-specific: the cluster itself signed the person in. No token claim can supply this key.
     case signIn = "conclave:signin"
+    /// Conclave-specific: a grant of the role's account concerns the person who signs in. Only trust policies see it.
+    case hasGrant = "conclave:hasgrant"
 }

@@ -5,22 +5,40 @@
 package final class PolicySet: Sendable {
     package let policies: [Policy]
     private let index: StatementIndex
+    /// The statements that have an ``Statement/encryptedResource``, indexed by it. They all name every key, so `index`
+    /// would have to try each of them.
+    private let encryptionIndex: StatementIndex
+    private let encryptionContextKeys: [ConditionKey]
 
     package init(_ policies: [Policy]) {
+        var contextKeys: [ConditionKey] = []
         self.policies = policies
-        index = StatementIndex(policies)
+        index = StatementIndex(policies) { $0.encryptedResource == nil ? $0.resourcePrefixes : nil }
+        encryptionIndex = StatementIndex(policies) { statement in
+            guard let (key, prefix) = statement.encryptedResource else { return nil }
+            if !contextKeys.contains(key) { contextKeys.append(key) }
+            return [prefix]
+        }
+        encryptionContextKeys = contextKeys
     }
 
     func matchingStatements(on request: AccessRequest, _ context: RequestContext, _ steps: StepBudget)
         -> StatementMatches
     {
         var matches = StatementMatches()
-        index.forEach(candidateFor: request) { position in
+        func evaluate(_ position: StatementPosition) -> Bool {
             matches.evaluate(
                 policies[position.policyIndex].statements[position.statementIndex], at: position, request,
-                hasBoundary: false, context,
-                steps)
+                hasBoundary: false, context, steps)
             return matches.denial == nil && !steps.isExhausted
+        }
+        index.forEach(candidateFor: request, on: request.resource, evaluate)
+        guard matches.grant == nil, matches.denial == nil, encryptionIndex.hasCandidates(for: request.action) else {
+            return matches
+        }
+        for key in encryptionContextKeys {
+            guard case .text(let arn)? = context(key), let name = ResourceName(arn: arn) else { continue }
+            encryptionIndex.forEach(candidateFor: request, on: name, evaluate)
         }
         return matches
     }

@@ -15,18 +15,23 @@ struct StatementIndex: Sendable {
     private var positionRanges: [Range<Int>] = []
     private var positions: [StatementPosition] = []
 
-    init(_ policies: [Policy]) {
+    /// - Parameter resourcePrefixes: Returns the prefixes under which a statement is found, or nil to leave it out.
+    init(_ policies: [Policy], resourcePrefixes: (Statement) -> Set<[UInt8]>?) {
         var positionsByPrefixes: [[UInt8]: [[UInt8]: [StatementPosition]]] = [:]
         // Many policies repeat the same few Deny statements, so index each distinct statement once.
         var indexedStatements: Set<Statement> = []
         var remainingPairCount = Self.pairsMax
         for (policyNumber, policy) in policies.enumerated() {
-            for (number, statement) in policy.statements.enumerated() where indexedStatements.insert(statement).inserted
-            {
+            for (number, statement) in policy.statements.enumerated() {
+                guard var resources = resourcePrefixes(statement), indexedStatements.insert(statement).inserted else {
+                    continue
+                }
                 let position = StatementPosition(policyIndex: policyNumber, statementIndex: number)
                 let actions = statement.actionPrefixes
-                var resources = statement.resourcePrefixes
-                if actions.count * resources.count > min(Self.pairsPerStatementMax, remainingPairCount) {
+                // Dropping a statement's only resource would not save a pair.
+                if resources.count > 1,
+                    actions.count * resources.count > min(Self.pairsPerStatementMax, remainingPairCount)
+                {
                     resources = [[]]
                 }
                 remainingPairCount -= min(remainingPairCount, actions.count * resources.count)
@@ -49,12 +54,17 @@ struct StatementIndex: Sendable {
         }
     }
 
+    /// Whether any statement may apply to the action.
+    func hasCandidates(for action: Action) -> Bool {
+        actionTable.longestPrefix(of: action.lowercasedName.span, in: sections.indices) != nil
+    }
+
     /// Calls `body` with each statement that may apply, possibly more than once. Statements with the longest action and
     /// resource prefixes come first.
     ///
     /// - Parameter body: Returns whether to continue.
-    func forEach(candidateFor request: AccessRequest, _ body: (StatementPosition) -> Bool) {
-        let resource = request.resource.text.utf8.span.extracting(request.resource.headByteCount...)
+    func forEach(candidateFor request: AccessRequest, on name: ResourceName, _ body: (StatementPosition) -> Bool) {
+        let resource = name.text.utf8.span.extracting(name.headByteCount...)
         var action = actionTable.longestPrefix(of: request.action.lowercasedName.span, in: sections.indices)
         while let actionNumber = action {
             var group = resourceTable.longestPrefix(of: resource, in: sections[actionNumber])
@@ -74,7 +84,30 @@ extension Statement {
         actions.isInverted ? [[]] : Set(actions.entries.map { Array($0.bytes[..<$0.literalPrefixLength]) })
     }
 
-    fileprivate var resourcePrefixes: Set<[UInt8]> {
+    var resourcePrefixes: Set<[UInt8]> {
         resources.isInverted ? [[]] : Set(resources.entries.map { Array($0.literalPrefix) })
     }
+
+    /// For an Allow of KMS that a condition limits to some secrets or parameters, as in every grant: the condition key
+    /// that holds their ARN, and the literal prefix of that ARN's last field.
+    var encryptedResource: (key: ConditionKey, prefix: [UInt8])? {
+        guard isAllow, conditions.contains(where: { $0.key == .other("kms:viaservice") && $0.requiresKey }) else {
+            return nil
+        }
+        for condition in conditions {
+            guard let type = Self.resourceTypesByContextKey[condition.key], condition.originalValues.count == 1,
+                condition.text.hasPrefix("StringLike "),
+                let prefix = ResourcePattern(condition.originalValues[0], variables: .variables, use: .identity)?
+                    .literalPrefix,
+                prefix.starts(with: type.utf8)
+            else { continue }
+            return (condition.key, Array(prefix))
+        }
+        return nil
+    }
+
+    private static let resourceTypesByContextKey: [ConditionKey: String] = [
+        .other("kms:encryptioncontext:secretarn"): "secret:",
+        .other("kms:encryptioncontext:parameter_arn"): "parameter/",
+    ]
 }

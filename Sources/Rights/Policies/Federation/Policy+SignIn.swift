@@ -14,6 +14,14 @@ extension Policy {
         }
         return Policy(statements, for: use)
     }
+
+    /// Whether this trust policy admits people because they have a grant.
+    package var admitsByGrant: Bool {
+        statements.contains { statement in
+            statement.isAllow && statement.isForSignIn
+                && statement.conditions.contains { $0.key == .known(.hasGrant) && $0.requiresKey }
+        }
+    }
 }
 
 extension Statement {

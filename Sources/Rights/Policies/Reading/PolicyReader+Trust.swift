@@ -113,7 +113,7 @@ extension Condition {
     var excludesPublicTokens: Bool {
         guard requiresKey else { return false }
         switch key {
-        case .known(let key): return Self.signedRequestKeys.contains(key)
+        case .known(let key): return key == .hasGrant || Self.signedRequestKeys.contains(key)
         case .principalTag: return true
         case .requestTag, .resourceTag: return false
         case .other(let name):

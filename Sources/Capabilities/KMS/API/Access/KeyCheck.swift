@@ -173,7 +173,7 @@ package struct KeyCheck<Origin: RequestOrigin> {
         var usesEncryptionContext = false
         var failure: APIError?
         let request = AccessRequest(caller: requestAttributes.permissions.caller, action: action, resource: name)
-        let decision = requestAttributes.permissions.policies.decide(request, resourcePolicy: policy) { conditionKey in
+        let decision = requestAttributes.decide(request, resourcePolicy: policy) { conditionKey in
             if !conditionKey.isCacheable, !conditionKey.isKMSCondition { isSameForAllCalls = false }
             if case .other(let name) = conditionKey, name.hasPrefix(KeyUse.contextPrefix) {
                 usesEncryptionContext = true

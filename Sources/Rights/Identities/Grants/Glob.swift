@@ -1,12 +1,12 @@
 /// A pattern with the wildcards of policies. A policy variable can have any value, so it counts as `*`.
-struct Glob {
+package struct Glob {
     private static let anySequence = UInt8(ascii: "*")
     private static let anyCharacter = UInt8(ascii: "?")
 
     private var bytes: [UInt8] = []
     private(set) var variables: [String] = []
 
-    init(_ text: String) {
+    package init(_ text: String) {
         var rest = text[...]
         while let start = rest.firstRange(of: "${"), let end = rest[start.upperBound...].firstIndex(of: "}") {
             bytes += Array(rest[..<start.lowerBound].utf8) + [Self.anySequence]
@@ -24,7 +24,7 @@ struct Glob {
     }
 
     /// Whether some string matches both patterns.
-    func overlaps(_ other: Glob) -> Bool {
+    package func overlaps(_ other: Glob) -> Bool {
         // `reached[j]`: some text matches both the first `i` bytes of this pattern and the first `j` of the other.
         var reached = [true] + [Bool](repeating: false, count: other.bytes.count)
         for i in 0...bytes.count {
@@ -42,6 +42,23 @@ struct Glob {
                 }
             }
             if i < bytes.count { reached = next }
+        }
+        return reached[other.bytes.count]
+    }
+
+    /// Whether this pattern matches every string that the other does. It may say no for unusual spellings, such as
+    /// `?*` and `*?`, and does so if this pattern has a variable.
+    func contains(_ other: Glob) -> Bool {
+        guard variables.isEmpty else { return false }
+        // `reached[j]`: the bytes of this pattern so far cover the first `j` bytes of the other.
+        var reached = [true] + [Bool](repeating: false, count: other.bytes.count)
+        for byte in bytes {
+            var next = [byte == Self.anySequence && reached[0]]
+            for (j, otherByte) in other.bytes.enumerated() {
+                let coversByte = byte == otherByte || byte == Self.anyCharacter && otherByte != Self.anySequence
+                next.append(byte == Self.anySequence ? reached[j + 1] || next[j] : reached[j] && coversByte)
+            }
+            reached = next
         }
         return reached[other.bytes.count]
     }

@@ -1,0 +1,94 @@
+package import API
+package import Identities
+package import JSON
+
+/// The limits of the members that grants and requests share.
+package enum GrantShapes {
+    /// A team or a person.
+    package static let name = StringShape(1...255)
+    package static let right = StringShape(oneOf: SecretGrant.Access.allCases.map(\.rawValue))
+    package static let approvalSeconds = IntegerShape(range: 1...30 * 86_400)
+    package static let approvalSecondsDefault: Int64 = 3_600
+    static let pattern = StringShape(1...1_024)
+    static let requestID = StringShape(1...64)
+}
+
+/// The members `Right` and `Pattern`.
+package struct AccessScopeInput: Sendable {
+    private let right: SecretGrant.Access
+    private let pattern: String?
+
+    package init(right: String?, reading members: inout Members) {
+        self.right = right.flatMap(SecretGrant.Access.init) ?? .read
+        pattern = members.optional("Pattern", GrantShapes.pattern)
+    }
+
+    /// - Returns: The pattern `*` for an administrator.
+    package func validated() throws(APIError) -> (right: SecretGrant.Access, pattern: SecretPattern) {
+        guard (right == .admin) == (pattern == nil) else {
+            throw APIError(.validation, "Give a Pattern for the rights read and write, and none for admin.")
+        }
+        return (right, try SecretPattern(input: pattern ?? "*"))
+    }
+}
+
+extension SecretPattern {
+    init(input text: String) throws(APIError) {
+        do { try self.init(text) } catch { throw APIError(.validation, "The pattern \(error.reason).") }
+    }
+}
+
+/// A grant of any kind, in a response.
+package struct GrantOutput: OutputStructure {
+    package let kind: String
+    package let name: String
+    package let right: String
+    package var pattern: String?
+    package var role: String?
+    package var policyName: String?
+    package var issuer: String?
+    package var hasOtherIssuer = false
+    package var requiresSecondFactor = false
+    private var expiresAt: Int64?
+    private var approval: AccessGrant.ApprovalTerms?
+
+    package init(kind: String, name: String, right: String) {
+        self.kind = kind
+        self.name = name
+        self.right = right
+    }
+
+    package init(_ grant: AccessGrant) {
+        self.init(kind: grant.grantee.kind.rawValue, name: grant.grantee.name, right: grant.right.rawValue)
+        pattern = grant.right == .admin ? nil : grant.pattern
+        issuer = grant.issuer
+        requiresSecondFactor = grant.requiresSecondFactor
+        expiresAt = grant.expiresAt
+        approval = grant.approval
+    }
+
+    package func write(to json: inout JSONWriter) {
+        json.member("Kind", kind)
+        json.member("Name", name)
+        json.member("Right", right)
+        json.member("Pattern", ifPresent: pattern)
+        json.member("Role", ifPresent: role)
+        json.member("PolicyName", ifPresent: policyName)
+        json.member("Issuer", ifPresent: issuer)
+        if hasOtherIssuer { json.member("OtherIssuer", true) }
+        if requiresSecondFactor { json.member("RequireMfa", true) }
+        if let expiresAt { json.member("ExpiresAt", expiresAt) }
+        guard let approval else { return }
+        json.member("Approvers", approval.approvers)
+        json.member("MaxDurationSeconds", approval.maxSeconds)
+        json.member("RotateAfter", approval.rotatesAfter)
+    }
+}
+
+extension SecretGrant.Access {
+    /// What to tell whoever gives this right for a limited time.
+    package var temporaryAccessWarnings: [String] {
+        self == .admin
+            ? ["An administrator can make their access permanent, for example with a new grant or an access key."] : []
+    }
+}

@@ -1,0 +1,69 @@
+package import API
+package import ArgumentParser
+internal import AuditRecords
+internal import Identities
+internal import Node
+package import Operator
+package import State
+
+/// Lets people request temporary access under a grant, and other people approve it.
+package struct AccessRequestsCapability: SimpleCapability {
+    package static var operations: [any Operation.Type] {
+        [
+            ListRequestableAccess.self, CreateAccessRequest.self, ListAccessRequests.self, ApproveAccessRequest.self,
+            DenyAccessRequest.self, EndAccessRequest.self,
+        ]
+    }
+
+    package static var stateDescription: StateDescription {
+        StateDescription(
+            commands: [AccessRequestCommand.self], refusals: [AccessRequestFailure.self], tables: [.accessRequests],
+            observers: [RefoundingObserver()])
+    }
+
+    package static var services: [Service] {
+        [
+            Service(
+                name: "conclave", format: .json(targetPrefix: "Conclave."), operations: operations,
+                writeMode: .afterBarrier,
+                recordedParameters: RecordedParameters("Right Pattern DurationSeconds Reason Approvers IncludeEnded"),
+                secretMembers: [], requiredComponents: [StoredApprovals.self])
+        ]
+    }
+
+    package static var auditActions: [any DocumentedAuditAction] { AccessRequestsAuditAction.allCases }
+    package static var commands: [any ParsableCommand.Type] { [] }
+    package static var operatorCommands: [any ParsableCommand.Type] { [] }
+    package static var adminRoutes: [AdminRoute<Self>] { [] }
+
+    private let node: NodeContext
+
+    package init(on node: NodeContext) { self.node = node }
+
+    package func makeComponents() -> [any Component] { [StoredApprovals(store: node.store)] }
+
+    package func serve(_ services: Services) -> [any LeaderTask] {
+        [RequestCloser(identities: services.identities, clock: node.member.node.clock, logger: node.logger)]
+    }
+
+    package func addMetrics(to page: inout MetricsPage) {}
+    package func findings() async throws -> [Finding] { [] }
+    package func close() async {}
+}
+
+/// Gives the authorizer a person's approved requests.
+final class StoredApprovals: ApprovalRegistry {
+    private let store: StateStore
+
+    init(store: StateStore) { self.store = store }
+
+    func everySecond() {}
+
+    func approvals(of person: PersonIdentity, in account: AccountID) throws -> [ApprovedAccess] {
+        try store.openAccessRequests(of: person, in: account).filter { $0.state == .approved }.map {
+            ApprovedAccess(
+                requestID: $0.id, grantID: $0.grantID, right: $0.right, pattern: $0.pattern,
+                expiresAt: $0.expiresAt.millisecondsSince1970 / 1_000)
+        }
+    }
+}

@@ -1,0 +1,48 @@
+internal import API
+internal import Identities
+internal import Logging
+internal import Node
+internal import State
+
+/// Closes the requests whose time is over or whose grant is gone, and removes those that ended long ago.
+///
+/// Each call tests an approval's end and its grant itself, by its node's clock. This task goes by the median of all
+/// clocks, so it also stops a node that is behind by less than the tolerated skew.
+struct RequestCloser: LeaderTask {
+    let identities: IdentityCache
+    let clock: ClusterClock
+    let logger: Logger
+
+    func run(with state: StateHandle) async {
+        let state = state.timed { [clock] in clock.medianNow }
+        while !Task.isCancelled {
+            do {
+                try await close(with: state)
+                await state.sleep(.seconds(1))
+            } catch {
+                logger.warning("access requests cannot be listed", metadata: ["error": "\(error)"])
+                await state.sleep(.seconds(60))
+            }
+        }
+    }
+
+    /// A proposal that fails is made again in the next round.
+    private func close(with state: StateHandle) async throws {
+        func propose(_ requests: [AccessRequestRecord], _ command: ([String]) -> AccessRequestCommand) async {
+            for (account, requests) in Dictionary(grouping: requests, by: \.account) {
+                let ids = requests.prefix(AccessRequestCommand.idCountMax).map(\.id)
+                _ = try? await state.proposeAndWait(Command(command(ids)), in: account)
+            }
+        }
+        let now = state.now
+        let open = try state.store.openAccessRequests()
+        let orphans = try open.filter { request in
+            // The identities are read after the requests, so they are at least as new.
+            try request.expiresAt > now
+                && identities.account(request.account)?.identities.grant(id: request.grantID) == nil
+        }
+        await propose(open.filter { $0.expiresAt <= now }, AccessRequestCommand.expire)
+        await propose(orphans) { .end($0, by: AccessRequestRecord.changedGrantCause) }
+        await propose(try state.store.removableAccessRequests(at: now), AccessRequestCommand.remove)
+    }
+}

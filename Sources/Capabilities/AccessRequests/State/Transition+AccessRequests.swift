@@ -1,0 +1,127 @@
+internal import AuditRecords
+internal import Identities
+internal import JSON
+internal import LMDB
+internal import Operator
+internal import State
+
+/// Applies ``AccessRequestCommand`` to the state.
+extension Transition {
+    static let openRequestsPerPersonMax = 20
+    static let openRequestsPerAccountMax = 1_000
+    /// Beyond this, a person's oldest ended requests are removed early. The audit trail still has them.
+    static let endedRequestsPerPersonMax = 100
+
+    mutating func createAccessRequest(_ request: AccessRequestRecord, in txn: inout WriteTransaction) throws {
+        let account = mutation.account
+        let idPrefix = AccessRequestRecord.idPrefix(of: request.requester.subject)
+        guard request.state == .pending, request.account == account, request.id.hasPrefix(idPrefix),
+            try store.accessRequest(request.id, in: account, txn) == nil
+        else { throw StoreFailure.accessChanged }
+        guard try store.rowCount(RequestKey.open(account, idPrefix), txn) < Self.openRequestsPerPersonMax else {
+            throw StoreFailure.refusal(AccessRequestFailure.tooManyOfPerson)
+        }
+        guard try store.rowCount(RequestKey.open(account), txn) < Self.openRequestsPerAccountMax else {
+            throw StoreFailure.refusal(AccessRequestFailure.tooManyOfAccount)
+        }
+        let ended = try store.accessRequests(RequestKey.ended(account, idPrefix), txn).filter {
+            $0.rotation != .pending
+        }
+        for old in ended.sorted(by: { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) })
+            .dropLast(Self.endedRequestsPerPersonMax)
+        {
+            try delete(old, in: &txn)
+        }
+        try save(request, in: &txn)
+    }
+
+    mutating func answerAccessRequest(
+        _ id: String, isApproved: Bool, by person: AccessRequestRecord.Person, of team: String,
+        in txn: inout WriteTransaction
+    ) throws {
+        guard var request = try store.accessRequest(id, in: mutation.account, txn), request.state == .pending,
+            mutation.at < request.expiresAt
+        else { throw StoreFailure.refusal(AccessRequestFailure.notPending) }
+        guard !person.mayBeSame(as: request.requester) else {
+            throw StoreFailure.refusal(AccessRequestFailure.ownRequest)
+        }
+        guard person.issuer == request.requester.issuer, team.hasSameBytes(as: request.approvers) else {
+            throw StoreFailure.refusal(AccessRequestFailure.notApprover)
+        }
+        guard isApproved else { return try close(request, as: .denied, by: person.name, in: &txn) }
+        request.state = .approved
+        request.approvedAt = mutation.at
+        request.approvedBy = person.name
+        try save(request, in: &txn)
+        try advanceAccountRevision(in: &txn)
+    }
+
+    /// - Parameter name: Nil closes only the requests whose time is over.
+    mutating func closeAccessRequests(_ ids: [String], endedBy name: String?, in txn: inout WriteTransaction) throws {
+        for id in ids {
+            guard let request = try store.accessRequest(id, in: mutation.account, txn), request.isOpen,
+                name != nil || request.expiresAt <= mutation.at
+            else { continue }
+            try close(request, as: .ended, by: name, in: &txn)
+        }
+    }
+
+    mutating func removeAccessRequests(_ ids: [String], in txn: inout WriteTransaction) throws {
+        for id in ids {
+            guard let request = try store.accessRequest(id, in: mutation.account, txn),
+                request.removableAt.map({ $0 <= mutation.at }) == true
+            else { continue }
+            try delete(request, in: &txn)
+        }
+    }
+
+    mutating func recordRotation(
+        after id: String, _ result: AccessRequestRecord.Rotation, note: String, in txn: inout WriteTransaction
+    ) throws {
+        guard var request = try store.accessRequest(id, in: mutation.account, txn), request.rotation == .pending else {
+            return
+        }
+        request.rotation = result
+        request.rotationNote = note.isEmpty ? nil : note
+        try save(request, in: &txn)
+    }
+
+    fileprivate mutating func close(
+        _ request: AccessRequestRecord, as state: AccessRequestRecord.State, by name: String?,
+        in txn: inout WriteTransaction
+    ) throws {
+        let closed = request.closed(as: state, by: name, at: mutation.at)
+        try delete(request, in: &txn)
+        try save(closed, in: &txn)
+        if request.state == .approved { try advanceAccountRevision(request.account, in: &txn) }
+        recordSystemEvent(
+            AccessRequestsAuditAction.accessRequestClosed, of: "conclave",
+            [
+                "accessRequest": request.id, "state": "\(closed.state)", "person": request.requester.name,
+                "by": closed.endedBy,
+            ]
+        ) { $0.add(.account, request.account.description) }
+    }
+
+    private mutating func save(_ request: AccessRequestRecord, in txn: inout WriteTransaction) throws {
+        let key = RequestKey.of(request)
+        try seal(tables[.accessRequests], key: key.span.bytes, in: &txn, request.write)
+    }
+
+    private mutating func delete(_ request: AccessRequestRecord, in txn: inout WriteTransaction) throws {
+        let key = RequestKey.of(request)
+        try delete(tables[.accessRequests], key: key.span.bytes, in: &txn)
+    }
+}
+
+/// Ends all open requests after a restore or the loss of a quorum, since the lost part of the log may have ended them.
+struct RefoundingObserver: StateObserver {
+    func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+        guard case .refounded(let isRestored) = event else { return }
+        for request in try transition.store.accessRequests(RequestKey.open(nil), txn) {
+            try transition.close(request, as: .ended, by: isRestored ? "a restore" : "a recovery", in: &txn)
+        }
+    }
+
+    func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {}
+}

@@ -1,0 +1,173 @@
+internal import AWSClient
+internal import AccessRequestClient
+internal import ArgumentParser
+internal import CommandLine
+internal import Identities
+internal import JSON
+
+extension AccessCommands.Grant {
+    private struct Result: Encodable {
+        let grant: GrantSummary
+        let changed: Bool
+        let replaced: GrantSummary?
+    }
+
+    func grantToPeople() async throws {
+        let pattern = try target.pattern()
+        let seconds = try target.duration.map(DurationText.seconds)
+        let maxSeconds = try target.maxDuration.map(DurationText.seconds)
+        let client = try options.client(retryPolicy: .conflicts)
+        let answer = try await client.callAccessAPI(PutAccessGrant.name) { json in
+            target.writeGrant(on: pattern, to: &json)
+            if let seconds { json.member("DurationSeconds", seconds) }
+            json.member("RequireMfa", target.requireMfa)
+            json.member("Approvers", ifPresent: target.approvers)
+            if let maxSeconds { json.member("MaxDurationSeconds", maxSeconds) }
+            json.member("RotateAfter", target.rotateAfter)
+        }
+        let result = Result(
+            grant: GrantSummary(answer["Grant"] ?? .null), changed: answer.isTrue("Changed"),
+            replaced: answer["Replaced"].map(GrantSummary.init))
+        let lines =
+            ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
+            + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
+        options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
+        for warning in answer.list("Warnings").compactMap(\.text) {
+            FileHandles.printToStandardError("Warning: \(warning)")
+        }
+        if let pattern { await client.warnIfNothingMatches(pattern) }
+    }
+}
+
+extension AccessCommands.Revoke {
+    private struct Result: Encodable {
+        let changed: Bool
+        let remaining: [GrantSummary]
+    }
+
+    func revokeFromPeople() async throws {
+        let pattern = try target.pattern()
+        let answer = try await options.client(retryPolicy: .conflicts).callAccessAPI(DeleteAccessGrant.name) {
+            target.writeGrant(on: pattern, to: &$0)
+        }
+        let result = Result(
+            changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantSummary.init))
+        var lines = result.changed ? ["Removed the grant."] : []
+        if !result.remaining.isEmpty { lines += ["These remain:"] + result.remaining.map { "  " + $0.sentence } }
+        options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
+        guard result.changed else {
+            throw CommandFailure(
+                description: "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
+        }
+    }
+}
+
+extension AccessCommands {
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "list", abstract: "List the account's grants: who, what, which right, and until when.",
+            discussion: """
+                It shows what 'access grant' and 'sign-in grant' made, and who has AdministratorAccess. \
+                For other policies, ask 'conclave access who-can'.
+
+                Example:
+                  conclave access list
+                """)
+
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws {
+            let grants = try await options.client(retryPolicy: .query).listAll("Grants", of: ListAccessGrants.name)
+                .map(GrantSummary.init)
+            let rows = grants.map { grant in
+                [
+                    "\(grant.kind) \(grant.name)" + (grant.otherIssuer ? " (of \(grant.issuer ?? ""))" : ""),
+                    grant.pattern ?? grant.role.map { "role \($0)" } ?? "everything",
+                    grant.right + (grant.requireMfa ? ", with MFA" : ""), grant.expiresAt ?? "-",
+                    grant.approvalText ?? "-",
+                ]
+            }
+            options.printResult(
+                ["grants": grants],
+                grants.isEmpty
+                    ? "There are no grants. Make one: conclave access grant --team TEAM --read 'FOLDER/*'\n"
+                    : TextTable.text(["WHO", "WHAT", "RIGHT", "UNTIL", "APPROVAL"], rows))
+        }
+    }
+}
+
+/// A grant in a response, as the commands print it.
+private struct GrantSummary: Encodable {
+    let kind: String
+    let name: String
+    let right: String
+    let pattern: String?
+    let role: String?
+    let policyName: String?
+    let issuer: String?
+    let otherIssuer: Bool
+    let expiresAt: String?
+    let requireMfa: Bool
+    let approvers: String?
+    let maxDurationSeconds: Int?
+    let rotateAfter: Bool
+
+    init(_ json: JSONValue) {
+        kind = json["Kind"]?.text ?? ""
+        name = json["Name"]?.text ?? ""
+        right = json["Right"]?.text ?? ""
+        pattern = json["Pattern"]?.text
+        role = json["Role"]?.text
+        policyName = json["PolicyName"]?.text
+        issuer = json["Issuer"]?.text
+        otherIssuer = json.isTrue("OtherIssuer")
+        expiresAt = json.time("ExpiresAt")
+        requireMfa = json.isTrue("RequireMfa")
+        approvers = json["Approvers"]?.text
+        maxDurationSeconds = json["MaxDurationSeconds"]?.integer(in: 1...Int.max)
+        rotateAfter = json.isTrue("RotateAfter")
+    }
+
+    var approvalText: String? {
+        approvers.map {
+            "by \($0), for up to \(DurationText.text(Int64(maxDurationSeconds ?? 1)))"
+                + (rotateAfter ? ", then rotate" : "")
+        }
+    }
+
+    var sentence: String {
+        let action = pattern.map { "\(right == "read" ? "read" : "read and write") \($0)" } ?? "do everything"
+        let terms = [
+            requireMfa ? " with a second factor" : nil, expiresAt.map { " until \($0)" },
+            approvalText.map { " after approval \($0)" },
+        ]
+        return "the \(kind) \(name) can \(action)" + terms.compactMap(\.self).joined()
+    }
+}
+
+extension APIClient {
+    /// Warns about a pattern that is probably mistyped. Says nothing if the search fails or does not finish.
+    func warnIfNothingMatches(_ pattern: SecretPattern) async {
+        guard !pattern.hasVariables else { return }
+        let (operation, member, kind, scheme) =
+            pattern.isForParameters
+            ? ("SearchParameters", "Parameters", "parameter", "ssm:") : ("SearchSecrets", "SecretList", "secret", "")
+        var token: String?
+        var isFolder = false
+        for _ in 0..<20 {
+            guard let page = try? await callConclave(operation, ["Prefix": pattern.prefix, "NextToken": token]) else {
+                return
+            }
+            for name in page.list(member).compactMap({ $0["Name"]?.text }) {
+                let fullName = scheme + (pattern.isForParameters && !name.hasPrefix("/") ? "/" : "") + name
+                if pattern.matches(fullName) { return }
+                isFolder = isFolder || fullName.hasPrefix(pattern.text + "/")
+            }
+            token = page["NextToken"]?.text
+            guard token == nil || isFolder else { continue }
+            let advice = isFolder ? " For that folder, revoke this grant and use '\(pattern.text)/*'." : ""
+            return FileHandles.printToStandardError(
+                "Warning: '\(pattern.text)' matches no \(kind) that you can see.\(advice)")
+        }
+    }
+}

@@ -1,0 +1,189 @@
+internal import API
+internal import Access
+internal import AccessRequests
+internal import Crypto
+internal import Encodings
+internal import IAM
+internal import Identities
+internal import JSON
+internal import Policies
+internal import SignIn
+internal import State
+
+extension Service {
+    /// The part of the service `conclave` that manages grants to teams and people.
+    static let accessGrants = Service(
+        name: "conclave", format: .json(targetPrefix: "Conclave."),
+        operations: [PutAccessGrant.self, DeleteAccessGrant.self, ListAccessGrants.self], writeMode: .serialized,
+        recordedParameters: RecordedParameters(
+            "Team Person Right Pattern DurationSeconds RequireMfa Approvers MaxDurationSeconds RotateAfter"),
+        secretMembers: [], requiredComponents: [])
+}
+
+/// The members that identify a grant.
+struct GrantInput: InputStructure {
+    private let team: String?
+    private let person: String?
+    private let scope: AccessScopeInput
+
+    init(reading members: inout Members) {
+        team = members.optional("Team", GrantShapes.name)
+        person = members.optional("Person", GrantShapes.name)
+        scope = AccessScopeInput(right: members.required("Right", GrantShapes.right), reading: &members)
+    }
+
+    func validated() throws(APIError) -> (grantee: AccessGrant.Grantee, right: SecretGrant.Access, SecretPattern) {
+        guard (team == nil) != (person == nil) else { throw APIError(.validation, "Give either Team or Person.") }
+        guard (team ?? person)?.contains("*") != true else {
+            throw APIError(.validation, "Give the exact name of one team or person, without wildcards.")
+        }
+        guard let grantee = team.map({ .team($0) }) ?? AccessGrant.Grantee(person: person ?? "") else {
+            throw APIError(.validation, "A person is an address in ASCII, like alice@example.org, or a subject.")
+        }
+        let (right, pattern) = try scope.validated()
+        return (grantee, right, pattern)
+    }
+}
+
+/// An operation that changes grants. A grant counts in every role that its person may choose, so the caller must be
+/// allowed the same change to the policies of all roles, whatever their permissions boundary.
+protocol GrantChange: Operation {
+    static var iamActions: [String] { get }
+}
+
+extension GrantChange {
+    static var cost: CostClass { .light }
+
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        guard !call.principal.isBarredFromIAM else { throw .barredFromIAM }
+        return .any
+    }
+
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        iamActions.flatMap { action in
+            [RequiredPermission(action, on: .identity(arn: "*", displayName: "*")), .init(action, on: call.grantRole)]
+        }
+    }
+}
+
+extension Call {
+    fileprivate var grantRole: Resource {
+        let arn = "arn:\(services.scope.partition):iam::\(account):role/\(AccessGrant.roleName)"
+        return .identity(arn: arn, displayName: arn)
+    }
+}
+
+/// Creates a grant, or replaces the terms of the one with the same grantee, right and pattern.
+enum PutAccessGrant: GrantChange {
+    static let name = "PutAccessGrant"
+    static let iamActions = ["iam:PutRolePolicy", "iam:UpdateAssumeRolePolicy"]
+
+    struct Input: InputStructure {
+        let grant: GrantInput
+        let durationSeconds: Int64?
+        let requiresSecondFactor: Bool
+        let approvers: String?
+        let maxSeconds: Int64?
+        let rotatesAfter: Bool
+
+        init(reading members: inout Members) {
+            grant = GrantInput(reading: &members)
+            durationSeconds = members.optional("DurationSeconds", IntegerShape(range: 1...366 * 86_400))
+            requiresSecondFactor = members.flag("RequireMfa")
+            approvers = members.optional("Approvers", GrantShapes.name)
+            maxSeconds = members.optional("MaxDurationSeconds", GrantShapes.approvalSeconds)
+            rotatesAfter = members.flag("RotateAfter")
+        }
+    }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        try call.whenCurrent().flatMap { call throws(APIError) in
+            let grant = try makeGrant(input, call)
+            try requireUpgrade(call)
+            if try call.services.identities.currentAccount(call.account)?.identities.grantRole == nil {
+                try call.services.authorizer.check(call.grantRole, call).require(Action("iam:CreateRole"))
+            }
+            let roleID = UniqueID.make(.role, random: SecureRandom.bytes(UniqueID.randomByteCount))
+            return try call.changeIdentities { identities throws(IdentityFailure) in
+                let (stored, previous) = try identities.putGrant(grant, roleID: roleID, at: call.epochSeconds)
+                let isTemporary = stored.expiresAt != nil || stored.approval != nil
+                return ClosureOutput { json in
+                    json.member("Changed", stored.id != previous?.id)
+                    json.object("Grant", GrantOutput(stored).write)
+                    if let previous, previous.id != stored.id { json.object("Replaced", GrantOutput(previous).write) }
+                    json.array("Warnings", isTemporary ? stored.right.temporaryAccessWarnings : []) { $0.string($1) }
+                }
+            }
+        }
+    }
+
+    private static func makeGrant(_ input: Input, _ call: Call) throws(APIError) -> AccessGrant {
+        let (grantee, right, pattern) = try input.grant.validated()
+        guard !pattern.usesUsernameVariable else {
+            throw APIError(.validation, "People who sign in have no ${aws:username}. Use ${aws:SourceIdentity}.")
+        }
+        guard input.approvers != nil || input.maxSeconds == nil && !input.rotatesAfter else {
+            throw APIError(.validation, "MaxDurationSeconds and RotateAfter need Approvers.")
+        }
+        guard input.approvers == nil || !pattern.hasVariables else {
+            throw APIError(.validation, "A grant that needs approval cannot have a variable in its pattern.")
+        }
+        guard !input.rotatesAfter || !pattern.isForParameters else {
+            throw APIError(.validation, "Parameters have no rotation, so a grant of them cannot ask for one.")
+        }
+        guard let settings = try call.store.runQuery({ try $0.signInSettings() }) else {
+            throw APIError(
+                .invalidRequest,
+                "Teams and people need sign-in, which is not enabled here. An operator runs 'conclave sign-in enable'.")
+        }
+        guard !input.requiresSecondFactor || !settings.mfaAmr.isEmpty || !settings.mfaAcr.isEmpty else {
+            throw APIError(
+                .invalidRequest,
+                "Nobody could show a second factor. First run 'conclave sign-in enable' with --mfa-amr or --mfa-acr.")
+        }
+        var grant = AccessGrant(
+            id: Base64URL.encode(SecureRandom.bytes(12)), issuer: settings.issuerName, grantee: grantee, right: right,
+            pattern: pattern)
+        grant.expiresAt = input.durationSeconds.map { call.epochSeconds + $0 }
+        grant.requiresSecondFactor = input.requiresSecondFactor
+        grant.approval = input.approvers.map {
+            AccessGrant.ApprovalTerms(
+                approvers: $0, maxSeconds: input.maxSeconds ?? GrantShapes.approvalSecondsDefault,
+                rotatesAfter: input.rotatesAfter)
+        }
+        return grant
+    }
+
+    /// Nodes of an earlier release ignore grants, so people's rights would differ from node to node.
+    private static func requireUpgrade(_ call: Call) throws(APIError) {
+        let (level, regions) = try call.store.runQuery { (try $0.level(), try $0.downstreamClusters(below: .v0_10)) }
+        guard level < .v0_10 || !regions.isEmpty else { return }
+        let place = level < .v0_10 ? "on all nodes" : "in the region \(regions[0]), which shares this account"
+        throw APIError(.invalidRequest, "Grants to teams and people need release 0.10.0 \(place). Finish the upgrade.")
+    }
+}
+
+/// Removes a grant, whichever issuer it names.
+enum DeleteAccessGrant: GrantChange {
+    static let name = "DeleteAccessGrant"
+    static let iamActions = ["iam:DeleteRolePolicy"]
+    private static let remainingCountMax = 100
+
+    typealias Input = GrantInput
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        let (grantee, right, pattern) = try input.validated()
+        return try call.changeIdentities { identities throws(IdentityFailure) in
+            let removed = identities.removeGrants {
+                $0.grantee.isSame(as: grantee) && $0.right == right && $0.pattern == pattern.text
+            }
+            let remaining = identities.allGrants.filter {
+                $0.grantee.isSame(as: grantee) && (right == .admin || $0.overlaps(pattern.text))
+            }
+            return ClosureOutput { json in
+                json.member("Changed", !removed.isEmpty)
+                json.member("Remaining", objects: remaining.prefix(remainingCountMax).map(GrantOutput.init))
+            }
+        }
+    }
+}

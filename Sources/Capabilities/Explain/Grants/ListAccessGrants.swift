@@ -1,0 +1,72 @@
+internal import API
+internal import AccessRequests
+internal import Encodings
+internal import Identities
+internal import JSON
+internal import SignIn
+internal import State
+
+/// Lists what `conclave access grant` and `conclave sign-in grant` have given in the caller's account.
+enum ListAccessGrants: Operation {
+    static let name = "ListAccessGrants"
+    static let cost = CostClass.query
+    static let isReadOnly = true
+    private static let pageSize = 1_000
+
+    struct Input: InputStructure {
+        let token: String?
+
+        init(reading members: inout Members) { token = members.optional("NextToken", StringShape(1...8_192)) }
+    }
+
+    static func resource(of input: Input, _ call: Call) -> Resource { .any }
+
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
+        let token = input.token ?? ""
+        guard let cursor = Base64URL.decode(token.utf8.span.bytes) else { throw .invalidNextToken }
+        return try call.readOffloaded { store in
+            let issuer = try store.signInSettings()?.issuerName
+            let rows = try call.services.identities.account(call.account).map { grants(of: $0.identities, call) } ?? []
+            let remaining = rows.map { (key: $0.sortKey, row: $0) }.filter { cursor.lexicographicallyPrecedes($0.key) }
+                .sorted { $0.key.lexicographicallyPrecedes($1.key) }
+            let page = remaining.prefix(pageSize).map { entry in
+                var row = entry.row
+                row.hasOtherIssuer = row.issuer != nil && issuer != nil && row.issuer != issuer
+                return row
+            }
+            let token = remaining.count > pageSize ? Base64URL.encode(remaining[pageSize - 1].key) : nil
+            return ClosureOutput { json in
+                json.member("Grants", objects: page)
+                json.member("NextToken", ifPresent: token)
+            }
+        }
+    }
+
+    private static func grants(of identities: AccountIdentities, _ call: Call) -> [GrantOutput] {
+        var rows = identities.allGrants.filter { !$0.hasExpired(at: call.epochSeconds) }.map(GrantOutput.init)
+        for (source, right, pattern) in identities.policyGrants {
+            var row = GrantOutput(kind: source.holderKind, name: source.holderName, right: right.rawValue)
+            row.pattern = right == .admin ? nil : pattern
+            row.policyName = source.policyName
+            rows.append(row)
+        }
+        for (role, _) in identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy) {
+            for grant in role.signInGrants {
+                var row = GrantOutput(kind: grant.kind, name: grant.name, right: "sign-in")
+                row.role = role.identity.name
+                row.issuer = grant.issuer
+                row.requiresSecondFactor = grant.requiresSecondFactor
+                rows.append(row)
+            }
+        }
+        return rows
+    }
+}
+
+extension GrantOutput {
+    /// Orders people before roles, users and groups.
+    fileprivate var sortKey: [UInt8] {
+        let rank = ["team", "person", "domain", "role", "user", "group"].firstIndex(of: kind) ?? 0
+        return Array(["\(rank)", name, pattern ?? role ?? "", right, issuer ?? ""].joined(separator: "\0").utf8)
+    }
+}

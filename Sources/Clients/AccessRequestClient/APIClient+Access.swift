@@ -1,0 +1,36 @@
+package import AWSClient
+internal import HTTPClient
+package import JSON
+
+extension APIClient {
+    /// Calls an operation on grants or access requests, and throws its refusal. All of them are safe to repeat.
+    package func callAccessAPI(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> JSONValue {
+        let answer = try await call(operation, of: "Conclave", isIdempotent: true, write)
+        guard answer.code != "UnknownOperationException" else {
+            throw ClientFailure("the cluster does not offer \(operation); it needs Conclave 0.10.0 on all nodes")
+        }
+        return try answer.successBody()
+    }
+
+    /// Returns the elements of the list `member` from all pages.
+    package func listAll(_ member: String, of operation: String, _ write: (inout JSONWriter) -> Void = { _ in })
+        async throws -> [JSONValue]
+    {
+        var elements: [JSONValue] = []
+        var token: String?
+        repeat {
+            let page = try await callAccessAPI(operation) { json in
+                write(&json)
+                json.member("NextToken", ifPresent: token)
+            }
+            elements += page.list(member)
+            token = page["NextToken"]?.text
+        } while token != nil
+        return elements
+    }
+}
+
+extension JSONValue {
+    /// Whether the member is present and true.
+    package func isTrue(_ name: String) -> Bool { if case .bool(true)? = self[name] { true } else { false } }
+}

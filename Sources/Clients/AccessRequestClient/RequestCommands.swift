@@ -1,0 +1,206 @@
+internal import AWSClient
+package import ArgumentParser
+internal import CommandLine
+internal import JSON
+
+/// The subcommands of `conclave access` with which people request access and answer requests.
+package enum RequestCommands {
+    package static var all: [any ParsableCommand.Type] {
+        [Request.self, Requests.self, Approve.self, Deny.self, End.self]
+    }
+
+    struct Request: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "request", abstract: "Ask for temporary access, under a grant that needs approval.",
+            discussion: """
+                Once another person approves, the session that you have gets the access. The time counts from then.
+
+                Example:
+                  conclave access request 'prod/db' --for 1h --reason 'Incident 4711'
+                """)
+
+        @Argument(help: "A name, or a pattern with * and ? in quotes. For parameters, begin with ssm:.")
+        var pattern: String?
+
+        @Flag(help: "Ask to write as well.")
+        var write = false
+
+        @Flag(help: "Ask to be an administrator, instead of giving a pattern.")
+        var admin = false
+
+        @Option(
+            name: .customLong("for"),
+            help: ArgumentHelp("How long: 30m, 2h. Default: 1h, or the grant's limit.", valueName: "time"))
+        var duration: String?
+
+        @Option(help: "Why you need it. The approvers and the audit trail see this text.")
+        var reason: String
+
+        @Option(help: ArgumentHelp("The team to ask, if several could approve.", valueName: "team"))
+        var approvers: String?
+
+        @OptionGroup var options: ClientOptions
+
+        func validate() throws {
+            guard admin ? pattern == nil && !write : pattern != nil else {
+                throw ValidationError("Give either a pattern or --admin.")
+            }
+        }
+
+        func run() async throws {
+            let seconds = try duration.map(DurationText.seconds)
+            let answer = try await options.client().callAccessAPI("CreateAccessRequest") { json in
+                json.member("Right", admin ? "admin" : write ? "write" : "read")
+                json.member("Pattern", ifPresent: pattern)
+                json.member("Reason", reason)
+                json.member("Approvers", ifPresent: approvers)
+                if let seconds { json.member("DurationSeconds", seconds) }
+            }
+            let request = RequestSummary(answer["Request"] ?? .null)
+            options.printResult(
+                request,
+                """
+                Requested: \(request.access) for \(request.duration).
+                Another member of \(request.approvers.asOneLine) can approve it until \(request.expiresAt ?? ""):
+                  conclave access approve \(request.id)
+
+                """)
+        }
+    }
+
+    struct Requests: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "requests", abstract: "List your open requests, and those that you can approve.",
+            discussion: """
+                With the permission conclave:ListAccessRequests, it lists everybody's.
+
+                Example:
+                  conclave access requests --all
+                """)
+
+        @Argument(help: "Show only this request, even if it has ended.")
+        var id: String?
+
+        @Flag(help: "Include the requests that ended in the last 7 days.")
+        var all = false
+
+        @OptionGroup var options: ClientOptions
+
+        func run() async throws {
+            let requests = try await options.client().listAll("Requests", of: "ListAccessRequests") { json in
+                json.member("RequestId", ifPresent: id)
+                json.member("IncludeEnded", all)
+            }.map(RequestSummary.init)
+            let rows = requests.map {
+                [$0.id, $0.who, $0.access, $0.duration, $0.stateText, $0.endedAt ?? $0.expiresAt ?? "", $0.reason]
+            }
+            options.printResult(
+                ["requests": requests],
+                requests.isEmpty
+                    ? "There are no \(all ? "" : "open ")requests.\n"
+                    : TextTable.text(["ID", "PERSON", "ACCESS", "FOR", "STATE", "UNTIL", "REASON"], rows))
+        }
+    }
+
+    struct Approve: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "approve", abstract: "Approve another person's request. Their access begins at once.",
+            discussion: "Example:\n  conclave access approve 5d41402abc4b2a76")
+
+        @OptionGroup var target: RequestTarget
+
+        func run() async throws {
+            try await target.call("ApproveAccessRequest") {
+                "Approved for \($0.who): \($0.access) until \($0.expiresAt ?? "")."
+            }
+        }
+    }
+
+    struct Deny: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "deny", abstract: "Deny another person's request.",
+            discussion: "Example:\n  conclave access deny 5d41402abc4b2a76")
+
+        @OptionGroup var target: RequestTarget
+
+        func run() async throws { try await target.call("DenyAccessRequest") { "Denied for \($0.who): \($0.access)." } }
+    }
+
+    struct End: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "end", abstract: "End an approved access early, or withdraw a request.",
+            discussion: "Example:\n  conclave access end 5d41402abc4b2a76")
+
+        @OptionGroup var target: RequestTarget
+
+        func run() async throws { try await target.call("EndAccessRequest") { "Ended for \($0.who): \($0.access)." } }
+    }
+}
+
+struct RequestTarget: ParsableArguments {
+    @Argument(help: "The request, as 'conclave access requests' shows it.")
+    var id: String
+
+    @OptionGroup var options: ClientOptions
+
+    fileprivate func call(_ operation: String, sentence: (RequestSummary) -> String) async throws {
+        let answer = try await options.client().callAccessAPI(operation) { $0.member("RequestId", id) }
+        let request = RequestSummary(answer["Request"] ?? .null)
+        options.printResult(request, sentence(request).asOneLine + "\n")
+        for warning in answer.list("Warnings").compactMap(\.text) {
+            FileHandles.printToStandardError("Warning: \(warning)")
+        }
+    }
+}
+
+/// A request in a response, as the commands print it.
+private struct RequestSummary: Encodable {
+    let id: String
+    let state: String
+    let person: String
+    let subject: String
+    let email: String?
+    let right: String
+    let pattern: String?
+    let reason: String
+    let durationSeconds: Int
+    let approvers: String
+    let createdAt: String?
+    let expiresAt: String?
+    let approvedAt: String?
+    let approvedBy: String?
+    let endedAt: String?
+    let endedBy: String?
+    let rotation: String?
+    let rotationNote: String?
+
+    init(_ json: JSONValue) {
+        id = json["RequestId"]?.text ?? ""
+        state = json["State"]?.text ?? ""
+        person = json["Person"]?.text ?? ""
+        subject = json["Subject"]?.text ?? ""
+        email = json["Email"]?.text
+        right = json["Right"]?.text ?? ""
+        pattern = json["Pattern"]?.text
+        reason = json["Reason"]?.text ?? ""
+        durationSeconds = json["DurationSeconds"]?.integer(in: 1...Int.max) ?? 1
+        approvers = json["Approvers"]?.text ?? ""
+        createdAt = json.time("CreatedAt")
+        expiresAt = json.time("ExpiresAt")
+        approvedAt = json.time("ApprovedAt")
+        approvedBy = json["ApprovedBy"]?.text
+        endedAt = json.time("EndedAt")
+        endedBy = json["EndedBy"]?.text
+        rotation = json["Rotation"]?.text
+        rotationNote = json["RotationNote"]?.text
+    }
+
+    var who: String { email ?? person }
+    var access: String { pattern.map { "\(right) \($0)" } ?? right }
+    var duration: String { DurationText.text(Int64(durationSeconds)) }
+
+    var stateText: String {
+        let actor = state == "approved" ? approvedBy : endedBy
+        return state + (actor.map { " by \($0)" } ?? "") + (rotation.map { ", rotation \($0)" } ?? "")
+    }
+}

@@ -1,0 +1,138 @@
+internal import Crypto
+internal import JSON
+
+/// The policy that allows reading, or reading and writing, some secrets or parameters of one account, or everything.
+///
+/// For a role, user or group, each grant is a separate policy that is named after its content, so grants accumulate
+/// without a read-modify-write of a shared document. An ``AccessGrant`` to people is compiled from the same statements.
+package struct SecretGrant {
+    /// Each right includes those before it. The raw values are stored.
+    package enum Access: String, CaseIterable, Codable, Comparable, Sendable {
+        case read, write, admin
+
+        package static func < (left: Self, right: Self) -> Bool { left != right && (left == .read || right == .admin) }
+    }
+
+    /// Condition values by key, for each operator.
+    typealias Conditions = [(comparison: String, values: [String: String])]
+
+    private struct Statement {
+        let actions: [String]
+        let resource: String
+        var conditions: Conditions = []
+    }
+
+    package let access: Access
+    package let pattern: SecretPattern
+    package let partition: String
+    package let account: String
+    /// Added to every statement. Their operators must differ from those that the statements use.
+    var conditions: Conditions = []
+
+    package init(access: Access, pattern: SecretPattern, partition: String, account: String) {
+        self.access = access
+        self.pattern = pattern
+        self.partition = partition
+        self.account = account
+    }
+
+    /// The digest distinguishes patterns that differ only in case, or in characters that a policy name cannot contain.
+    package var policyName: String {
+        let slug = pattern.text.split { !$0.isLetter && !$0.isNumber }.joined(separator: "-").prefix(64)
+        return [
+            "conclave", access.rawValue, String(slug),
+            String(SHA256.hash(pattern.text.utf8.span.bytes).hex.prefix(16)),
+        ]
+        .filter { !$0.isEmpty }.joined(separator: "-")
+    }
+
+    private var service: String { pattern.isForParameters ? "ssm" : "secretsmanager" }
+
+    /// The ARN pattern of the secrets or parameters. It matches every region, since the account's identities apply in
+    /// all of them.
+    package var resourceARN: String { "arn:\(partition):\(service):*:\(account):\(pattern.resource)" }
+
+    package var document: String {
+        JSONWriter.text { json in
+            json.member("Version", "2012-10-17")
+            json.array("Statement", statements) { json, statement in
+                json.object { json in
+                    json.member("Effect", "Allow")
+                    json.array("Action", statement.actions) { $0.string($1) }
+                    json.member("Resource", statement.resource)
+                    guard !statement.conditions.isEmpty || !conditions.isEmpty else { return }
+                    json.object("Condition") { json in
+                        for (comparison, values) in statement.conditions + conditions {
+                            json.name(comparison)
+                            json.object { json in
+                                for (key, value) in values.sorted(by: <) {
+                                    json.name(key)
+                                    json.string(value)
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    private var statements: [Statement] {
+        guard access != .admin else { return [Statement(actions: ["*"], resource: "*")] }
+        return pattern.isForParameters ? parameterStatements : secretStatements
+    }
+
+    private func allow(_ actions: [String], if conditions: Conditions = []) -> Statement {
+        Statement(actions: actions.map { "\(service):\($0)" }, resource: resourceARN, conditions: conditions)
+    }
+
+    private func allowKeys(forWriting writeActions: [String], contextKey: String) -> Statement {
+        let values = [
+            "kms:ViaService": "\(service).*.amazonaws.com", "kms:EncryptionContext:\(contextKey)": resourceARN,
+        ]
+        return Statement(
+            actions: ["kms:Decrypt"] + (access == .write ? writeActions : []),
+            resource: "arn:\(partition):kms:*:\(account):key/*", conditions: [("StringLike", values)])
+    }
+
+    /// Write access excludes all actions that change who may read: those for policies, tags, replicas and rotation.
+    private var secretStatements: [Statement] {
+        let readActions = ["GetSecretValue", "DescribeSecret", "ListSecretVersionIds"]
+        let kmsStatement = allowKeys(forWriting: ["kms:GenerateDataKey"], contextKey: "SecretARN")
+        guard access == .write else { return [allow(readActions), kmsStatement] }
+        return [
+            allow(readActions + ["PutSecretValue", "UpdateSecretVersionStage", "RestoreSecret"]),
+            // A new secret has no suffix yet, so `app/db-??????` alone would also match the name `app/db-backup`.
+            allow(["CreateSecret"], if: [("StringLike", ["secretsmanager:Name": pattern.text])]),
+            // Forbid switching the KMS key, which would bypass the key's policy, and forced deletion, since recreating
+            // the secret would drop its own policy.
+            allow(
+                ["UpdateSecret", "DeleteSecret"],
+                if: [
+                    ("Null", ["secretsmanager:KmsKeyId": "true"]),
+                    ("BoolIfExists", ["secretsmanager:ForceDeleteWithoutRecovery": "false"]),
+                ]),
+            kmsStatement,
+        ]
+    }
+
+    private var parameterStatements: [Statement] {
+        var actions = ["GetParameter", "GetParameters", "GetParameterHistory", "ListTagsForResource"]
+        // The right to a path returns everything below it, which only a pattern that ends in `*` covers.
+        if pattern.text.hasSuffix("*") { actions.append("GetParametersByPath") }
+        if access == .write {
+            actions += [
+                "PutParameter", "DeleteParameter", "DeleteParameters", "LabelParameterVersion",
+                "UnlabelParameterVersion",
+            ]
+        }
+        var statements = [allow(actions)]
+        if pattern.name.hasSuffix("/*"), pattern.name != "/*" {
+            statements.append(
+                Statement(actions: ["ssm:GetParametersByPath"], resource: String(resourceARN.dropLast(2))))
+        }
+        return statements + [
+            allowKeys(forWriting: ["kms:Encrypt", "kms:GenerateDataKey"], contextKey: "PARAMETER_ARN")
+        ]
+    }
+}

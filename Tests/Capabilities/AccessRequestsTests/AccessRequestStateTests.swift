@@ -1,0 +1,129 @@
+import ByteCodec
+import Testing
+
+@testable import AccessRequests
+@testable import Identities
+@testable import State
+@testable import StateSupport
+
+@Suite("Access requests in the state")
+struct AccessRequestStateTests {
+    private typealias Person = AccessRequestRecord.Person
+
+    private let fixture: StoreFixture
+    private let ann = Person(issuer: "i", subject: "ann", email: "ann@example.org", name: "ann")
+    private let bob = Person(issuer: "i", subject: "bob", email: nil, name: "bob")
+
+    init() throws { fixture = try StoreFixture(schema: Schema([AccessRequestsCapability.stateDescription])) }
+
+    private func request(_ number: Int = 0, by person: Person? = nil, grantEnd: Int64? = nil) -> AccessRequestRecord {
+        let person = person ?? ann
+        return AccessRequestRecord(
+            id: AccessRequestRecord.idPrefix(of: person.subject) + "\(10_000_000 + number)",
+            account: StoreFixture.account, grantID: "g", requester: person, right: .read, pattern: "p", reason: "r",
+            durationSeconds: 60, approvers: "t", rotatesAfter: true, createdAt: time(0),
+            grantExpiresAt: grantEnd.map(time))
+    }
+
+    private func time(_ seconds: Int64) -> Timestamp { Timestamp(millisecondsSince1970: (1_000_000 + seconds) * 1_000) }
+
+    @discardableResult
+    private func apply(_ command: AccessRequestCommand, at seconds: Int64 = 0) throws -> Outcome {
+        try fixture.apply(Command(command), at: time(seconds))
+    }
+
+    private func stored(_ id: String) throws -> AccessRequestRecord? {
+        try fixture.store.accessRequest(id, in: StoreFixture.account)
+    }
+
+    private func refused(_ failure: AccessRequestFailure) -> Outcome { .failed(.refusal(failure)) }
+
+    @Test("apply refuses the requester, their address, another team and another issuer")
+    func approvers() throws {
+        let id = request().id
+        try apply(.create(request()))
+        let cases: [(Person, String, AccessRequestFailure)] = [
+            (Person(issuer: "i", subject: "ann", email: nil, name: "x"), "t", .ownRequest),
+            (Person(issuer: "i", subject: "x", email: ann.email, name: "x"), "t", .ownRequest),
+            (Person(issuer: "j", subject: "x", email: nil, name: "x"), "t", .notApprover), (bob, "T", .notApprover),
+        ]
+        for (person, team, failure) in cases {
+            #expect(try apply(.answer(id, isApproved: true, by: person, team: team)) == refused(failure))
+        }
+        #expect(try apply(.answer(id, isApproved: true, by: bob, team: "t"), at: 86_400) == refused(.notPending))
+        #expect(try apply(.answer(id, isApproved: true, by: bob, team: "t")) == .done)
+        #expect(try apply(.answer(id, isApproved: true, by: bob, team: "t"), at: 30) == refused(.notPending))
+    }
+
+    @Test("time counts from the approval, and ends with the grant")
+    func expiry() throws {
+        let requests = [request(0), request(1, grantEnd: 120), request(2)]
+        let ids = requests.map(\.id)
+        for request in requests { try apply(.create(request)) }
+        for id in ids.prefix(2) { try apply(.answer(id, isApproved: true, by: bob, team: "t"), at: 100) }
+        try apply(.expire(ids), at: 159)
+        #expect(try ids.map { try stored($0)?.state } == [.approved, .expired, .pending])
+        try apply(.expire(ids), at: 86_400)
+        #expect(try ids.map { try stored($0)?.state } == [.expired, .expired, .lapsed])
+        #expect(try ids.map { try stored($0)?.endedAt } == [time(160), time(120), time(86_400)])
+    }
+
+    @Test("an ended approval is kept until its rotation is recorded")
+    func rotation() throws {
+        let id = request().id
+        try apply(.create(request()))
+        try apply(.answer(id, isApproved: true, by: bob, team: "t"))
+        try apply(.end([id], by: "bob"), at: 1)
+        try apply(.remove([id]), at: 900_000)
+        #expect(try fixture.store.accessRequestsAwaitingRotation().map(\.id) == [id])
+        try apply(.recordRotation(id, succeeded: false, note: "n"))
+        #expect(try fixture.store.accessRequestsAwaitingRotation().isEmpty)
+        try apply(.remove([id]), at: 600_000)
+        #expect(try fixture.store.removableAccessRequests(at: time(900_000)).map(\.rotation) == [.failed])
+        try apply(.remove([id]), at: 900_000)
+        #expect(try stored(id) == nil)
+    }
+
+    @Test("an account's open requests and a person's ended ones are limited")
+    func limits() throws {
+        for number in 0..<102 {
+            try apply(.create(request(number)))
+            try apply(.end([request(number).id], by: "ann"))
+        }
+        #expect(try stored(request(0).id) == nil && stored(request(1).id) != nil)
+        try fixture.applyAll { apply in
+            for number in 0..<Transition.openRequestsPerAccountMax {
+                let person = Person(issuer: "i", subject: "\(number)", email: nil, name: "n")
+                try apply(Command(AccessRequestCommand.create(request(by: person))), StoreFixture.account, time(0))
+            }
+        }
+        #expect(try apply(.create(request(200))) == refused(.tooManyOfAccount))
+    }
+
+    @Test("the bytes of the commands are fixed")
+    func format() throws {
+        var record: [UInt8] = [1, 16] + Array(request().id.utf8)
+        record.write(StoreFixture.account)
+        record += [1, 103, 1, 105, 3, 97, 110, 110, 1, 15] + Array("ann@example.org".utf8) + [3, 97, 110, 110]
+        record += [4, 114, 101, 97, 100, 1, 112, 1, 114, 1, 116, 0, 0, 0, 60, 1]
+        record += [0, 0, 0, 0, 0x3B, 0x9A, 0xCA, 0, 1, 0, 0, 0, 0, 0, 0, 0]
+        let cases: [(AccessRequestCommand, [UInt8])] = [
+            (.create(request()), [1] + record),
+            (
+                .answer("a", isApproved: true, by: bob, team: "t"),
+                [2, 1, 97, 1, 1, 105, 3, 98, 111, 98, 0, 3, 98, 111, 98, 1, 116]
+            ),
+            (.end(["a"], by: "b"), [3, 1, 1, 97, 1, 98]), (.expire(["a"]), [4, 1, 1, 97]),
+            (.remove(["a"]), [5, 1, 1, 97]), (.recordRotation("a", succeeded: true, note: "b"), [6, 1, 97, 1, 1, 98]),
+        ]
+        for (command, expected) in cases {
+            var bytes: [UInt8] = []
+            command.write(to: &bytes)
+            #expect(bytes == [43] + expected)
+            let decoded = try ByteReader.decode(expected.span.bytes) { reader throws(DecodingFailure) in
+                try AccessRequestCommand(tag: 43, from: &reader)
+            }
+            #expect(decoded == command)
+        }
+    }
+}
