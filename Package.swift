@@ -159,6 +159,7 @@ let package = Package(
             module("S3", on: ["AWSClient"], small),
             module("AccessRequestClient", on: ["AWSClient"], unoptimized),
             module("SecretReader", on: ["AWSClient"], small),
+            module("RotationClient", on: ["AWSClient"], small),
         ]),
 
         // Replicated state, the request path and the operator's commands. The kernel names no capability.
@@ -178,7 +179,7 @@ let package = Package(
             module("KMS", on: ["Operator"]),
             module("Seals", on: ["KMS"], unoptimized),
             module("Secrets", on: ["KMS"]),
-            module("Rotation", on: ["IAM", "Secrets"], small),
+            module("Rotation", on: ["IAM", "RotationClient", "Secrets"], small),
             module("Replicas", on: ["ParameterStore", "Rotation"], small),
             module("RegionLinks", on: ["Replicas"], small),
             module("Standby", on: ["RegionLinks"], small),
@@ -204,7 +205,7 @@ let package = Package(
             module("Import", on: ["SecretReader"], small),
             module("Login", on: ["AWSClient", "LoopbackServer"], small),
             module("Launcher", on: ["SecretReader"], small),
-            module("Everyday", on: ["SecretReader"], small),
+            module("Everyday", on: ["Agent", "Import", "RotationClient"], small),
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(

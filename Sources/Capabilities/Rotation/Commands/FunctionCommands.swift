@@ -5,6 +5,7 @@ internal import Encodings
 internal import HTTPClient
 internal import JSON
 internal import NIOHTTP1
+internal import RotationClient
 
 /// `conclave function`: a shortcut for the equivalent `aws lambda` and `aws iam` commands.
 ///
@@ -67,20 +68,5 @@ package enum FunctionCommands {
             }
             options.printResult(view, "Deleted \(view.arn).\n")
         }
-    }
-}
-
-struct FunctionView: Encodable {
-    let name: String
-    let arn: String
-    let kind: String
-    let role: String
-
-    init(_ json: JSONValue) {
-        func text(_ name: String) -> String { json[name]?.text ?? "" }
-        name = text("FunctionName")
-        arn = text("FunctionArn")
-        role = text("Role")
-        kind = BuiltInFunction.allCases.first { $0.handler == text("Handler") }?.rawValue ?? text("Runtime")
     }
 }

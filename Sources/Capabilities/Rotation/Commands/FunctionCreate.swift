@@ -4,8 +4,7 @@ internal import CommandLine
 internal import Encodings
 internal import FoundationEssentials
 internal import HTTPClient
-internal import JSON
-internal import NIOHTTP1
+internal import RotationClient
 
 /// `conclave function create`: creates a function, its role, and the permission for Secrets Manager to invoke it.
 struct FunctionCreate: AsyncParsableCommand {
@@ -40,9 +39,9 @@ struct FunctionCreate: AsyncParsableCommand {
     @Option(help: "NAME=VALUE for the function's environment. Can be repeated.")
     var env: [String] = []
     @Option(help: "Seconds that a step may take.")
-    var timeout: Int64 = 30
+    var timeout = NewFunction.defaultTimeoutSeconds
     @Option(help: "Memory of a program, in MiB.")
-    var memorySize: Int64 = 256
+    var memorySize = NewFunction.defaultMemoryMiB
     @OptionGroup var options: ClientOptions
 
     private var builtIn: BuiltInFunction? { kind.flatMap { BuiltInFunction(rawValue: $0.trimmed.lowercased()) } }
@@ -64,54 +63,24 @@ struct FunctionCreate: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let code = try zipFile.map(Self.base64)
+        var function = NewFunction(
+            name: name, handler: builtIn?.handler ?? handler ?? "bootstrap", rotating: secret, reading: readSecret)
+        if handler != nil { function.runtime = "python3.11" }
+        function.code = try zipFile.map(Self.base64)
+        function.role = role
+        function.timeoutSeconds = timeout
+        function.memoryMiB = memorySize
+        function.variables = Dictionary(
+            env.map { (String($0.prefix { $0 != "=" }), String($0.drop { $0 != "=" }.dropFirst())) }
+        ) { $1 }
         let client = try options.client()
-        let path = "/" + name.percentEncoded
-        let existing = try await client.lambda(.GET, path + "/configuration")
-        guard existing.status == 404 else {
-            try existing.successBody()
+        guard try await function.existing(using: client) == nil else {
             throw ClientFailure(
                 "the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'"
             )
         }
-        let generatedRole = RotationRole(function: name, client: client)
-        do {
-            let role =
-                if let role { role } else { try await generatedRole.create(rotating: secret, reading: readSecret) }
-            let view = FunctionView(
-                try await client.lambda(.POST, body: requestBody(role: role, code: code)).successBody())
-            try await addInvokePermission(path, client)
-            options.printResult(view, view.arn + "\n")
-        } catch {
-            // Ignore cleanup errors, and report the original error.
-            if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 {
-                try? await generatedRole.remove()
-            }
-            throw error
-        }
-    }
-
-    private func addInvokePermission(_ path: String, _ client: APIClient) async throws {
-        let permission =
-            #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#
-        do { try await client.lambda(.POST, path + "/policy", body: permission).successBody() } catch {
-            _ = try? await client.lambda(.DELETE, path)
-            throw error
-        }
-    }
-
-    private func requestBody(role: String, code: String?) -> String {
-        let variables = env.map { (String($0.prefix { $0 != "=" }), String($0.drop { $0 != "=" }.dropFirst())) }
-        return JSONWriter.text { json in
-            json.member("FunctionName", name)
-            json.member("Role", role)
-            json.member("Runtime", handler == nil ? "provided.al2023" : "python3.11")
-            json.member("Handler", builtIn?.handler ?? handler ?? "bootstrap")
-            json.member("Timeout", timeout)
-            json.member("MemorySize", memorySize)
-            json.object("Environment") { $0.member("Variables", Dictionary(variables) { $1 }) }
-            json.object("Code") { if let code { $0.member("ZipFile", code) } }
-        }
+        let view = try await function.create(using: client)
+        options.printResult(view, view.arn + "\n")
     }
 
     /// - Parameter file: A path, optionally with the AWS CLI's `fileb://` prefix.

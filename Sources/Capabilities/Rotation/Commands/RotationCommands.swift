@@ -4,6 +4,7 @@ internal import CommandLine
 internal import HTTPClient
 internal import JSON
 internal import Operator
+internal import RotationClient
 
 /// `conclave rotation`: shows and controls details of rotations that AWS's API does not expose.
 struct RotationCommands: AsyncParsableCommand {
@@ -55,10 +56,23 @@ struct RotationCommands: AsyncParsableCommand {
     struct Retry: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "retry", abstract: "Retry a failed rotation now.",
-            discussion: "Example:\n  conclave rotation retry shop/db")
+            discussion: "Example:\n  conclave rotation retry shop/db --wait")
+        @Flag(help: "Wait for the result, and exit with status 1 unless the rotation succeeds.")
+        var wait = false
         @OptionGroup var target: Target
 
-        func run() async throws { try await target.printStatus(after: "RetryRotation") }
+        func run() async throws {
+            guard wait else {
+                try await target.printStatus(after: "RetryRotation")
+                guard target.options.format == .text else { return }
+                return FileHandles.print("\nThe retry has only begun. With --wait, this command reports its result.\n")
+            }
+            let client = try target.options.client()
+            let waiter = try await RotationWaiter(secret: target.secret, client: client)
+            let version = try await client.callConclave("RetryRotation", ["SecretId": target.secret])["VersionId"]?.text
+            try await waiter.wait(for: version ?? "", timeoutSeconds: RotationWaiter.defaultTimeoutSeconds)
+            try await target.printStatus()
+        }
     }
 
     struct Abandon: AsyncParsableCommand {
@@ -86,8 +100,6 @@ struct RotationCommands: AsyncParsableCommand {
                 Example:
                   conclave rotation check shop/db
                 """)
-        /// How long the test may wait for a runner to claim it.
-        private static let claimTimeout = Swift.Duration.seconds(20)
 
         @Option(help: "Name or ARN of the function. (default: the one that rotates the secret)")
         var function: String?
@@ -104,7 +116,7 @@ struct RotationCommands: AsyncParsableCommand {
             }
             while view.checking != nil || latestTestEvent()?.kind == .testStarted {
                 if view.state != .waiting { waitingSince = .now }
-                guard .now - waitingSince < Self.claimTimeout else {
+                guard .now - waitingSince < RotationWaiter.claimTimeout else {
                     throw ClientFailure(
                         "no runner has fetched the test: start 'conclave function runner' with a key of this account")
                 }

@@ -157,7 +157,7 @@ struct RotationView: Encodable {
     }
 
     static func table(_ views: [RotationView]) -> ColouredText {
-        guard !views.isEmpty else { return "No secret is rotated. 'aws secretsmanager rotate-secret' sets that up.\n" }
+        guard !views.isEmpty else { return "No secret is rotated. 'conclave secret rotate' sets that up.\n" }
         let rows = views.map {
             [$0.name, $0.stateWithNotes, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"]
         }

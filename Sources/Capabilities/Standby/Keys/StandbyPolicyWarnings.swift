@@ -4,6 +4,7 @@ internal import LMDB
 internal import Policies
 internal import Replicas
 internal import Rotation
+internal import RotationClient
 internal import Secrets
 internal import State
 

@@ -1,9 +1,8 @@
-internal import AWSClient
+package import AWSClient
 internal import HTTPClient
 internal import JSON
 
-/// The role that `conclave function create` creates for a function. Its IAM path distinguishes it from roles created by
-/// others.
+/// The role that the commands create for a function. Its IAM path distinguishes it from roles created by others.
 package struct RotationRole {
     private struct Grant {
         var service = "secretsmanager"
@@ -27,13 +26,18 @@ package struct RotationRole {
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"sts:AssumeRole","Principal":{"Service":"lambda.amazonaws.com"}}]}
         """
 
-    let function: String
-    let client: APIClient
+    private let function: String
+    private let client: APIClient
+
+    package init(function: String, client: APIClient) {
+        self.function = function
+        self.client = client
+    }
 
     /// Includes the region, because regions may share their roles and have functions with the same name.
     private var name: String { "\(function)@\(client.settings.region)" }
 
-    func matches(arn: String) -> Bool { arn.hasSuffix(":role" + Self.path + name) }
+    package func matches(arn: String) -> Bool { arn.hasSuffix(":role" + Self.path + name) }
 
     /// Creates or updates the role and its policy.
     ///
@@ -83,7 +87,7 @@ package struct RotationRole {
         return arn
     }
 
-    func remove() async throws {
+    package func remove() async throws {
         guard try await arn() != nil else { return }
         try await client.iam(
             "DeleteRolePolicy", ["RoleName": name, "PolicyName": Self.policyName], ignoring: "NoSuchEntity")

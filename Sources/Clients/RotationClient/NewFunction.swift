@@ -1,0 +1,111 @@
+package import AWSClient
+internal import Encodings
+internal import HTTPClient
+package import JSON
+internal import NIOHTTP1
+
+/// A rotation function to create, with its role and the permission for Secrets Manager to invoke it.
+package struct NewFunction {
+    package static let defaultTimeoutSeconds: Int64 = 30
+    package static let defaultMemoryMiB: Int64 = 256
+
+    package let name: String
+    package var runtime = "provided.al2023"
+    package var handler: String
+    /// The zip file in Base64; nil for a built-in function.
+    package var code: String?
+    package var variables: [String: String] = [:]
+    package var timeoutSeconds = defaultTimeoutSeconds
+    package var memoryMiB = defaultMemoryMiB
+    /// The ARN of an existing role. If nil, a ``RotationRole`` is created for the secrets below.
+    package var role: String?
+    package let rotatedSecrets: [String]
+    package let readSecrets: [String]
+
+    package init(name: String, handler: String, rotating: [String], reading: [String]) {
+        self.name = name
+        self.handler = handler
+        rotatedSecrets = rotating
+        readSecrets = reading
+    }
+
+    private var path: String { "/" + name.percentEncoded }
+
+    /// Returns the function that has this name already, if any.
+    package func existing(using client: APIClient) async throws -> FunctionView? {
+        let answer = try await client.lambda(.GET, path + "/configuration")
+        return answer.status == 404 ? nil : FunctionView(try answer.successBody())
+    }
+
+    /// Creates everything, and removes it again if a step fails.
+    package func create(using client: APIClient) async throws -> FunctionView {
+        let generatedRole = RotationRole(function: name, client: client)
+        do {
+            let role =
+                if let role { role } else {
+                    try await generatedRole.create(rotating: rotatedSecrets, reading: readSecrets)
+                }
+            let view = FunctionView(try await client.lambda(.POST, body: requestBody(role: role)).successBody())
+            do { try await addInvokePermission(using: client).successBody() } catch {
+                _ = try? await client.lambda(.DELETE, path)
+                throw error
+            }
+            return view
+        } catch {
+            // Ignore cleanup errors, and report the original error.
+            if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 {
+                try? await generatedRole.remove()
+            }
+            throw error
+        }
+    }
+
+    /// Like ``create(using:)``, but completes the function that an interrupted attempt has left.
+    package func createOrComplete(using client: APIClient) async throws -> FunctionView {
+        guard let view = try await existing(using: client) else { return try await create(using: client) }
+        let generatedRole = RotationRole(function: name, client: client)
+        guard BuiltInFunction.prefix + view.kind == handler, generatedRole.matches(arn: view.role) else {
+            throw ClientFailure("another function is called '\(name)'; delete it, or choose one with --function")
+        }
+        _ = try await generatedRole.create(rotating: rotatedSecrets, reading: readSecrets)
+        let permission = try await addInvokePermission(using: client)
+        // A conflict means that the permission exists.
+        if permission.status != 409 { try permission.successBody() }
+        return view
+    }
+
+    private func addInvokePermission(using client: APIClient) async throws -> SecretsAnswer {
+        let permission =
+            #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#
+        return try await client.lambda(.POST, path + "/policy", body: permission)
+    }
+
+    private func requestBody(role: String) -> String {
+        JSONWriter.text { json in
+            json.member("FunctionName", name)
+            json.member("Role", role)
+            json.member("Runtime", runtime)
+            json.member("Handler", handler)
+            json.member("Timeout", timeoutSeconds)
+            json.member("MemorySize", memoryMiB)
+            json.object("Environment") { $0.member("Variables", variables) }
+            json.object("Code") { $0.member("ZipFile", ifPresent: code) }
+        }
+    }
+}
+
+/// A function as the commands print it.
+package struct FunctionView: Encodable {
+    package let name: String
+    package let arn: String
+    package let kind: String
+    package let role: String
+
+    package init(_ json: JSONValue) {
+        func text(_ name: String) -> String { json[name]?.text ?? "" }
+        name = text("FunctionName")
+        arn = text("FunctionArn")
+        role = text("Role")
+        kind = BuiltInFunction.allCases.first { $0.handler == text("Handler") }?.rawValue ?? text("Runtime")
+    }
+}

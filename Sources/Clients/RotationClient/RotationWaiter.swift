@@ -1,0 +1,109 @@
+package import AWSClient
+internal import CommandLine
+internal import HTTPClient
+internal import JSON
+
+/// Waits for the result of a rotation's current attempt. Create it before starting the attempt, so that it can tell
+/// new failures from earlier ones.
+package struct RotationWaiter {
+    package static let defaultTimeoutSeconds = 300
+    /// How long a step may wait for a runner to claim it.
+    package static let claimTimeout = Duration.seconds(20)
+
+    private let client: APIClient
+    private let secret: String
+    /// The DescribeRotation response from before the attempt; nil if the caller may not make that call.
+    private let initialStatus: JSONValue?
+
+    /// - Parameter secret: The secret's name or ARN.
+    package init(secret: String, client: APIClient) async throws {
+        self.client = client
+        self.secret = secret
+        let answer = try await client.call("DescribeRotation", of: "Conclave") { $0.member("SecretId", secret) }
+        initialStatus = answer.code == "AccessDeniedException" ? nil : try answer.successBody()
+    }
+
+    /// Returns once the rotation to `version` has succeeded.
+    ///
+    /// - Throws: ``CommandFailure`` with the cause, and with what the cluster does next.
+    package func wait(for version: String, timeoutSeconds: Int, isInterrupted: () -> Bool = { false }) async throws {
+        let progress = ProgressLine("Rotating")
+        defer { progress.end() }
+        let start = ContinuousClock.now
+        var lastChange = (step: String?.none, time: start)
+        var lastFailure: ClientFailure?
+        while true {
+            do throws(ClientFailure) {
+                if let status = try await fetchStatus() {
+                    if try hasSucceeded(version, in: status) { return }
+                    let step = status["Step"]?.text
+                    if status["State"]?.text != "waiting" || step != lastChange.step { lastChange = (step, .now) }
+                    progress.update("Rotating: \(step?.asOneLine ?? "")")
+                    guard .now - lastChange.time < min(Self.claimTimeout, .seconds(timeoutSeconds)) else {
+                        throw ClientFailure(
+                            "no runner has fetched the rotation, which stays queued; start 'conclave function runner' "
+                                + "with a key of this account")
+                    }
+                } else if try await isCurrent(version) {
+                    return
+                }
+                lastFailure = nil
+            } catch {
+                // An election does not stop the rotation, so it does not end the wait either.
+                guard error.isRetryable else { throw CommandFailure(description: error.description) }
+                lastFailure = error
+            }
+            if isInterrupted() { throw unfinished("interrupted") }
+            guard .now - start < .seconds(timeoutSeconds) else {
+                throw unfinished("no result after \(timeoutSeconds) s" + (lastFailure.map { " (\($0))" } ?? ""))
+            }
+            try await Task.sleep(for: min(.milliseconds(100) + (.now - start) / 10, .seconds(1)))
+        }
+    }
+
+    private var showCommand: String { "'conclave rotation show \(secret)'" }
+
+    private func unfinished(_ cause: String) -> CommandFailure {
+        let right = initialStatus == nil ? " and errors to a caller with conclave:DescribeRotation" : ""
+        return CommandFailure(
+            description: "\(cause); the rotation continues in the cluster, and \(showCommand) shows its state\(right)")
+    }
+
+    private func fetchStatus() async throws(ClientFailure) -> JSONValue? {
+        guard initialStatus != nil else { return nil }
+        return try await client.call("DescribeRotation", of: "Conclave") { $0.member("SecretId", secret) }
+            .successBody()
+    }
+
+    private func isCurrent(_ version: String) async throws(ClientFailure) -> Bool {
+        let description = try await client.call("DescribeSecret") { $0.member("SecretId", secret) }.successBody()
+        return description["VersionIdsToStages"]?.list(version).contains { $0.text == VersionPlan.currentLabel } == true
+    }
+
+    /// - Throws: If the attempt has failed, or cannot go on without an operator.
+    private func hasSucceeded(_ version: String, in status: JSONValue) throws(ClientFailure) -> Bool {
+        func lastEvent(_ kind: String) -> JSONValue? {
+            status.list("Events").last { $0["VersionId"]?.text == version && $0["Kind"]?.text == kind }
+        }
+        func failureCount(_ status: JSONValue?) -> Int {
+            status?["VersionId"]?.text == version ? status?["Failures"]?.integer(in: 0...Int.max) ?? 0 : 0
+        }
+        guard status["VersionId"]?.text == version else {
+            if lastEvent("succeeded") != nil { return true }
+            let reason = lastEvent("abandoned")?["Detail"]?.text ?? "\(showCommand) has its steps."
+            throw ClientFailure("the rotation was abandoned: \(reason.asOneLine)")
+        }
+        if failureCount(status) > failureCount(initialStatus), let event = lastEvent("stepFailed") {
+            throw ClientFailure(
+                "\(event["Step"]?.text ?? "a step") failed: \((event["Detail"]?.text ?? "").asOneLine)\n"
+                    + "The cluster keeps retrying. Fix the cause, and run this command again to retry at once.")
+        }
+        guard status["State"]?.text != "paused" else {
+            throw ClientFailure("the rotation was turned off midway; 'conclave secret rotate \(secret)' finishes it")
+        }
+        guard ["ClusterPaused", "AwaitedStandby", "SwitchingOver"].allSatisfy({ status[$0] == nil }) else {
+            throw ClientFailure("the cluster is holding the rotation back; \(showCommand) says why")
+        }
+        return false
+    }
+}
