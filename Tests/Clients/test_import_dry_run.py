@@ -8,10 +8,13 @@ from pathlib import Path
 
 import pytest
 
+from support.functions import policy
 from support.identities import document
 from support.importer import run_import
+from support.keys import allow_statement, make_key
 from support.marks import LONG
-from support.node import Node, new_name, new_value
+from support.node import ACCOUNT, Node, new_name, new_value
+from support.operator import conclave
 
 pytestmark = pytest.mark.about("import")
 
@@ -184,3 +187,25 @@ def test_tag_based_deny_leaves_no_secret_without_a_value(
             here.get_secret_value(SecretId="db", VersionStage="LIVE")["SecretString"] == "x"
             and len(state(own_node)["db"]) == count
         )
+
+
+@LONG
+def test_dry_run_says_what_it_would_do_and_names_keys_and_policies_that_stay_behind(
+    node: Node, own_node: Node, tmp_path: Path
+) -> None:
+    source, key, name = own_node.client(), make_key(own_node), new_name()
+    source.create_secret(Name=name, SecretString=new_value(), KmsKeyId=key)
+    statement = allow_statement(ACCOUNT, "secretsmanager:GetSecretValue")
+    source.put_resource_policy(SecretId=name, ResourcePolicy=policy(statement))
+    ssm = own_node.client(service="ssm")
+    ssm.put_parameter(Name=f"/{name}", Value=new_value(), Type="SecureString", KeyId=key)
+    arguments, environment = from_aws(own_node, tmp_path)
+
+    def dry_run(*options: str) -> str:
+        return conclave("import", *arguments, "--dry-run", *options, **(node.client_environment() | environment)).stdout
+
+    assert dry_run() == (
+        f"would create    {name}: not copied: its KMS key {key}, its resource policy\n"
+        "Dry run, nothing is written: 1 to create.\n"
+    )
+    assert f"/{name}: not copied: its KMS key {key}\n" in dry_run("--parameters")

@@ -1,5 +1,5 @@
 internal import AgentConfig
-internal import Crypto
+package import Crypto
 internal import Files
 internal import Glibc
 internal import HTTPClient
@@ -93,6 +93,19 @@ struct OutputFile: Hashable, Sendable {
         default: "a device"
         }
     }
+}
+
+/// An output file of a command, which only the user can read.
+package struct PrivateOutputFile {
+    private let file: OutputFile
+
+    /// Throws if the path cannot be replaced.
+    package init(path: String) throws {
+        file = OutputFile(path: path, mode: 0o600, owner: nil)
+        _ = try file.locate()
+    }
+
+    package func write(_ content: SecretBytes) throws { try file.write(content, at: try file.locate()) }
 }
 
 extension FileLocation {

@@ -12,6 +12,7 @@ struct AWSSource: ImportSource {
 
     private var client: APIClient
     private let includesHistory: Bool
+    private var protections: SkippedProtections
     private var page: ArraySlice<JSONValue> = []
     private var pageToken: String?
     private var isLastPage = false
@@ -19,6 +20,7 @@ struct AWSSource: ImportSource {
     init(_ client: APIClient, includesHistory: Bool) {
         self.client = client
         self.includesHistory = includesHistory
+        protections = SkippedProtections(source: client)
     }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
@@ -30,7 +32,9 @@ struct AWSSource: ImportSource {
         guard let name = secret["Name"]?.text else {
             throw ClientFailure("\(client.settings.endpoint.url) lists a secret without a name")
         }
-        return ImportItem(name: name, try await read(secret, id: secret["ARN"]?.text ?? name))
+        var item = ImportItem(name: name, try await read(secret, id: secret["ARN"]?.text ?? name))
+        if case .success = item.secret { item.skipped = try await protections.find(of: secret) }
+        return item
     }
 
     private mutating func fetchNextPage() async throws(ClientFailure) {

@@ -39,7 +39,9 @@ package struct ImportCommands: AsyncParsableCommand {
             source.setDestination(for: importer.cluster)
             try await runAndReport(isParameterImport: false, runAdvice: runAdvice) {
                 guard let item = try await source.next() else { return nil }
-                return try await importer.importItem(item)
+                var entry = try await importer.importItem(item)
+                if entry.result != .refused, !item.skipped.isEmpty { entry.skipped = item.skipped }
+                return entry
             }
         }
 
@@ -49,7 +51,9 @@ package struct ImportCommands: AsyncParsableCommand {
             var source = source
             try await runAndReport(isParameterImport: true) {
                 guard let item = try await source.next() else { return nil }
-                return try await importer.importItem(item.parameter, named: item.name)
+                var entry = try await importer.importItem(item.parameter, named: item.name)
+                if entry.result != .refused { entry.skipped = item.skippedKey.map { [$0] } }
+                return entry
             }
         }
 
@@ -94,8 +98,9 @@ package struct ImportCommands: AsyncParsableCommand {
             abstract:
                 "Import all secrets or parameters of an account and region, with versions, labels, tags and descriptions.",
             discussion: """
-                Labelled versions keep their labels and IDs. The import skips resource policies, KMS keys, tags that \
-                start with aws:, the pending version of a rotation, and secrets that are scheduled for deletion.
+                Labelled versions keep their labels and IDs. The import skips and names resource policies and KMS \
+                keys. It also skips tags that start with aws:, the pending version of a rotation, and secrets that are \
+                scheduled for deletion.
 
                 Example:
                   conclave import aws --from-endpoint-url https://secretsmanager.us-east-1.amazonaws.com --from-region us-east-1 --from-profile old --dry-run
@@ -269,19 +274,23 @@ package struct ImportCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "json", abstract: "Import each member of a JSON object as a secret.",
             discussion: """
-                A string is stored as it is. An object, a list or a number is stored as its JSON.
+                A string is stored as it is. An object, a list or a number is stored as its JSON, except that \
+                {"conclave:base64": "..."} stands for a binary value.
 
                 Example:
                   conclave import json secrets.json --prefix shop/ --dry-run
                 """)
 
         @OptionGroup var file: FileOptions
+        @Option(help: .init("Store the whole object as one secret.", valueName: "name"))
+        var secret: String?
         @OptionGroup var target: TargetOptions
 
         func run() async throws {
             try await target.importAll(
                 try file.source(as: .json) { text throws(InvalidValue) in
-                    try JSONSecrets.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted)
+                    try JSONSecrets.read(
+                        text, prefix: file.prefix, secret: secret, allowsEncrypted: file.allowEncrypted)
                 })
         }
     }

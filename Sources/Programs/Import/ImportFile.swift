@@ -7,7 +7,7 @@ enum ImportFile {
     /// Named as its subcommand is.
     enum Format: String, CaseIterable { case env, json, yaml, properties, kubernetes }
 
-    private static let byteCountMax = 16 << 20
+    static let byteCountMax = 16 << 20
 
     /// - Parameter path: `-` for standard input.
     /// - Returns: UTF-8 without a byte order mark.

@@ -40,6 +40,8 @@ struct ImportedSecret {
 struct ImportItem {
     let name: String
     let secret: Result<ImportedSecret, InvalidValue>
+    /// See ``ImportReport/Entry/skipped``.
+    var skipped: [String] = []
 
     init(name: String, _ secret: Result<ImportedSecret, InvalidValue>) {
         self.name = name

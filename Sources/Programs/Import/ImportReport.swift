@@ -1,30 +1,53 @@
 internal import CommandLine
 
-/// The result for each secret or parameter. Contains names and reasons, never values.
-struct ImportReport: Encodable {
-    enum Result: String, Encodable, CaseIterable {
+/// The result of an import or a copy for each secret or parameter. Contains names and reasons, never values.
+package struct ImportReport: Encodable {
+    package enum Result: String, Encodable, CaseIterable {
         /// `completed`: the secret or parameter existed, and only missing versions or labels were added.
         case created, completed, overwritten, equal, different, refused
 
         /// Whether the cluster now matches the source.
         var isInSync: Bool { self != .different && self != .refused }
+
+        /// The verb of the write that this result stands for; nil if nothing is written.
+        package var verb: String? {
+            switch self {
+            case .created: "create"
+            case .completed: "complete"
+            case .overwritten: "overwrite"
+            case .equal, .different, .refused: nil
+            }
+        }
     }
 
-    struct Entry: Encodable {
+    package struct Entry: Encodable {
         let name: String
-        let result: Result
+        package let result: Result
         var reason: String?
+        /// What the source has and the copy lacks, such as "its resource policy".
+        package var skipped: [String]?
+
+        package init(name: String, result: Result, reason: String? = nil) {
+            self.name = name
+            self.result = result
+            self.reason = reason
+        }
     }
 
     private enum CodingKeys: CodingKey { case dryRun, secrets, parameters, run }
 
-    let dryRun: Bool
+    private let dryRun: Bool
     /// Whether the entries are parameters rather than secrets.
-    let isOfParameters: Bool
-    var entries: [Entry] = []
+    private let isOfParameters: Bool
+    package var entries: [Entry] = []
     var runAdvice: RunAdvice?
 
-    func encode(to encoder: any Encoder) throws {
+    package init(dryRun: Bool, isOfParameters: Bool = false) {
+        self.dryRun = dryRun
+        self.isOfParameters = isOfParameters
+    }
+
+    package func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(dryRun, forKey: .dryRun)
         try container.encode(entries, forKey: isOfParameters ? .parameters : .secrets)
@@ -33,21 +56,26 @@ struct ImportReport: Encodable {
 
     var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }
 
-    var text: String {
-        let lines = entries.map { entry in
-            entry.result.rawValue.padded(to: 12) + (entry.name + (entry.reason.map { ": " + $0 } ?? "")).asOneLine
-                + "\n"
-        }
+    var text: String { entries.map(line).joined() + summary + (runAdvice?.text ?? "") }
+
+    package func line(for entry: Entry) -> String {
+        let result = (dryRun ? entry.result.verb.map { "would " + $0 } : nil) ?? entry.result.rawValue
+        let notes = [entry.reason, entry.skipped.map { "not copied: " + $0.joined(separator: ", ") }].compactMap { $0 }
+        let text = entry.name + (notes.isEmpty ? "" : ": " + notes.joined(separator: "; "))
+        return result.padded(to: dryRun ? 16 : 12) + text.asOneLine + "\n"
+    }
+
+    package var summary: String {
         let counts = Result.allCases.compactMap { result in
             let count = entries.count(where: { $0.result == result })
-            return count == 0 ? nil : "\(count) \(result.rawValue)"
+            let label = (dryRun ? result.verb.map { "to " + $0 } : nil) ?? result.rawValue
+            return count == 0 ? nil : "\(count) \(label)"
         }
-        let summary = counts.isEmpty ? "There is nothing to import." : counts.joined(separator: ", ") + "."
-        return lines.joined() + (dryRun ? "Dry run, nothing is written. It would be: " : "") + summary + "\n"
-            + (runAdvice?.text ?? "")
+        guard !counts.isEmpty else { return "There is nothing to import.\n" }
+        return (dryRun ? "Dry run, nothing is written: " : "") + counts.joined(separator: ", ") + ".\n"
     }
 }
 
 extension String {
-    fileprivate func padded(to width: Int) -> String { self + String(repeating: " ", count: max(0, width - count)) }
+    package func padded(to width: Int) -> String { self + String(repeating: " ", count: max(0, width - count)) }
 }

@@ -1,22 +1,41 @@
 internal import AWSClient
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import JSON
-internal import NIOCore
-internal import TLS
+internal import SecretReader
 
 /// Reads a JSON object in which each member is a secret. A string is stored as it is; any other value is stored as its
 /// JSON.
 enum JSONSecrets {
+    /// In a JSON file, an object with only this member stands for a binary value.
+    static let binaryMember = "conclave:base64"
+
     /// - Parameter prefix: The prefix for the secrets' names.
+    /// - Parameter secret: If set, the whole object is stored as one secret of this name.
     /// - Throws: ``InvalidValue`` if the text as a whole is unusable.
-    static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue)
+    static func read(_ text: SecretBytes, prefix: String = "", secret: String? = nil, allowsEncrypted: Bool = false)
+        throws(InvalidValue)
         -> [ImportItem]
     {
         guard case .object(let members) = try parse(text) else {
             throw InvalidValue(#"does not hold one JSON object of names and values, like {"prod/db": "..."}"#)
         }
-        return items(members, prefix: prefix, allowsEncrypted: allowsEncrypted)
+        if let secret {
+            let whole = JSONMember(name: secret, value: .object(members))
+            return items([whole], prefix: prefix, allowsEncrypted: allowsEncrypted)
+        }
+        return zip(members, items(members, prefix: prefix, allowsEncrypted: allowsEncrypted)).map { member, item in
+            binaryValue(member.value).map { ImportItem(name: item.name, value: $0) } ?? item
+        }
+    }
+
+    private static func binaryValue(_ json: JSONValue) -> Result<FetchedSecretValue, InvalidValue>? {
+        guard case .object(let members) = json, members.count == 1, let encoded = json[binaryMember] else { return nil }
+        guard case .secret(let text) = encoded, let bytes = Base64.decode(text) else {
+            return .failure(InvalidValue("has a member '\(binaryMember)' that is not Base64"))
+        }
+        return .success(FetchedSecretValue(isText: false, bytes: bytes))
     }
 
     /// - Returns: A value whose strings are all secret.
@@ -54,12 +73,7 @@ enum JSONSecrets {
         // Only a `!!binary` value of YAML is not UTF-8.
         case .secret(let text): return .success(FetchedSecretValue(isText: text.isUTF8, bytes: text))
         case .null: return .failure(InvalidValue("is null, and no value"))
-        default:
-            var writer = JSONWriter()
-            json.write(to: &writer)
-            let text = writer.finish()
-            defer { text.wipe() }
-            return .success(FetchedSecretValue(isText: true, bytes: SecretBytes(copying: text.readableBytesSpan)))
+        default: return .success(FetchedSecretValue(isText: true, bytes: json.serialized))
         }
     }
 }

@@ -42,7 +42,7 @@ struct ParameterSource {
     /// - Returns: Nil at the end.
     /// - Throws: ``ClientFailure`` if the remaining parameters cannot be read either.
     mutating func next() async throws(ClientFailure) -> (
-        name: String, parameter: Result<ImportedParameter, InvalidValue>
+        name: String, parameter: Result<ImportedParameter, InvalidValue>, skippedKey: String?
     )? {
         while page.isEmpty {
             if isLastPage { return nil }
@@ -52,7 +52,7 @@ struct ParameterSource {
         guard let name = metadata["Name"]?.text else {
             throw ClientFailure("\(client.settings.endpoint.url) lists a parameter without a name")
         }
-        return (name, try await read(name, metadata))
+        return (name, try await read(name, metadata), SkippedProtections.customKey(metadata["KeyId"]))
     }
 
     private mutating func fetchNextPage() async throws(ClientFailure) {

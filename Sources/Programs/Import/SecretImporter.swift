@@ -1,4 +1,4 @@
-internal import AWSClient
+package import AWSClient
 internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
@@ -7,7 +7,7 @@ internal import JSON
 /// Imports secrets into the cluster one at a time, using only the public API.
 ///
 /// Existing secrets are compared label by label, so that the next run completes an interrupted one.
-struct SecretImporter {
+package struct SecretImporter {
     /// The limit is in bytes, even for string values (Secrets Manager quotas).
     private static let valueBytesMax = 65_536
 
@@ -15,7 +15,7 @@ struct SecretImporter {
     let isDryRun: Bool
     private let overwrites: Bool
 
-    init(into cluster: APIClient, isDryRun: Bool, overwrites: Bool) {
+    package init(into cluster: APIClient, isDryRun: Bool, overwrites: Bool) {
         self.cluster = cluster
         self.isDryRun = isDryRun
         self.overwrites = overwrites
@@ -30,6 +30,24 @@ struct SecretImporter {
         } catch let error as InvalidValue {
             return ImportReport.Entry(name: item.name, result: .refused, reason: error.reason)
         }
+    }
+
+    /// Creates a secret with one value. A dry run only checks that this would work.
+    ///
+    /// - Throws: ``InvalidValue`` if the secret is refused; ``ClientFailure`` if the cluster does not respond.
+    package mutating func create(_ name: String, value: FetchedSecretValue, description: String?) async throws {
+        let version = ImportedSecret.Version(labels: [VersionPlan.currentLabel], value: value)
+        let secret = ImportedSecret(description: description, versions: [version])
+        try Self.checkLimits(secret, name: name)
+        try Self.checkCreation(of: secret, name: name)
+        if isDryRun { try await probeCreation(of: secret, name) } else { try await create(secret, with: version, name) }
+    }
+
+    /// Stores a new current version of an existing secret. A dry run only checks that this would work.
+    package mutating func overwrite(_ arn: String, value: FetchedSecretValue) async throws {
+        let labels = [VersionPlan.currentLabel]
+        if isDryRun { return try await probeWrites([labels], arn) }
+        try await write(ImportedSecret.Version(labels: labels, value: value), labels, arn)
     }
 
     /// Checks the cluster's limits up front, so that a dry run reports violations and no secret is left half imported.

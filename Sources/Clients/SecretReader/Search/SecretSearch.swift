@@ -69,11 +69,34 @@ extension APIClient {
                 of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
         } catch {
             guard error.code == "UnknownOperationException" else { throw error }
-            var results = try await fetchPages(
-                of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
-            results.secrets.removeAll { !search.matches($0) }
-            return results
+            return try await list(search, pagesMax: pagesMax)
         }
+    }
+
+    /// Returns the secrets in a folder that a search leaves out because the caller may not describe them, as far as
+    /// ListSecrets reveals them. A caller without that permission may not know of them, and gets none.
+    ///
+    /// - Parameter found: The names that the search has returned.
+    package func undescribableSecrets(in folder: String, besides found: [String]) async throws(ClientFailure)
+        -> [JSONValue]
+    {
+        let found = Set(found)
+        do throws(ClientFailure) {
+            return try await list(SecretSearch(prefix: folder)).secrets.filter {
+                !found.contains($0["Name"]?.text ?? "")
+            }
+        } catch {
+            guard error.code == "AccessDeniedException" else { throw error }
+            return []
+        }
+    }
+
+    private func list(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure) -> SecretSearch.Results
+    {
+        var results = try await fetchPages(
+            of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
+        results.secrets.removeAll { !search.matches($0) }
+        return results
     }
 
     private func fetchPages(

@@ -2,7 +2,7 @@ package import AWSClient
 internal import CommandLine
 package import Crypto
 package import HTTPClient
-internal import JSON
+package import JSON
 internal import NIOCore
 internal import TLS
 
@@ -20,25 +20,25 @@ package struct FetchedVersion: Sendable {
     /// Returns one member of the JSON value: a string without its quotes and escapes, or any other type as JSON.
     ///
     /// - Parameter path: A member's name, or names and array indexes joined by dots, like `replicas.0.host`.
-    package func member(_ path: String) throws(ClientFailure) -> SecretBytes { Self.bytes(of: try json(at: path)) }
+    package func member(_ path: String) throws(ClientFailure) -> SecretBytes { try json(at: path).memberText }
 
     /// Whether the member is JSON's `null`, which ``member(_:)`` returns like the string "null".
     package func isNull(_ path: String) throws(ClientFailure) -> Bool { try json(at: path).isNull }
 
     /// Returns all top-level members in order, each formatted as by ``member(_:)``.
     package func members() throws(ClientFailure) -> [(name: String, value: SecretBytes, isNull: Bool)] {
-        try parseObject().map { ($0.name, Self.bytes(of: $0.value), $0.value.isNull) }
+        try parseObject().map { ($0.name, $0.value.memberText, $0.value.isNull) }
     }
 
-    private func json(at path: String) throws(ClientFailure) -> JSONValue {
+    package func json(at path: String) throws(ClientFailure) -> JSONValue {
         // The other members' names are part of the secret value, so the error does not list them.
-        guard let json = JSONValue.object(try parseObject()).descendant(at: Array(path.utf8)[...]) else {
+        guard let json = JSONValue.object(try parseObject()).descendant(at: path)?.value else {
             throw ClientFailure("\(displayName) has no member '\(path.asOneLine)'")
         }
         return json
     }
 
-    private func parseObject() throws(ClientFailure) -> [JSONMember] {
+    package func parseObject() throws(ClientFailure) -> [JSONMember] {
         var limits = JSONLimits()
         // The limit on a value's size already bounds both counts.
         limits.values = max(value.bytes.count, 1)
@@ -59,35 +59,44 @@ package struct FetchedVersion: Sendable {
                 ? SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.dropFirst(3))) : value.bytes
         }
     }
+}
 
-    private static func bytes(of value: JSONValue) -> SecretBytes {
-        if case .secret(let text) = value { return text }
+extension JSONValue {
+    /// The value as compact JSON text.
+    package var serialized: SecretBytes {
         var writer = JSONWriter()
-        value.write(to: &writer)
+        write(to: &writer)
         let buffer = writer.finish()
         defer { buffer.wipe() }
         return SecretBytes(copying: buffer.readableBytesSpan)
     }
-}
 
-extension JSONValue {
+    /// A secret string without its quotes and escapes, or any other type as JSON.
+    package var memberText: SecretBytes { if case .secret(let text) = self { text } else { serialized } }
+
     fileprivate var isNull: Bool { if case .null = self { true } else { false } }
 
     /// Follows a path of names and indexes. A name may itself contain dots, so longer names are tried first. Each value
     /// is visited at most once.
-    fileprivate func descendant(at path: ArraySlice<UInt8>) -> JSONValue? {
+    ///
+    /// - Returns: The value, and its position within each container on the way.
+    package func descendant(at path: String) -> (value: JSONValue, positions: [Int])? {
+        descendant(at: Array(path.utf8)[...])
+    }
+
+    private func descendant(at path: ArraySlice<UInt8>) -> (value: JSONValue, positions: [Int])? {
         let children: [JSONMember] =
             switch self {
             case .object(let members): members
             case .array(let elements): elements.enumerated().map { JSONMember(name: String($0), value: $1) }
             default: []
             }
-        let candidates = children.filter { path.starts(with: $0.name.utf8) }
-        for child in candidates.sorted(by: { $0.name.utf8.count > $1.name.utf8.count }) {
+        let candidates = children.enumerated().filter { path.starts(with: $0.element.name.utf8) }
+        for (position, child) in candidates.sorted(by: { $0.element.name.utf8.count > $1.element.name.utf8.count }) {
             let rest = path.dropFirst(child.name.utf8.count)
-            if rest.isEmpty { return child.value }
-            if rest.first == UInt8(ascii: "."), let value = child.value.descendant(at: rest.dropFirst()) {
-                return value
+            if rest.isEmpty { return (child.value, [position]) }
+            if rest.first == UInt8(ascii: "."), let found = child.value.descendant(at: rest.dropFirst()) {
+                return (found.value, [position] + found.positions)
             }
         }
         return nil

@@ -1,5 +1,5 @@
 internal import CommandLine
-internal import Crypto
+package import Crypto
 internal import Encodings
 internal import JSON
 
@@ -104,7 +104,7 @@ extension Base64 {
 }
 
 extension SecretBytes {
-    var isUTF8: Bool {
+    package var isUTF8: Bool {
         withUnsafeBytes {
             !transcode($0.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
         }
