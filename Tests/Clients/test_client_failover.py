@@ -245,6 +245,11 @@ def rotation_check(client: Client) -> bool:
         return bool(client("rotation", "check", client.secret(), "--function", register(client.node)))
 
 
+def secret_rotate(client: Client) -> bool:
+    with running_runner(client.node, client.folder):
+        return "Rotated" in client("secret", "rotate", client.secret(), "--function", register(client.node))
+
+
 def grant_and_revoke(group: str, *options: str) -> Callable[[Client], bool]:
     def run(client: Client) -> bool:
         arguments = ("--role", client.role(), *options, "--format", "json")
@@ -320,13 +325,17 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
     "rotation retry": names(Client.failed_rotation, "rotation", "retry"),
     "rotation show": names(Client.failed_rotation, "rotation", "show"),
     "run": lambda c: c("run", "--env", f"KEY={c.secret('text')}", "--", "printenv", "KEY") == "text\n",
+    "secret copy": lambda c: "created" in c("secret", "copy", c.secret(), new_name()),
     "secret delete": names(Client.secret, "secret", "delete"),
+    "secret diff": lambda c: "equal" in c("secret", "diff", c.secret(), c.secret()),
     "secret edit": secret_edit,
+    "secret export": lambda c: c("secret", "export", c.secret('{"KEY": "text"}')) == "KEY='text'\n",
     "secret get": lambda c: c("secret", "get", c.secret("text")) == "text",
     "secret history": lambda c: "AWSCURRENT" in c("secret", "history", c.secret()),
     "secret list": lists(Client.secret, "secret", "list"),
     "secret restore": secret_restore,
     "secret rollback": secret_rollback,
+    "secret rotate": secret_rotate,
     "secret set": secret_set,
     "secret usage": names(Client.secret, "secret", "usage"),
     "secret watch": secret_watch,

@@ -312,10 +312,11 @@ def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp
     """Each engine runs one of the manual's two examples: single user or alternating users."""
     page = (REPOSITORY / "docs/use/databases.md").read_text()
     single, alternating = [
-        textwrap.dedent(block) for block in re.findall(r"^    aws .*\n(?:    .*\n)+", page, flags=re.M)
+        textwrap.dedent(block) for block in re.findall(r"^    conclave secret set .*\n(?:    .*\n)+", page, flags=re.M)
     ]
-    script = single if database.kind == "postgresql" else alternating.replace("postgresql-", "mysql-")
-    (tmp_path / "app.json").write_text(json.dumps(database.new_user().with_changes(masterarn="shop/keeper")))
+    script = single if database.kind == "postgresql" else alternating
+    login = database.new_user() if script == single else database.new_user().with_changes(masterarn="shop/keeper")
+    (tmp_path / "app.json").write_text(json.dumps(login))
     (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
     path = os.pathsep.join([str(Path(executable()).parent), str(Path(sys.executable).parent), os.environ["PATH"]])
     done = subprocess.run(
@@ -327,11 +328,6 @@ def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp
     )
     assert done.returncode == 0 and "TLS, verified" in done.stdout, done.stderr
     client = conclave.client()
-    wait_for(
-        lambda: "LastRotatedDate" in client.describe_secret(SecretId="shop/app"),
-        TIMEOUT_SECONDS,
-        "the rotation",
-        every=0.05,
-    )
     rotated = Login(json.loads(client.get_secret_value(SecretId="shop/app")["SecretString"]))
+    assert rotated["username"].endswith("_clone") == (script == alternating)
     assert database.accepts(rotated)

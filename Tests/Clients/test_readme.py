@@ -88,12 +88,6 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     # The only deviation from the README: the test's PostgreSQL server listens on another port.
     assert rotate.count('"port":5432') == 1
     checkout.run(rotate.replace('"port":5432', f'"port":{database.port}'))
-    wait_for(
-        lambda: json.loads(checkout.run("conclave rotation show shop/app --format json"))["state"] == "idle",
-        SECONDS,
-        "the rotation",
-        every=0.5,
-    )
     assert not database.accepts(database.login("app").with_changes(password="s3cret"))
     assert "'app'" in checkout.run("python3 -", typed=application)
 

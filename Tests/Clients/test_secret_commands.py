@@ -49,16 +49,16 @@ def test_set_creates_and_updates_and_get_returns_the_same_bytes(cli, sm, name, t
     assert sm.get_secret_value(SecretId=name)["SecretBinary"] == b"text"
 
 
-def test_json_member_can_be_read_but_not_set(cli, sm, name, value):
+def test_json_member_can_be_read_but_not_deleted(cli, sm, name, value):
     sm.create_secret(Name=name, SecretString=json.dumps({"password": value + '"\\', "port": 5432}))
     assert cli("get", f"{name}#password").decode() == value + '"\\'
     assert cli("get", f"{name}#port") == b"5432"
     assert "no member 'user'" in cli.refusal("get", f"{name}#user")
-    error = cli.refusal("set", f"{name}#port", typed=b"1", status=64)
+    error = cli.refusal("delete", f"{name}#port", status=64)
     assert (
-        "secret edit" in error
-        and "\nUsage: conclave secret set " in error
-        and "See 'conclave secret set --help'" in error
+        "secret set NAME#member" in error
+        and "\nUsage: conclave secret delete " in error
+        and "See 'conclave secret delete --help'" in error
     )
     assert "See 'conclave secret --help'" in cli.refusal("gte", name, status=64)
     sm.put_secret_value(SecretId=name, SecretString=value)

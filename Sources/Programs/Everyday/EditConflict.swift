@@ -1,6 +1,6 @@
 internal import AWSClient
 internal import Crypto
-internal import Encodings
+internal import Import
 internal import SecretReader
 
 /// The secret got another value while it was being edited.
@@ -24,10 +24,6 @@ struct EditConflict: Error, CustomStringConvertible {
             literal(Self.startMarker), edit, literal("======="),
             current.value.isText ? current.value.bytes : literal("(binary)"), literal(Self.endMarker),
         ]
-        let pieces = lines.flatMap { $0.endsWithLineBreak ? [$0] : [$0, literal("\n")] }
-        return SecretBytes(count: pieces.reduce(0) { $0 + $1.count }) { output in
-            var cursor = ByteCursor(output)
-            for piece in pieces { piece.withUnsafeBytes { cursor.append($0) } }
-        }
+        return SecretBytes(joining: lines.flatMap { $0.endsWithLineBreak ? [$0] : [$0, literal("\n")] })
     }
 }

@@ -3,8 +3,8 @@ internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
-internal import FoundationEssentials
 internal import Glibc
+internal import Import
 internal import JSON
 internal import SecretReader
 
@@ -21,8 +21,6 @@ struct SecretEdit: AsyncParsableCommand {
             Example:
               conclave secret edit prod/db
             """)
-    /// A temporary label for the new version, since a version cannot be written without one.
-    private static let draftLabel = "CONCLAVE_EDIT"
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretName)
     var secret: String
@@ -45,7 +43,9 @@ struct SecretEdit: AsyncParsableCommand {
             let newValue = try Self.editUntilValid(draft, replacing: base.value.bytes)
             guard newValue != base.value else { return report(nil, after: base) }
             do {
-                report(try await Self.replace(base, with: newValue, in: &secret), after: base)
+                let rotationWarning = try await secret.rotationWarning()
+                report(try await secret.replace(base, with: newValue), after: base)
+                if let rotationWarning { FileHandles.printToStandardError(rotationWarning) }
                 return Self.warn(about: newValue.bytes, replacing: base.value.bytes)
             } catch let conflict as EditConflict {
                 try Self.offerToEditAgain(
@@ -109,42 +109,5 @@ struct SecretEdit: AsyncParsableCommand {
             return "the value is no longer JSON (\(error))"
         }
         return "the value is no longer a JSON object"
-    }
-
-    /// Replaces the value only if it is unchanged. PutSecretValue has no condition but moving a label does, so the
-    /// value is written as a draft and then made current.
-    ///
-    /// - Returns: The ID of the new version.
-    private static func replace(
-        _ old: FetchedVersion, with value: FetchedSecretValue, in secret: inout SingleSecretClient
-    ) async throws -> String {
-        // Move the current label onto the version that has it. This no-op detects a missing permission or an earlier
-        // conflict before a draft exists.
-        try await makeCurrent(old.versionID, after: old, in: &secret)
-        let version = UUID().uuidString.lowercased()
-        try await secret.call("PutSecretValue") { json in
-            json.members(of: value, version: version)
-            json.array("VersionStages", [draftLabel]) { $0.string($1) }
-        }
-        var failure: (any Error)?
-        do { try await makeCurrent(version, after: old, in: &secret) } catch { failure = error }
-        // Errors are ignored: a leftover label is harmless, and the next edit moves it.
-        _ = try? await secret.send("UpdateSecretVersionStage") { json in
-            json.member("VersionStage", draftLabel)
-            json.member("RemoveFromVersionId", version)
-        }
-        if let failure { throw failure }
-        return version
-    }
-
-    private static func makeCurrent(_ version: String, after old: FetchedVersion, in secret: inout SingleSecretClient)
-        async throws
-    {
-        let answer = try await secret.moveCurrentLabel(from: old.versionID, to: version)
-        if answer.code == "InvalidParameterException" {
-            let current = try await secret.read(ValueReference(id: old.arn))
-            guard current.versionID == old.versionID else { throw EditConflict(current: current) }
-        }
-        _ = try await secret.checkResponse(answer)
     }
 }

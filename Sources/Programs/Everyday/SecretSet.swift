@@ -1,25 +1,30 @@
 internal import AWSClient
+internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
+internal import Import
 internal import JSON
 internal import SecretReader
 
 struct SecretSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Create a secret, or store a new version of it.",
+        commandName: "set", abstract: "Create a secret, or store a new value for it or for one member.",
         discussion: """
             The value is the exact bytes of standard input; on a terminal, a hidden prompt asks for it. It is never an argument, because \
             other users and the shell's history see those.
+
+            NAME#member adds or changes one member of a JSON secret, and keeps the rest of its text. The member becomes \
+            a string, unless it is a number, boolean, list or object and the new value is one too.
 
             Example:
               conclave secret set prod/api-key --generate
             """)
     private static let defaultLength = 32
 
-    @Argument(help: "Name or ARN of the secret.", completion: .secretName)
+    @Argument(help: "Name or ARN of the secret; NAME#member for one member.", completion: .secretName)
     var secret: String
 
     @Option(help: "Read the value from this file.", completion: .file())
@@ -47,6 +52,7 @@ struct SecretSet: AsyncParsableCommand {
             )
         }
         guard AssignmentLikeName(secret)?.isValidName != false else { throw AssignmentLikeName.usageError }
+        guard !binary || !secret.contains("#") else { throw ValidationError("a member cannot be --binary") }
         guard file == nil || !generate else { throw ValidationError("give either --file or --generate") }
         guard length == nil || generate else { throw ValidationError("--length needs --generate") }
     }
@@ -60,22 +66,30 @@ struct SecretSet: AsyncParsableCommand {
 
     private func set() async throws {
         let name = AssignmentLikeName(secret)
-        var client = try SingleSecretClient(secret, options)
+        let reference = try RawSetting(text: secret, origin: "SECRET").parse(ValueReference.parse)
+        let isMember = reference == ValueReference(id: reference.source.id, member: reference.member ?? "")
+        var client = try SingleSecretClient(isMember ? reference.source.id : secret, options)
         // Read a pipe before asking, since the program that writes it may use the terminal too.
         let suppliedValue = try readOrGenerateValue()
         try name?.confirmOrWarn(mayAsk: options.format == .text || suppliedValue == nil)
         let bytes = try suppliedValue ?? HiddenPrompt.ask("Value of \(name?.maskedName ?? secret) (hidden): ")
-        guard bytes.count > 0 else {
+        guard bytes.count > 0 || isMember else {
             throw CommandFailure(description: "the value is empty, and a secret needs at least one byte")
         }
-        let (answer, isNew) = try await Self.store(
-            FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client)
-        var outcome = SecretOutcome(try await client.checkResponse(answer))
-        outcome.created = isNew
+        let rotationWarning = try await client.rotationWarning()
+        let outcome =
+            if let member = reference.member {
+                try await Self.store(bytes, as: member, in: &client)
+            } else {
+                try await Self.store(FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client)
+            }
+        let subject = name?.maskedName ?? outcome.name + (reference.member.map { "#" + $0.asOneLine } ?? "")
+        guard outcome.changed != false else { return options.printResult(outcome, "\(subject) is unchanged.\n") }
         options.printResult(
             outcome,
-            "\(isNew ? "Created" : "Updated") \(name?.maskedName ?? outcome.name), version \(outcome.versionId ?? "").\n"
-        )
+            "\(outcome.created == true ? "Created" : "Updated") \(subject), version \(outcome.versionId ?? "").\n")
+        if let rotationWarning { FileHandles.printToStandardError(rotationWarning) }
+        if bytes.count == 0 { FileHandles.printToStandardError("The value is empty, and is stored that way.") }
         guard !binary else { return }
         for warning in ValueWarning.all(for: bytes) {
             FileHandles.printToStandardError(warning.message(file: file == "-" ? nil : file))
@@ -94,8 +108,46 @@ struct SecretSet: AsyncParsableCommand {
         return isatty(STDIN_FILENO) == 1 ? nil : try ValueInput.read(STDIN_FILENO, named: "standard input")
     }
 
+    /// Sets one member, and creates the secret if there is none.
+    private static func store(_ bytes: SecretBytes, as member: String, in secret: inout SingleSecretClient)
+        async throws -> SecretOutcome
+    {
+        guard bytes.isUTF8 else {
+            throw CommandFailure(description: "the value is not UTF-8, which a member must be; store it as Base64")
+        }
+        let name = secret.id
+        if !name.hasPrefix("arn:"), try await secret.send("DescribeSecret").code == SingleSecretClient.notFoundCode {
+            let object = JSONValue.object([JSONMember(name: member, value: .secret(bytes))])
+            let version = UUID().uuidString.lowercased()
+            let creation = try await secret.client.call("CreateSecret") { json in
+                json.member("Name", name)
+                json.members(of: FetchedSecretValue(isText: true, bytes: object.serialized), version: version)
+            }
+            // Another caller may have created the secret in the meantime.
+            if creation.code != "ResourceExistsException" {
+                var outcome = SecretOutcome(try await secret.checkResponse(creation))
+                (outcome.created, outcome.changed) = (true, true)
+                return outcome
+            }
+        }
+        let current = try await secret.read(ValueReference(id: name))
+        return try await secret.update(from: current) { version in
+            let document = try SecretDocument(version)
+            return try document.setting(path: member, to: document.typedValue(bytes, at: member))
+        }
+    }
+
+    private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws
+        -> SecretOutcome
+    {
+        let (answer, isNew) = try await putOrCreate(value, in: &secret)
+        var outcome = SecretOutcome(try await secret.checkResponse(answer))
+        outcome.created = isNew
+        return outcome
+    }
+
     /// Updates or creates the secret. The caller needs permission only for the operation that ends up being used.
-    private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> (
+    private static func putOrCreate(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> (
         answer: SecretsAnswer, isNew: Bool
     ) {
         let name = secret.id

@@ -15,7 +15,7 @@ struct SingleSecretClient {
     var id: String
     var client: APIClient
 
-    /// - Throws: `ValidationError` for a reference to a member, a version or a parameter, which only `get` accepts.
+    /// - Throws: `ValidationError` for a reference to a member, a version or a parameter, which this client does not take.
     init(_ id: String, _ options: ClientOptions) throws {
         let reference = try RawSetting(text: id, origin: "SECRET").parse(ValueReference.parse)
         guard reference.source.kind == .secret else {
@@ -23,11 +23,16 @@ struct SingleSecretClient {
         }
         guard reference == ValueReference(id: id) else {
             throw ValidationError(
-                "this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret edit NAME'"
+                "this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret set NAME#member'"
             )
         }
         self.id = id
         client = try options.client()
+    }
+
+    init(id: String, client: APIClient) {
+        self.id = id
+        self.client = client
     }
 
     init(of reference: ValueReference, _ options: ClientOptions) throws {
@@ -73,6 +78,16 @@ struct SingleSecretClient {
             json.member("RemoveFromVersionId", old)
             json.member("MoveToVersionId", new)
         }
+    }
+
+    /// Returns the warning for a write that is about to be made, if a rotation is under way. A caller who may not
+    /// describe the secret gets none.
+    mutating func rotationWarning() async throws -> String? {
+        guard let json = try await send("DescribeSecret").json, SecretMetadata(json).isRotationUnderWay else {
+            return nil
+        }
+        return "Warning: a rotation was under way. This write may have ended it, or its version may replace yours; "
+            + "check with 'conclave rotation show'."
     }
 
     private mutating func addingHint(_ failure: ClientFailure) async -> CommandFailure {

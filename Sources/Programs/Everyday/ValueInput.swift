@@ -13,12 +13,6 @@ extension ValueInput {
 }
 
 extension SecretBytes {
-    var isUTF8: Bool {
-        withUnsafeBytes {
-            !transcode($0.makeIterator(), from: UTF8.self, to: UTF32.self, stoppingOnError: true) { _ in }
-        }
-    }
-
     var endsWithLineBreak: Bool { withUnsafeBytes { $0.last == UInt8(ascii: "\n") } }
 }
 

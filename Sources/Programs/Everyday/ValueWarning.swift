@@ -1,5 +1,6 @@
 internal import CommandLine
 internal import Crypto
+internal import Import
 internal import JSON
 
 /// Something in a value that the user probably did not mean to store, and cannot see. Messages never quote the value.

@@ -13,7 +13,9 @@ from contextlib import contextmanager
 
 import pytest
 
-from support.node import MARKER, executable
+from support.functions import command, policy
+from support.keys import user
+from support.node import MARKER, executable, new_name
 from support.waiting import wait_for
 
 
@@ -115,3 +117,31 @@ def labels(sm, name):
         version.get("VersionStages", [])
         for version in sm.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]
     ]
+
+
+def make_folder(sm, values):
+    """Creates a new folder with these secrets, and returns its name. A dict is stored as JSON."""
+    folder = new_name() + "/"
+    for name, value in values.items():
+        text = json.dumps(value) if isinstance(value, dict) else value
+        sm.create_secret(Name=folder + name, **{"SecretBinary" if isinstance(text, bytes) else "SecretString": text})
+    return folder
+
+
+def granted_user(node, **folders):
+    """Creates a user who has only the rights of `access grant`, as in `read="staging/"`."""
+    somebody = user(node)
+    for access, folder in folders.items():
+        done = command(node, "access", "grant", "--user", somebody.arn.rpartition("/")[2], f"--{access}", folder + "*")
+        assert done.returncode == 0, done.stderr
+    return somebody
+
+
+def deny(node, somebody, action, secret):
+    """Denies the user an action of Secrets Manager on one secret."""
+    resource = f"arn:aws:secretsmanager:*:*:secret:{secret}-??????"
+    node.client(service="iam").put_user_policy(
+        UserName=somebody.arn.rpartition("/")[2],
+        PolicyName=new_name("deny"),
+        PolicyDocument=policy({"Effect": "Deny", "Action": f"secretsmanager:{action}", "Resource": resource}),
+    )

@@ -1,0 +1,71 @@
+internal import AWSClient
+internal import Crypto
+internal import JSON
+internal import SecretReader
+
+/// How one secret or member compares between two sides.
+struct Difference {
+    enum Result: String, Encodable, CaseIterable { case missing, different, equal, unreadable }
+    enum Side: String, Encodable { case from, to }
+
+    /// The member's path; nil for the whole value.
+    var member: String?
+    let result: Result
+    /// The side on which it is missing or unreadable.
+    var side: Side?
+    var reason: String?
+    var from: FetchedSecretValue?
+    var to: FetchedSecretValue?
+
+    /// Compares two values. If both are JSON objects and differ, the result has an entry for each member.
+    static func between(_ from: FetchedVersion, _ to: FetchedVersion) -> [Difference] {
+        guard from.value != to.value, let fromDocument = try? SecretDocument(from),
+            let toDocument = try? SecretDocument(to)
+        else { return [between(from.value, to.value)] }
+        let members = between(fromDocument.members, toDocument.members, below: "")
+        guard members.allSatisfy({ $0.result == .equal }) else { return members }
+        return [Difference(result: .different, reason: "only in formatting or the order of members")]
+    }
+
+    /// - Parameters: At most one is nil.
+    static func between(_ from: FetchedSecretValue?, _ to: FetchedSecretValue?) -> Difference {
+        guard let from, let to else {
+            return Difference(result: .missing, side: from == nil ? .from : .to, from: from, to: to)
+        }
+        return Difference(
+            result: from == to ? .equal : .different,
+            reason: from.isText == to.isText ? nil : "one is binary, and the other text", from: from, to: to)
+    }
+
+    /// Descends into objects. Lists are compared as a whole.
+    private static func between(_ from: [JSONMember], _ to: [JSONMember], below prefix: String) -> [Difference] {
+        let (fromValues, toValues) = (from.valuesByName, to.valuesByName)
+        let names = Set(fromValues.keys).union(toValues.keys).sorted { $0.lexicographicallyPrecedes($1) }
+        return names.flatMap { name -> [Difference] in
+            let path = prefix + String(decoding: name, as: UTF8.self)
+            let (from, to) = (fromValues[name], toValues[name])
+            if case .object(let from)? = from, case .object(let to)? = to, !from.isEmpty || !to.isEmpty {
+                return between(from, to, below: path + ".")
+            }
+            var difference = between(from?.asValue, to?.asValue)
+            if difference.result == .equal, from?.kind != to?.kind {
+                difference = Difference(
+                    result: .different, reason: "only one is a string", from: difference.from, to: difference.to)
+            }
+            difference.member = path
+            return [difference]
+        }
+    }
+}
+
+extension JSONValue {
+    /// The member as `secret get` and `run` deliver it.
+    var asValue: FetchedSecretValue { FetchedSecretValue(isText: true, bytes: memberText) }
+
+    func isIdentical(to other: JSONValue) -> Bool { kind == other.kind && asValue == other.asValue }
+}
+
+extension [JSONMember] {
+    /// Keyed by bytes, since `String` treats different spellings of a character as equal and JSON does not.
+    var valuesByName: [[UInt8]: JSONValue] { Dictionary(map { ([UInt8]($0.name.utf8), $0.value) }) { $1 } }
+}

@@ -1,0 +1,209 @@
+internal import AWSClient
+internal import AgentConfig
+internal import CommandLine
+internal import Crypto
+internal import HTTPClient
+internal import Import
+internal import JSON
+internal import SecretReader
+
+/// Copies one secret at a time, with a constant number of calls for each.
+struct SecretCopier {
+    struct Job {
+        let source: SecretMetadata
+        /// The name within the source folder.
+        var sourceName = ""
+        /// The source's value, if it has been read already.
+        var sourceVersion: FetchedVersion?
+        /// The name or ARN of the copy.
+        var target: String
+        var targetMember: String?
+
+        var label: String { target + (targetMember.map { "#" + $0 } ?? "") }
+    }
+
+    private typealias Entry = ImportReport.Entry
+
+    /// The secret that a job writes to, if it exists already.
+    private struct Target {
+        let metadata: SecretMetadata
+        /// Nil if it has no value.
+        let version: FetchedVersion?
+    }
+
+    private let from: SecretLocation
+    private let client: APIClient
+    private let overwrites: Bool
+    private let merges: Bool
+    private let isDryRun: Bool
+    private var importer: SecretImporter
+    private var protections: SkippedProtections
+
+    init(from: SecretLocation, to: SecretLocation, overwrites: Bool, merges: Bool, isDryRun: Bool) {
+        self.from = from
+        client = to.client
+        self.overwrites = overwrites
+        self.merges = merges
+        self.isDryRun = isDryRun
+        importer = SecretImporter(into: to.client, isDryRun: isDryRun, overwrites: overwrites)
+        protections = SkippedProtections(source: from.client)
+    }
+
+    /// - Returns: One entry for the secret, or one for each member if members are copied.
+    /// - Throws: ``ClientFailure`` if a cluster does not respond.
+    mutating func copy(_ job: Job) async throws -> [ImportReport.Entry] {
+        do {
+            let source = try await readSource(job)
+            let target = try await readTarget(job.target)
+            var entries = try await write(source, to: target, job)
+            if let index = entries.firstIndex(where: { $0.result.verb != nil }) {
+                let skipped = await findSkipped(of: job.source, lackedBy: target?.metadata)
+                if !skipped.isEmpty { entries[index].skipped = skipped }
+            }
+            return entries
+        } catch let error as InvalidValue {
+            return [Entry(name: job.label, result: .refused, reason: error.reason)]
+        } catch let error as CommandFailure {
+            return [Entry(name: job.label, result: .refused, reason: error.description)]
+        }
+    }
+
+    private func readSource(_ job: Job) async throws -> FetchedVersion {
+        if let version = job.sourceVersion { return version }
+        switch try await from.read(job.sourceName) {
+        case .value(let version): return version
+        case .missing, .deleted: throw InvalidValue("its source has no value")
+        case .unreadable(let reason): throw InvalidValue(reason)
+        }
+    }
+
+    private func readTarget(_ id: String) async throws -> Target? {
+        let description = try await client.call("DescribeSecret") { $0.member("SecretId", id) }
+        if description.code == SingleSecretClient.notFoundCode { return nil }
+        guard description.status == 200, let metadata = description.json.map(SecretMetadata.init) else {
+            throw InvalidValue("is refused by the cluster: \(description.refusal)")
+        }
+        guard !metadata.isDeleted else {
+            throw InvalidValue("is scheduled for deletion; 'conclave secret restore' brings it back")
+        }
+        let reference = ValueReference(id: metadata.arn)
+        let results = try await client.read([reference])
+        do throws(ClientFailure) {
+            return Target(metadata: metadata, version: try results.version(of: reference))
+        } catch {
+            guard error.code == SingleSecretClient.notFoundCode else { throw InvalidValue(error.description) }
+            return Target(metadata: metadata, version: nil)
+        }
+    }
+
+    private mutating func write(_ source: FetchedVersion, to target: Target?, _ job: Job) async throws -> [Entry] {
+        let sourceMember = try from.reference.member.map { try source.json(at: $0) }
+        var value = sourceMember?.asValue ?? source.value
+        if let path = job.targetMember {
+            guard value.isText else { throw InvalidValue("a member cannot be binary") }
+            let member = JSONMember(name: path, value: sourceMember ?? .secret(value.bytes))
+            if let target, let version = target.version {
+                return try await writeMembers([member], to: version, of: target.metadata, job)
+            }
+            value = JSONValue.object([member]).asValue
+        }
+        guard let target else {
+            let description = sourceMember == nil ? job.source.json["Description"]?.text : nil
+            try await importer.create(job.target, value: value, description: description)
+            return [Entry(name: job.label, result: .created)]
+        }
+        var changes: String?
+        if let version = target.version {
+            guard version.value != value else { return [Entry(name: job.label, result: .equal)] }
+            if merges, sourceMember == nil, let members = try? SecretDocument(source).members, !members.isEmpty,
+                (try? SecretDocument(version)) != nil
+            {
+                return try await writeMembers(members, to: version, of: target.metadata, job)
+            }
+            changes = sourceMember == nil ? Self.memberChanges(Difference.between(source, version)) : nil
+            guard overwrites else { return [Self.keptEntry(job.label, of: target.metadata, changes: changes)] }
+        }
+        try Self.checkIsWritable(target.metadata)
+        try await importer.overwrite(target.metadata.arn, value: value)
+        let result: ImportReport.Result = target.version == nil ? .completed : .overwritten
+        return [Entry(name: job.label, result: result, reason: changes.map { "it " + $0 })]
+    }
+
+    /// Writes the members as one version, without losing a concurrent change.
+    private mutating func writeMembers(
+        _ members: [JSONMember], to current: FetchedVersion, of metadata: SecretMetadata, _ job: Job
+    ) async throws -> [Entry] {
+        var entries: [Entry] = []
+        let overwrites = overwrites
+        func merged(with version: FetchedVersion) throws -> SecretBytes {
+            let document: SecretDocument
+            do throws(ClientFailure) { document = try SecretDocument(version) } catch {
+                throw InvalidValue(error.description)
+            }
+            let values = document.members.valuesByName
+            entries = members.map { member in
+                let name = "\(job.target)#\(member.name)"
+                let old = job.targetMember.map(document.value(at:)) ?? values[Array(member.name.utf8)]
+                guard let old else { return Entry(name: name, result: .created) }
+                if old.isIdentical(to: member.value) { return Entry(name: name, result: .equal) }
+                return overwrites ? Entry(name: name, result: .overwritten) : Self.keptEntry(name, of: metadata)
+            }
+            let changes = zip(members, entries).filter { $1.result.verb != nil }.map(\.0)
+            guard let first = changes.first else { return version.value.bytes }
+            try Self.checkIsWritable(metadata)
+            return try job.targetMember.map { try document.setting(path: $0, to: first.value) }
+                ?? document.setting(changes)
+        }
+        if isDryRun {
+            let value = FetchedSecretValue(isText: true, bytes: try merged(with: current))
+            guard value.bytes.count <= ValueInput.byteCountMax else { throw ValueInput.tooLongError }
+            if value != current.value { try await importer.overwrite(metadata.arn, value: value) }
+        } else {
+            var secret = SingleSecretClient(id: metadata.arn, client: client)
+            _ = try await secret.update(from: current, merged)
+        }
+        return entries
+    }
+
+    private static func checkIsWritable(_ target: SecretMetadata) throws(InvalidValue) {
+        if let reason = reasonNotToWrite(target) { throw InvalidValue(reason) }
+    }
+
+    private static func reasonNotToWrite(_ target: SecretMetadata) -> String? {
+        if target.isReplica { return "is a replica, which only its primary can change" }
+        // A rotation that was turned off midway may have set its password already.
+        let isRotating = target.isRotationEnabled || target.pendingVersion != nil
+        return isRotating ? "is rotating, so a copy never changes it" : nil
+    }
+
+    private static func keptEntry(_ name: String, of target: SecretMetadata, changes: String? = nil) -> Entry {
+        Entry(
+            name: name, result: .different,
+            reason: reasonNotToWrite(target) ?? "--overwrite \(changes ?? "replaces it")")
+    }
+
+    /// Describes what replacing a whole JSON secret does to its members, like "adds A; removes B".
+    private static func memberChanges(_ differences: [Difference]) -> String? {
+        let groups: [(verb: String, differences: [Difference])] = [
+            ("adds", differences.filter { $0.side == .to }),
+            ("changes", differences.filter { $0.result == .different }),
+            ("removes", differences.filter { $0.side == .from }),
+        ]
+        let phrases = groups.compactMap { verb, differences in
+            let names = differences.compactMap(\.member)
+            return names.isEmpty ? nil : verb + " " + names.joined(separator: ", ")
+        }
+        return phrases.isEmpty ? nil : phrases.joined(separator: "; ")
+    }
+
+    /// Never throws, since the write has happened and must be reported.
+    private mutating func findSkipped(of source: SecretMetadata, lackedBy target: SecretMetadata?) async -> [String] {
+        var skipped =
+            (try? await protections.find(of: source.json, lackedBy: target.map { ($0.json, client) }))
+            ?? ["any KMS key or resource policy (the check got no response)"]
+        // Policies may depend on tags, which is also why a grant to write does not allow setting them.
+        if !source.json.list("Tags").isEmpty, target?.json.list("Tags").isEmpty != false { skipped.append("its tags") }
+        if source.isRotationEnabled { skipped.append("its rotation, so the copy will become outdated") }
+        return skipped
+    }
+}

@@ -1,0 +1,113 @@
+internal import AWSClient
+internal import AgentConfig
+internal import ArgumentParser
+internal import CommandLine
+internal import Import
+internal import JSON
+internal import SecretReader
+
+struct SecretCopy: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "copy", abstract: "Copy a secret, a member or a folder, also to another cluster.",
+        discussion: """
+            Creates what is missing, with its current value and description. Existing values change only with \
+            --overwrite, and those of rotating secrets never. After an interruption, run the same command again.
+
+            The exit status is 0 if TO has all that FROM has, 1 if different values were kept, and 2 after an error or \
+            a refusal.
+
+            Example:
+              conclave secret copy staging/ prod/ --merge --dry-run
+            """)
+
+    @Argument(help: "A folder, which ends with a slash, a secret, or NAME#member.", completion: .secretName)
+    var from: String
+
+    @Argument(help: "Where to copy it. A member keeps its name unless you give another.", completion: .secretName)
+    var to: String
+
+    @Flag(help: "Replace values that differ.")
+    var overwrite = false
+
+    @Flag(help: "Copy JSON secrets member by member, and keep the members that only TO has.")
+    var merge = false
+
+    @Flag(help: "Show what would happen, and write nothing.")
+    var dryRun = false
+
+    @OptionGroup var options: TwoClusterOptions
+
+    func run() async throws {
+        try await withDiffExitStatus {
+            let (from, to) = try options.locations(from: self.from, to: self.to)
+            guard to.reference.source.stage == nil, to.reference.source.versionID == nil else {
+                throw CommandFailure(description: "TO cannot name a version, since a copy becomes the current one")
+            }
+            let progress = ProgressLine("Listing")
+            defer { progress.end() }
+            let jobs = from.isFolder ? try await folderJobs(from, to) : [try await singleJob(from, to)]
+            var copier = SecretCopier(from: from, to: to, overwrites: overwrite, merges: merge, isDryRun: dryRun)
+            var report = ImportReport(dryRun: dryRun)
+            defer { if !report.entries.isEmpty { options.common.printResult(report, report.summary) } }
+            Interruption.startDeferring()
+            for (index, job) in jobs.enumerated() {
+                progress.update(dryRun ? "Comparing" : "Copying", done: index, of: jobs.count)
+                let entries: [ImportReport.Entry]
+                do {
+                    guard !Interruption.isRequested else { throw CommandFailure(description: "interrupted") }
+                    entries = try await copier.copy(job)
+                } catch {
+                    throw CommandFailure(
+                        description: "\(error)\n\(index) of \(jobs.count) secrets are done. "
+                            + "Run the command again to go on with \(job.target).")
+                }
+                report.entries += entries
+                // Print at once, so that even a killed command has said what it did.
+                if options.common.format == .text { FileHandles.print(entries.map(report.line).joined()) }
+            }
+            let results = Set(report.entries.map(\.result))
+            return results.contains(.refused) ? 2 : results.contains(.different) ? 1 : 0
+        }
+    }
+
+    private func singleJob(_ from: SecretLocation, _ to: SecretLocation) async throws -> SecretCopier.Job {
+        let version = try await from.readExisting()
+        let member = from.reference.member
+        if let member { _ = try version.json(at: member) }
+        var secret = SingleSecretClient(id: from.id, client: from.client)
+        let description = try await secret.send("DescribeSecret")
+        var job = SecretCopier.Job(
+            source: SecretMetadata(
+                (description.status == 200 ? description.json : nil)
+                    ?? .object([JSONMember(name: "ARN", value: .string(version.arn))])),
+            sourceVersion: version, target: to.id)
+        if to.isFolder {
+            job.target += member ?? String(version.name.split(separator: "/").last ?? "")
+        } else {
+            job.targetMember = to.reference.member ?? member
+        }
+        return job
+    }
+
+    private func folderJobs(_ from: SecretLocation, _ to: SecretLocation) async throws -> [SecretCopier.Job] {
+        guard to.isFolder else {
+            throw CommandFailure(description: "FROM is a folder, so TO must be one too, like \(to.id)/")
+        }
+        let jobs = try await from.list().sorted { $0.key < $1.key }.map {
+            SecretCopier.Job(source: $0.value, sourceName: $0.key, target: to.id + $0.key)
+        }
+        guard let first = jobs.first else { throw from.emptyFolderError }
+        if let job = jobs.first(where: { $0.target.hasPrefix(from.id) }), try await isSameAccount(first.source, to) {
+            throw CommandFailure(
+                description: "the copy \(job.target) would be inside its source \(from.id); choose another folder")
+        }
+        return jobs
+    }
+
+    /// Two profiles may lead to the same account. An ARN ends with random characters, so it shows whether they do.
+    private func isSameAccount(_ sourceSecret: SecretMetadata, _ to: SecretLocation) async throws -> Bool {
+        guard options.fromProfile != options.toProfile else { return true }
+        var secret = SingleSecretClient(id: sourceSecret.name, client: to.client)
+        return try await secret.send("DescribeSecret").json?["ARN"]?.text == sourceSecret.arn
+    }
+}

@@ -1,0 +1,115 @@
+internal import AWSClient
+internal import AgentConfig
+internal import ArgumentParser
+internal import CommandLine
+internal import HTTPClient
+internal import JSON
+internal import SecretReader
+
+/// What `diff`, `copy` and `export` take: a folder, a secret or a member, in some cluster.
+struct SecretLocation {
+    /// The outcome of reading one secret.
+    enum Content {
+        case value(FetchedVersion)
+        /// The secret does not exist, or has no current value.
+        case missing
+        case deleted
+        case unreadable(reason: String)
+    }
+
+    /// For a folder, the ID is its name with the final slash.
+    var reference: ValueReference
+    let client: APIClient
+    let profile: String?
+
+    init(_ text: String, origin: String, client: APIClient, profile: String? = nil) throws {
+        reference = try RawSetting(text: text, origin: origin).parse(ValueReference.parse)
+        self.client = client
+        self.profile = profile
+        guard reference.source.kind == .secret else {
+            throw CommandFailure(description: "this command takes only secrets; for a parameter, use 'aws ssm'")
+        }
+        guard !id.hasSuffix("/") || (isFolder && id.hasOnlySecretNameCharacters), !id.contains("*") else {
+            throw CommandFailure(description: "'\(text.asOneLine)' is neither a secret nor a folder, like prod/shop/")
+        }
+    }
+
+    var id: String { reference.source.id }
+    var isFolder: Bool { id.hasSuffix("/") && reference == ValueReference(id: id) }
+    var label: String { reference.description + (profile.map { " (profile \($0))" } ?? "") }
+
+    /// Returns the folder's secrets that the caller may know of, by their names within the folder.
+    func list() async throws -> [String: SecretMetadata] {
+        do throws(ClientFailure) {
+            let found = try await client.search(SecretSearch(prefix: id))
+            let secrets = try await found.secrets + client.undescribableSecrets(in: id, besides: found.names)
+            return Dictionary(secrets.map(SecretMetadata.init).map { (String($0.name.dropFirst(id.count)), $0) }) { $1 }
+        } catch { throw error.withContext("cannot list \(label)") }
+    }
+
+    var emptyFolderError: CommandFailure {
+        CommandFailure(
+            description: "found no secret in \(label); check the name, and that you are allowed "
+                + "secretsmanager:DescribeSecret there")
+    }
+
+    /// Reads the secret, or the one that has this name within the folder.
+    func read(_ name: String = "") async throws -> Content {
+        var reference = reference
+        reference.source.id += name
+        let results = try await client.read([reference])
+        do throws(ClientFailure) { return .value(try results.version(of: reference)) } catch {
+            if error.code == SingleSecretClient.notFoundCode { return .missing }
+            // AWS has no error code of its own for a deleted secret.
+            if error.description.contains("marked for deletion") { return .deleted }
+            return .unreadable(reason: error.description)
+        }
+    }
+
+    /// Reads a secret that must exist.
+    func readExisting() async throws -> FetchedVersion {
+        var secret = SingleSecretClient(id: id, client: client)
+        do { return try await secret.read(reference) } catch {
+            let folder = try? await client.search(SecretSearch(prefix: id + "/"), pagesMax: 1)
+            guard folder?.secrets.isEmpty == false else { throw error }
+            throw CommandFailure(description: "\(error)\nFor the folder, write \(id)/.")
+        }
+    }
+}
+
+/// The options of a command with two sides.
+struct TwoClusterOptions: ParsableArguments {
+    @Option(help: .init("The AWS profile of FROM's cluster. (default: the usual connection)", valueName: "profile"))
+    var fromProfile: String?
+
+    @Option(help: .init("The AWS profile of TO's cluster. (default: the usual connection)", valueName: "profile"))
+    var toProfile: String?
+
+    @OptionGroup var common: ClientOptions
+
+    func locations(from: String, to: String) throws -> (from: SecretLocation, to: SecretLocation) {
+        let source = try client(profile: fromProfile)
+        let target = fromProfile == toProfile ? source : try client(profile: toProfile)
+        return (
+            try SecretLocation(from, origin: "FROM", client: source, profile: fromProfile),
+            try SecretLocation(to, origin: "TO", client: target, profile: toProfile)
+        )
+    }
+
+    private func client(profile: String?) throws -> APIClient {
+        guard let profile else { return try common.client(retryPolicy: .bulk) }
+        let source = ClientSettingsSource(flags: ["profile": profile], variable: EnvironmentVariables.text)
+        // With a mistyped profile, AWS's variables would silently select the other side's cluster.
+        if let failure = source.profileFailure { throw failure }
+        for warning in source.warnings { FileHandles.printToStandardError("Warning: \(warning).") }
+        return try APIClient(source, retryPolicy: .bulk)
+    }
+}
+
+/// Runs a command that has the exit statuses of diff(1), where 1 means a difference and 2 an error.
+func withDiffExitStatus(_ body: () async throws -> Int32) async throws {
+    var status: Int32 = 2
+    do { status = try await body() } catch { FileHandles.printToStandardError("Error: \(error)") }
+    Interruption.exitIfRequested()
+    if status != 0 { throw ExitCode(status) }
+}

@@ -1,0 +1,148 @@
+internal import AWSClient
+internal import CommandLine
+internal import Crypto
+internal import HTTPClient
+internal import Import
+internal import JSON
+internal import SecretReader
+
+/// The text of a secret that is a JSON object. Changing a member keeps every other byte.
+struct SecretDocument {
+    /// Where one member or element is in the text.
+    private struct Child {
+        /// The white space before it.
+        var indent: Range<Int>
+        /// The colon after a member's name, with its white space.
+        var separator: Range<Int>
+        var value: Range<Int>
+    }
+
+    let members: [JSONMember]
+    private let text: SecretBytes
+
+    /// Throws unless the value is a JSON object.
+    init(_ version: FetchedVersion) throws(ClientFailure) {
+        guard version.value.isText else { throw ClientFailure("the secret '\(version.name)' is binary") }
+        members = try version.parseObject()
+        text = version.value.bytes
+    }
+
+    /// Follows a path as `secret get` does.
+    func value(at path: String) -> JSONValue? { JSONValue.object(members).descendant(at: path)?.value }
+
+    /// Returns the input as a string, unless it is JSON of the type that the member has now.
+    func typedValue(_ input: SecretBytes, at path: String) -> JSONValue {
+        var limits = JSONLimits()
+        (limits.values, limits.numberBytes) = (ValueInput.byteCountMax, ValueInput.byteCountMax)
+        guard let kind = value(at: path)?.kind, kind != .secret,
+            let json = try? JSONReader.readSecret(input.bytes, limits: limits), json.kind == kind
+        else { return .secret(input) }
+        return json
+    }
+
+    /// Replaces the value at a path. A new member goes into the innermost object that the path names.
+    func setting(path: String, to value: JSONValue) throws(CommandFailure) -> SecretBytes {
+        let root = JSONValue.object(members)
+        if let found = root.descendant(at: path) {
+            return applying([(range(at: found.positions), value.serialized)])
+        }
+        let bytes = Array(path.utf8)
+        for dot in bytes.indices.reversed() where bytes[dot] == UInt8(ascii: ".") {
+            guard let parent = root.descendant(at: String(decoding: bytes[..<dot], as: UTF8.self)) else { continue }
+            guard parent.value.kind != .array else {
+                throw CommandFailure(
+                    description: "'\(path.asOneLine)' names no element of its list; set the whole list")
+            }
+            guard parent.value.kind == .object else { continue }
+            let member = JSONMember(name: String(decoding: bytes[(dot + 1)...], as: UTF8.self), value: value)
+            return applying([appending([member], toObjectAt: range(at: parent.positions).lowerBound)])
+        }
+        return setting([JSONMember(name: path, value: value)])
+    }
+
+    /// Replaces or adds top-level members.
+    func setting(_ changes: [JSONMember]) -> SecretBytes {
+        let ranges = Dictionary(
+            uniqueKeysWithValues: zip(members.map { Array($0.name.utf8) }, children(at: rootStart).map(\.value)))
+        let replacements = changes.compactMap { change in
+            ranges[Array(change.name.utf8)].map { ($0, change.value.serialized) }
+        }
+        let additions = changes.filter { ranges[Array($0.name.utf8)] == nil }
+        return applying(replacements + [appending(additions, toObjectAt: rootStart)])
+    }
+
+    private typealias Edit = (range: Range<Int>, text: SecretBytes)
+
+    /// A byte order mark and white space may come before the object.
+    private var rootStart: Int { text.withUnsafeBytes { $0.firstIndex(of: UInt8(ascii: "{")) ?? 0 } }
+
+    private func range(at positions: [Int]) -> Range<Int> {
+        positions.reduce(rootStart..<text.count) { children(at: $0.lowerBound)[$1].value }
+    }
+
+    /// Lays the new members out like the object's last one.
+    private func appending(_ additions: [JSONMember], toObjectAt start: Int) -> Edit {
+        let last = children(at: start).last
+        let pieces = additions.enumerated().flatMap { index, member in
+            [
+                SecretBytes(utf8: last == nil && index == 0 ? "" : ","), slice(last?.indent ?? 0..<0),
+                JSONValue.string(member.name).serialized, last.map { slice($0.separator) } ?? SecretBytes(utf8: ":"),
+                member.value.serialized,
+            ]
+        }
+        let end = last?.value.upperBound ?? start + 1
+        return (end..<end, SecretBytes(joining: pieces))
+    }
+
+    private func applying(_ edits: [Edit]) -> SecretBytes {
+        var pieces: [SecretBytes] = []
+        var position = 0
+        for edit in edits.sorted(by: { $0.range.lowerBound < $1.range.lowerBound }) {
+            pieces += [slice(position..<edit.range.lowerBound), edit.text]
+            position = edit.range.upperBound
+        }
+        return SecretBytes(joining: pieces + [slice(position..<text.count)])
+    }
+
+    private func slice(_ range: Range<Int>) -> SecretBytes {
+        text.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[range])) }
+    }
+
+    /// Splits the object or array that begins at `start`. The text is known to be valid JSON.
+    private func children(at start: Int) -> [Child] {
+        text.withUnsafeBytes { bytes in
+            func trimmed(_ range: Range<Int>) -> Range<Int> {
+                let indices = range.lazy.filter { !" \t\r\n".utf8.contains(bytes[$0]) }
+                return indices.first.map { $0..<(indices.last ?? $0) + 1 } ?? range.upperBound..<range.upperBound
+            }
+            var children: [Child] = []
+            var childStart = start + 1
+            var colon: Int?
+            var depth = 0
+            var index = start + 1
+            while depth >= 0 {
+                let character = Unicode.Scalar(bytes[index])
+                switch character {
+                case "\"":
+                    index += 1
+                    while bytes[index] != UInt8(ascii: "\"") { index += bytes[index] == UInt8(ascii: "\\") ? 2 : 1 }
+                case "{", "[": depth += 1
+                case "}", "]": depth -= 1
+                case ":" where depth == 0: colon = index
+                default: break
+                }
+                if depth < 0 || (depth == 0 && character == ",") {
+                    let value = trimmed((colon.map { $0 + 1 } ?? childStart)..<index)
+                    let nameEnd = colon.map { trimmed(childStart..<$0).upperBound } ?? value.lowerBound
+                    let indent = childStart..<trimmed(childStart..<index).lowerBound
+                    if !value.isEmpty {
+                        children.append(Child(indent: indent, separator: nameEnd..<value.lowerBound, value: value))
+                    }
+                    (childStart, colon) = (index + 1, nil)
+                }
+                index += 1
+            }
+            return children
+        }
+    }
+}

@@ -1,0 +1,197 @@
+internal import AWSClient
+internal import AgentConfig
+internal import ArgumentParser
+internal import CommandLine
+internal import Crypto
+internal import FoundationEssentials
+internal import HTTPClient
+internal import JSON
+internal import RotationClient
+internal import SecretReader
+
+struct SecretRotate: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rotate", abstract: "Rotate a secret now, and wait for the result.",
+        discussion: """
+            A database login without a rotation function gets the built-in one for its 'engine', with alternating users \
+            if it has a 'masterarn'. If a rotation is unfinished, this command retries and finishes that one.
+
+            The exit status is 0 once the new value is current. After a failure, a timeout or Ctrl-C, the cluster keeps \
+            trying.
+
+            Example:
+              conclave secret rotate shop/app --every 30d
+            """)
+
+    private struct Outcome: Encodable {
+        let name: String
+        let arn: String
+        let versionId: String
+        let function: String?
+        let nextRotation: String?
+    }
+
+    /// Leaves room in the name of the function's role, which adds the region and has at most 64 characters.
+    private static let functionNamePrefixMax = 28
+
+    @Argument(help: "Name or ARN of the secret.", completion: .secretName)
+    var secret: String
+
+    @Option(help: .init("Also rotate on a schedule, like 30d, 12h or 'cron(0 16 ? * SAT *)'.", valueName: "schedule"))
+    var every: String?
+
+    @Option(help: "Name or ARN of the function. (default: the one that rotates the secret)")
+    var function: String?
+
+    @Option(
+        help: .init("How long to wait. (default: \(RotationWaiter.defaultTimeoutSeconds))", valueName: "seconds"))
+    var timeoutSeconds: String?
+
+    @OptionGroup var options: ClientOptions
+
+    func run() async throws {
+        let schedule = try every.map { try RawSetting(text: $0, origin: "--every").parse(Schedule.parse) }
+        let timeout = try timeoutSeconds.map {
+            try RawSetting(text: $0, origin: "--timeout-seconds").parse(SettingParser.number(in: 1...86_400))
+        }
+        var client = try SingleSecretClient(secret, options)
+        let metadata = SecretMetadata(try await client.call("DescribeSecret"))
+        let function = try await functionARN(for: metadata, &client)
+        let waiter = try await RotationWaiter(secret: secret, client: client.client)
+        Interruption.startDeferring()
+        let version = try await start(with: function, schedule, &client)
+        do {
+            try await waiter.wait(for: version, timeoutSeconds: timeout ?? RotationWaiter.defaultTimeoutSeconds) {
+                Interruption.isRequested
+            }
+        } catch {
+            FileHandles.printToStandardError("Error: \(metadata.name) is not rotated: \(error)")
+            Interruption.exitIfRequested()
+            throw ExitCode.failure
+        }
+        // The rotation has succeeded, whether or not this call does.
+        let description = try? await client.call("DescribeSecret")
+        let outcome = Outcome(
+            name: metadata.name, arn: metadata.arn, versionId: version,
+            function: description?["RotationLambdaARN"]?.text, nextRotation: description?.time("NextRotationDate"))
+        let next =
+            outcome.nextRotation.map { " The next rotation is due by \($0)." }
+            ?? (description == nil ? "" : " It has no schedule; --every sets one.")
+        options.printResult(outcome, "Rotated \(outcome.name), version \(version).\(next)\n")
+    }
+
+    /// Returns the ID of the version that the rotation writes.
+    private func start(with function: String?, _ schedule: Schedule?, _ secret: inout SingleSecretClient) async throws
+        -> String
+    {
+        let (client, id) = (secret.client, secret.id)
+        func rotate(to version: String) async throws -> SecretsAnswer {
+            // The token makes it safe to repeat the request.
+            try await client.call("RotateSecret", isIdempotent: true) { json in
+                json.member("SecretId", id)
+                json.member("ClientRequestToken", version)
+                json.member("RotationLambdaARN", ifPresent: function)
+                if let schedule { json.object("RotationRules", schedule.write) }
+            }
+        }
+        let newVersion = UUID().uuidString.lowercased()
+        var answer = try await rotate(to: newVersion)
+        // AWS has no error code of its own for an unfinished rotation. Its own token resumes it.
+        if answer.message?.contains("previous rotation isn't complete") == true {
+            let pendingVersion = SecretMetadata(try await secret.call("DescribeSecret")).pendingVersion
+            answer = try await rotate(to: pendingVersion ?? newVersion)
+        }
+        let version = try await secret.checkResponse(answer)["VersionId"]?.text ?? newVersion
+        if version != newVersion {
+            FileHandles.printToStandardError("A rotation is under way already, so this command finishes that one.")
+        }
+        return version
+    }
+
+    /// Returns nil to keep the secret's function, or to let RotateSecret explain why the secret cannot be rotated.
+    private func functionARN(for metadata: SecretMetadata, _ secret: inout SingleSecretClient) async throws -> String? {
+        if let function {
+            let fields = metadata.arn.split(separator: ":")
+            guard !function.hasPrefix("arn:"), fields.count > 4 else { return function }
+            return "arn:\(fields[1]):lambda:\(fields[3]):\(fields[4]):function:\(function)"
+        }
+        guard metadata.json["RotationLambdaARN"] == nil, !metadata.isDeleted, !metadata.isReplica else { return nil }
+        let login = try await secret.read(ValueReference(id: secret.id))
+        let administratorID = try? login.member("masterarn").unwipedString
+        guard let engine = try? login.member("engine").unwipedString,
+            let kind = Self.builtInFunction(engine: engine, hasAdministrator: administratorID != nil)
+        else {
+            throw CommandFailure(
+                description: "'\(metadata.name)' has no rotation function, and is no login with the 'engine' of a "
+                    + "supported database. Give --function; for random values, make one with "
+                    + "'conclave function create NAME --kind generated --secret \(metadata.name)'")
+        }
+        var administrator: String?
+        if let administratorID {
+            // The secret's writer chose this text, so it enters the role's policy only as the name of a real secret.
+            let answer = try await secret.client.call("DescribeSecret") { $0.member("SecretId", administratorID) }
+            guard answer.status == 200, let found = answer.json.map(SecretMetadata.init) else {
+                throw CommandFailure(
+                    description: "the 'masterarn' of '\(metadata.name)' must name the administrator's secret: "
+                        + (answer.code ?? answer.refusal))
+            }
+            administrator = administratorID.hasPrefix("arn:") ? found.arn : found.name
+        }
+        return try await register(kind, for: metadata, reading: administrator, using: secret.client)
+    }
+
+    private func register(
+        _ kind: BuiltInFunction, for secret: SecretMetadata, reading administrator: String?, using client: APIClient
+    ) async throws -> String {
+        // The ARN's random suffix keeps secrets with similar names apart.
+        let stem = secret.name.map { $0.isLetter || $0.isNumber ? $0 : "-" }.suffix(Self.functionNamePrefixMax)
+        let function = NewFunction(
+            name: String(stem.drop { $0 == "-" }) + secret.arn.suffix(7), handler: kind.handler,
+            rotating: [secret.name], reading: administrator.map { [$0] } ?? [])
+        do {
+            let view = try await function.createOrComplete(using: client)
+            FileHandles.printToStandardError(
+                "Registered the function \(view.name) (\(kind.rawValue))"
+                    + (administrator.map { ", which may read \($0)." } ?? "."))
+            return view.arn
+        } catch let error as ClientFailure where error.description.contains("not authorized") {
+            throw CommandFailure(
+                description: "cannot create the function for '\(secret.name)': \(error)\n"
+                    + "The first rotation needs lambda:GetFunctionConfiguration, CreateFunction and AddPermission, and "
+                    + "iam:CreateRole, GetRole, UpdateAssumeRolePolicy, PutRolePolicy and PassRole. Ask an "
+                    + "administrator to run this command once.")
+        }
+    }
+
+    private static func builtInFunction(engine: String, hasAdministrator: Bool) -> BuiltInFunction? {
+        switch engine {
+        case "postgres", "postgresql", "aurora-postgresql", "redshift":
+            hasAdministrator ? .postgreSQLAlternatingUsers : .postgreSQLSingleUser
+        case "mariadb", "mysql", "aurora-mysql": hasAdministrator ? .mySQLAlternatingUsers : .mySQLSingleUser
+        case "valkey", "redis": .valkey
+        default: nil
+        }
+    }
+}
+
+/// The value of `--every`.
+private enum Schedule {
+    case days(Int64)
+    case expression(String)
+
+    static func parse(_ text: String) throws(InvalidValue) -> Schedule {
+        if text.hasPrefix("cron(") || text.hasPrefix("rate(") { return .expression(text) }
+        switch (Int64(text.dropLast()), text.last) {
+        case (let days?, "d") where (1...1_000).contains(days): return .days(days)
+        case (let hours?, "h") where (4...24_000).contains(hours): return .expression("rate(\(hours) hours)")
+        default: throw InvalidValue("is not a schedule from 4h to 1000d, or one like 'cron(0 16 ? * SAT *)'")
+        }
+    }
+
+    func write(to json: inout JSONWriter) {
+        switch self {
+        case .days(let days): json.member("AutomaticallyAfterDays", days)
+        case .expression(let expression): json.member("ScheduleExpression", expression)
+        }
+    }
+}

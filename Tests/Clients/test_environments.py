@@ -1,0 +1,265 @@
+"""`conclave secret diff` and `copy`, and the guide to environments."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
+from __future__ import annotations
+
+import json
+import re
+import signal
+import subprocess
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.audit import records
+from support.functions import policy, register
+from support.importer import stored_values
+from support.keys import allow_statement, make_key, user
+from support.manual import Terminal, page_blocks, transcript
+from support.marks import LONG
+from support.node import ACCOUNT, MARKER, executable, new_name
+from support.secret_cli import (
+    SecretCLI,
+    cli,  # noqa: F401
+    current_value,
+    deny,
+    granted_user,
+    labels,
+    make_folder,
+)
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("everyday")
+
+
+def diff(cli, *words):
+    """Returns the exit status, and the result for each name, followed by its side if it has one."""
+    done = cli.attempt("diff", *words, "--format", "json")
+    assert done.stdout and MARKER.encode() not in done.stdout, done.stderr
+    return done.returncode, {
+        "#".join(filter(None, [row["name"], row.get("member")])): f"{row['result']} {row.get('side', '')}".strip()
+        for row in json.loads(done.stdout)["entries"]
+    }
+
+
+def copy(cli, source, target, *options):
+    """Returns the exit status, and the entry for each name within the target."""
+    done = cli.attempt("copy", source, target, *options, "--format", "json")
+    assert done.stdout and MARKER.encode() not in done.stdout, done.stderr
+    return done.returncode, {entry["name"].removeprefix(target): entry for entry in json.loads(done.stdout)["secrets"]}
+
+
+def results(outcome):
+    return outcome[0], {name: entry["result"] for name, entry in outcome[1].items()}
+
+
+def test_the_guide_works_as_printed(own_node, tmp_path):
+    settings = {name: text for name, text in own_node.client_environment().items() if name.startswith("AWS_")}
+    terminal = Terminal(tmp_path, **settings)
+    steps = [step for block in page_blocks("docs/use/environments.md") for step in transcript(block)]
+    for name, text in re.findall(r"==> (.+) <==\n([^=].*\n(?:[^=].*\n)*)", steps[0][1]):
+        (tmp_path / name).write_text(text)
+    for command, printed in steps:
+        done = terminal.attempt(f"exec 2>&1\n{command}")
+        pattern = re.sub(r"version\\ [\\0-9-]+\\\.", "version [0-9a-f-]+.", re.escape(printed.strip()))
+        output = done.stdout.replace("\n\n", "\n").strip()
+        assert re.fullmatch(pattern.replace(r"\.\.\.", ".*"), output, flags=re.S), f"$ {command}\n{done.stdout}"
+        assert done.returncode == ("different" in printed), command
+
+
+@LONG
+def test_diff_compares_secrets_and_members(cli, sm, value):
+    login = {"password": value, "port": 1, "tls": {"ca": "a", "key": "k"}, "hosts": [1, 2], "old": None}
+    changed = {"password": value + "x", "port": "1", "tls": {"ca": "a"}, "hosts": [1, 2], "new": ""}
+    left = make_folder(sm, {"db": login, "same": value, "a/only": "x", "bin": b"x", "spaced": '{"a": 1}', "gone": "x"})
+    right = make_folder(sm, {"db": changed, "same": value, "bin": "x", "spaced": '{"a":1}', "gone": "x"})
+    sm.delete_secret(SecretId=right + "gone")
+    sm.create_secret(Name=right + "a/only")
+    assert diff(cli, left, right) == (
+        1,
+        {
+            "a/only": "missing to",
+            "bin": "different",
+            "db#hosts": "equal",
+            "db#new": "missing from",
+            "db#old": "missing to",
+            "db#password": "different",
+            "db#port": "different",
+            "db#tls.ca": "equal",
+            "db#tls.key": "missing to",
+            "gone": "missing to",
+            "same": "equal",
+            "spaced": "different",
+        },
+    )
+    text = cli.attempt("diff", left, right).stdout.decode()
+    assert MARKER not in text and "scheduled for deletion" in text and "has no value" in text
+    shown = cli.attempt("diff", left + "db#password", right + "db", "--show-values").stdout.decode()
+    assert f"  < {value}\n  > {value}x\n" in shown
+    assert diff(cli, left, left)[0] == 0
+    assert f"write {left}" in cli.refusal("diff", left[:-1], right[:-1], status=2)
+    assert "found no secret" in cli.refusal("diff", "none/a/", "none/b/", status=2)
+
+
+def test_what_the_caller_may_not_read_is_never_missing_equal_or_left_out(node, cli, sm, tmp_path):
+    values = {"open": "x", "denied": "x", "hidden": "x"}
+    left, right = make_folder(sm, values | {"unlisted": "x"}), make_folder(sm, values)
+    somebody = user(node, "secretsmanager:*")
+    deny(node, somebody, "GetSecretValue", left + "denied")
+    deny(node, somebody, "*", left + "unlisted")
+    deny(node, somebody, "*", right + "hidden")
+    restricted = cli.as_identity(somebody)
+    expected = {"open": "equal", "denied": "unreadable from", "hidden": "unreadable to", "unlisted": "unreadable from"}
+    assert diff(restricted, left, right) == (2, expected)
+    refused = dict.fromkeys(["denied", "hidden", "unlisted"], "refused")
+    assert results(copy(restricted, left, right)) == (2, {"open": "equal", **refused})
+    error = restricted.refusal("export", left, "--output", tmp_path / "out")
+    assert left + "denied" in error and left + "unlisted" in error and not (tmp_path / "out").exists()
+    # A caller who may not list the other folder at all.
+    reader = cli.as_identity(granted_user(node, read=right))
+    assert diff(reader, left, right) == (2, dict.fromkeys(values, "unreadable from"))
+
+    words = [executable(), "run", "--prefix", right, "--", "printenv", "OPEN"]
+    done = subprocess.run(words, env=restricted.environment, capture_output=True, text=True)
+    assert done.stdout == "x\n" and f"'{right}hidden' is left out" in done.stderr
+
+
+def test_copy_creates_what_is_missing_and_overwrites_only_on_request(node, cli, sm, value):
+    values = {"new/text": value, "binary": b"\xff\0", "same": "x", "changed": '{"a": 1, "b": 2}', "unset": "x"}
+    source = make_folder(sm, values)
+    target = make_folder(sm, {"same": "x", "changed": '{"b": 3, "c": 4}', "own": "x"})
+    sm.update_secret(SecretId=source + "binary", Description="A key")
+    before = stored_values(node, target)
+    empty = sm.create_secret(Name=target + "unset")
+    writer = cli.as_identity(granted_user(node, read=source, write=target))
+    plan = {"new/text": "created", "binary": "created", "same": "equal", "changed": "different", "unset": "completed"}
+    assert results(copy(writer, source, target, "--dry-run")) == (1, plan)
+    assert diff(cli, source, target)[1]["binary"] == "missing to" and labels(sm, empty["ARN"]) == []
+    status, entries = copy(writer, source, target)
+    assert results((status, entries)) == (1, plan)
+    assert entries["changed"]["reason"] == "--overwrite adds a; changes b; removes c"
+    assert ["GetResourcePolicy" in entry["skipped"][0] for entry in entries.values() if "skipped" in entry] == [True]
+    assert stored_values(node, target) == values | before
+    assert sm.describe_secret(SecretId=target + "binary")["Description"] == "A key"
+    again = dict.fromkeys(plan, "equal") | {"changed": "overwritten"}
+    assert results(copy(writer, source, target, "--overwrite")) == (0, again)
+    assert stored_values(node, target) == before | values
+    assert results(copy(writer, target, source, "--dry-run"))[1]["own"] == "refused"
+
+
+@LONG
+def test_copy_of_members_keeps_the_rest_of_the_target(cli, sm):
+    folder = make_folder(sm, {"a": '{"n": 1.50, "x.y": "1", "same": [1], "k": "new"}', "plain": "p"})
+    source, target = folder + "a", folder + "b"
+    sm.create_secret(Name=target, SecretString='{"k": "old", "x": {}, "same": [ 1 ], "own": "\\u00e9"}')
+    plan = {"#n": "created", "#x.y": "created", "#same": "equal", "#k": "different"}
+    assert results(copy(cli, source, target, "--merge", "--dry-run")) == (1, plan) and len(labels(sm, target)) == 1
+    assert results(copy(cli, source, target, "--merge")) == (1, plan) and len(labels(sm, target)) == 2
+    merged = '{"k": "old", "x": {}, "same": [ 1 ], "own": "\\u00e9", "n": 1.50, "x.y": "1"}'
+    assert current_value(sm, target) == merged
+    cli("copy", source + "#k", target, "--overwrite")
+    cli("copy", folder + "plain", target + "#x.p")
+    assert current_value(sm, target) == merged.replace("old", "new").replace("{}", '{"p":"p"}')
+    cli("copy", source + "#n", folder + "c#m")
+    cli("copy", source + "#k", folder + "sub/")
+    cli("copy", folder + "plain", folder + "sub/")
+    assert [current_value(sm, folder + name) for name in ("c", "sub/k", "sub/plain")] == ['{"m":1.50}', "new", "p"]
+    assert results(copy(cli, source + "#k", folder + "plain", "--overwrite")) == (2, {"#k": "refused"})
+    assert "no member 'none'" in cli.refusal("copy", source + "#none", target, status=2)
+
+
+def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(node, cli, sm):
+    source = make_folder(sm, {"rotating": {"a": "new"}, "deleted": "new"})
+    target = make_folder(sm, {"rotating": {"a": "old"}, "deleted": "old"})
+    sm.rotate_secret(SecretId=target + "rotating", RotationLambdaARN=register(node), RotateImmediately=False)
+    sm.delete_secret(SecretId=target + "deleted")
+    key = make_key(node)
+    sm.create_secret(Name=source + "guarded", SecretString="x", KmsKeyId=key, Tags=[{"Key": "team", "Value": "a"}])
+    statement = allow_statement(ACCOUNT, "secretsmanager:GetSecretValue")
+    sm.put_resource_policy(SecretId=source + "guarded", ResourcePolicy=policy(statement))
+    status, entries = copy(cli, source, target, "--overwrite")
+    assert results((status, entries)) == (2, {"rotating": "refused", "deleted": "refused", "guarded": "created"})
+    assert entries["guarded"]["skipped"] == [f"its KMS key {key}", "its resource policy", "its tags"]
+    assert "is rotating" in copy(cli, source, target, "--overwrite", "--merge")[1]["rotating"]["reason"]
+    assert current_value(sm, target + "rotating") == '{"a": "old"}'
+
+
+def profile_files(tmp_path, **nodes):
+    """Returns the variables that select a configuration file with a profile for each node."""
+    (tmp_path / "config").touch(0o600)
+    (tmp_path / "config").write_text(
+        "".join(
+            f"[profile {name}]\nendpoint_url = {node.endpoint}\nca_bundle = {node.ca_file}\nregion = {node.region}\n"
+            f"aws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n"
+            for name, node in nodes.items()
+        )
+    )
+    return {"AWS_CONFIG_FILE": str(tmp_path / "config")}
+
+
+@LONG
+def test_copy_and_diff_between_profiles(node, own_node, cli, sm, tmp_path):
+    folder = make_folder(sm, {"a": "1", "b/a": "2"})
+    cli = cli.with_variables(**profile_files(tmp_path, same=node, other=own_node))
+    assert diff(cli, folder, folder, "--to-profile", "other") == (1, {"a": "missing to", "b/a": "missing to"})
+    cli("copy", folder, folder, "--to-profile", "other")
+    assert stored_values(own_node, folder) == {"a": "1", "b/a": "2"}
+    assert diff(cli, folder, folder, "--from-profile", "other", "--to-profile", "same")[0] == 0
+    assert "othr" in cli.refusal("copy", folder, "elsewhere/", "--to-profile", "othr", status=2)
+    for options in [(), ("--to-profile", "same")]:
+        assert "inside its source" in cli.refusal("copy", folder, folder + "b/", *options, status=2)
+    assert "TO must be one too" in cli.refusal("copy", folder, "elsewhere", status=2)
+
+
+@LONG
+def test_interrupted_copy_says_what_is_done_and_resumes(node, cli, sm):
+    source, target = make_folder(sm, {f"{number:03}": "x" for number in range(150)}), new_name() + "/"
+    streams = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    with subprocess.Popen([executable(), "secret", "copy", source, target], env=cli.environment, **streams) as process:
+        first = process.stdout.readline()
+        process.send_signal(signal.SIGINT)
+        output, error = first + process.stdout.read(), process.stderr.read()
+    done = len(stored_values(node, target))
+    assert process.returncode == -signal.SIGINT and f"{done} of 150 secrets are done" in error
+    assert output.count("created     ") == done
+    assert Counter(results(copy(cli, source, target))[1].values()) == {"equal": done, "created": 150 - done}
+
+
+@LONG
+def test_progress_is_shown_on_a_terminal(cli, sm):
+    source = make_folder(sm, {f"{number:03}": "x" for number in range(400)})
+    for command, label in [("diff", b"Comparing"), ("copy", b"Copying")]:
+        with cli.with_variables(TERM="xterm").on_terminal(command, source, new_name() + "/") as session:
+            wait_for(lambda label=label: re.search(label + rb": \d+ of 400", session.screen()), 60, "the progress line")
+
+
+@LONG
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("count", [500, 5_000])
+def test_calls_grow_linearly_and_need_only_a_grant(own_node, count):
+    """With pytest's -s, this also prints how long both commands take."""
+    sm = own_node.client()
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda number: sm.create_secret(Name=f"from/{number}", SecretString="x"), range(count)))
+    somebody = granted_user(own_node, read="from/", write="to/")
+    environment = SecretCLI(own_node.client_environment()).as_identity(somebody).environment
+    for command, summary in [("copy", "created"), ("diff", "equal")]:
+        start = time.monotonic()
+        words = [executable(), "secret", command, "from/", "to/"]
+        done = subprocess.run(words, env=environment, capture_output=True, text=True)
+        print(f"\n{command} of {count} secrets: {time.monotonic() - start:.1f} s")
+        assert done.returncode == 0 and done.stdout.endswith(f"{count} {summary}.\n"), done.stderr
+
+    def all_calls():
+        found = records(own_node, "--principal", somebody.arn)
+        calls = Counter(record["eventName"] for record in found)
+        return calls["GetSecretValue"] >= 3 * count and calls
+
+    calls = wait_for(all_calls, 120, "the audit records", every=1)
+    assert calls.pop("SearchSecrets") <= 3 * (count // 100 + 1)
+    per_secret = {"GetSecretValue": 3 * count, "DescribeSecret": count, "CreateSecret": count}
+    assert calls == {**per_secret, "ListSecrets": 3, "GetResourcePolicy": 1}

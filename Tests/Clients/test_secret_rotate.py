@@ -1,0 +1,151 @@
+"""`conclave secret rotate`. The tests act as the runner; test_database_rotation.py has real databases."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
+from __future__ import annotations
+
+import json
+import signal
+import subprocess
+from contextlib import contextmanager
+
+import pytest
+
+from support.audit import wait_for_records
+from support.functions import Invocation, command, register, rotation, wait_for_event
+from support.keys import user
+from support.marks import LONG
+from support.node import executable
+from support.secret_cli import (
+    cli,  # noqa: F401
+    current_value,
+    make_folder,
+)
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("everyday", "rotation")
+
+TO_ROTATE = ["secretsmanager:DescribeSecret", "secretsmanager:RotateSecret", "lambda:InvokeFunction"]
+TO_REGISTER = [
+    "secretsmanager:GetSecretValue",
+    *(f"lambda:{action}" for action in ("GetFunctionConfiguration", "CreateFunction", "AddPermission")),
+    *(f"iam:{action}" for action in ("CreateRole", "GetRole", "UpdateAssumeRolePolicy", "PutRolePolicy", "PassRole")),
+]
+
+
+@contextmanager
+def started(cli, *words):
+    streams = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    with subprocess.Popen([executable(), *words], env=cli.environment, **streams) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def finish(process):
+    output, error = process.communicate(timeout=90)
+    return process.returncode, output + error
+
+
+def run_steps(node, function, count=4):
+    for _ in range(count):
+        Invocation(node, function).perform_step("new").end()
+
+
+def function_of(sm, name):
+    return wait_for(lambda: sm.describe_secret(SecretId=name).get("RotationLambdaARN"), 60, "the rotation", every=0.1)
+
+
+@pytest.mark.parametrize(
+    "login, kind",
+    [
+        ({"engine": "postgres"}, "postgresql-single-user"),
+        pytest.param({"engine": "mariadb", "masterarn": "keeper"}, "mysql-alternating-users", marks=LONG),
+        pytest.param({"engine": "redis"}, "valkey", marks=LONG),
+    ],
+)
+def test_a_login_gets_its_function_with_the_documented_rights(node, cli, sm, login, kind):
+    folder = make_folder(sm, {"keeper": "x"})
+    name = folder + "app.db"
+    sm.create_secret(Name=name, SecretString=json.dumps(login).replace("keeper", folder + "keeper"))
+    assert "iam:CreateRole" in cli.as_identity(user(node, *TO_ROTATE, TO_REGISTER[0])).refusal("rotate", name)
+    # This leaves the function behind, as an interruption would.
+    assert "RotateSecret" in cli.as_identity(user(node, TO_ROTATE[0], *TO_REGISTER)).refusal("rotate", name)
+    operator = cli.as_identity(user(node, *TO_ROTATE, *TO_REGISTER))
+    with started(operator, "secret", "rotate", name, "--every", "30d") as process:
+        run_steps(node, function_of(sm, name))
+        status, output = finish(process)
+    assert status == 0 and f"Rotated {name}" in output and f"({kind})" in output and "next rotation" in output
+    assert (f"may read {folder}keeper" in output) == ("masterarn" in login)
+    assert current_value(sm, name) == "new"
+    assert sm.describe_secret(SecretId=name)["RotationRules"] == {"AutomaticallyAfterDays": 30}
+
+
+@LONG
+def test_nothing_is_registered_for_input_that_cannot_work(node, cli, sm):
+    folder = make_folder(sm, {"token": "x", "wide": {"engine": "mysql", "masterarn": "*"}, "gone": {"engine": "mysql"}})
+    sm.delete_secret(SecretId=folder + "gone")
+    before = command(node, "function", "list").stdout
+    assert "--kind generated" in cli.refusal("rotate", folder + "token")
+    assert "must name the administrator's secret" in cli.refusal("rotate", folder + "wide")
+    assert "secret restore" in cli.refusal("rotate", folder + "gone")
+    for schedule in ("30", "1h", "0d", "d", ""):
+        assert "from 4h to 1000d" in cli.refusal("rotate", folder + "token", "--every", schedule)
+    assert command(node, "function", "list").stdout == before
+
+
+@pytest.mark.parametrize("retry", [("secret", "rotate"), pytest.param(("rotation", "retry", "--wait"), marks=LONG)])
+def test_a_failure_has_its_cause_and_a_retry_finishes_the_same_rotation(node, cli, sm, secret, retry):
+    name, function = secret["Name"], register(node)
+    with started(cli, "secret", "rotate", name, "--function", function.rpartition(":")[2], "--every", "6h") as process:
+        run_steps(node, function, count=1)
+        Invocation(node, function).end(error="The database is down")
+        status, output = finish(process)
+    assert status == 1 and "setSecret failed: Error: The database is down" in output
+    version = rotation(node, name)["VersionId"]
+    with started(cli, *retry, name, "--format", "json") as process:
+        # The cluster also retries by itself, so wait for the command's own request.
+        if "retry" in retry:
+            wait_for_records(node, "RetryRotation", "--secret", name)
+        else:
+            assert "under way already" in process.stderr.readline()
+        run_steps(node, function)
+        status, output = finish(process)
+    assert status == 0 and version in output
+    assert sm.get_secret_value(SecretId=name)["VersionId"] == version
+    assert sm.describe_secret(SecretId=name)["RotationRules"]["ScheduleExpression"] == "rate(6 hours)"
+
+
+@LONG
+def test_the_rotation_outlasts_a_missing_runner_a_timeout_and_ctrl_c(node, cli, secret):
+    name, function = secret["Name"], register(node)
+    assert "no runner" in cli.refusal("rotate", name, "--function", function, "--timeout-seconds", 1)
+    version = rotation(node, name)["VersionId"]
+    step = Invocation(node, function)
+    assert "no result after 1 s; the rotation continues" in cli.refusal("rotate", name, "--timeout-seconds", 1)
+    with started(cli, "secret", "rotate", name) as process:
+        assert "under way already" in process.stderr.readline()
+        process.send_signal(signal.SIGINT)
+        status, output = finish(process)
+    assert status == -signal.SIGINT and "the rotation continues" in output
+    step.perform_step("new").end()
+    run_steps(node, function, count=3)
+    wait_for_event(node, name, version, "succeeded")
+
+
+def test_set_and_edit_warn_during_a_rotation_and_rotate_reports_that_it_was_abandoned(node, cli, sm, name):
+    sm.create_secret(Name=name, SecretString="{}")
+    function = register(node)
+    assert cli.attempt("set", f"{name}#a", typed=b"1").stderr == b""
+    with started(cli, "secret", "rotate", name, "--function", function) as process:
+        run_steps(node, function, count=1)
+        for done in (
+            cli.attempt("set", f"{name}#a", typed=b"2"),
+            cli.with_variables(EDITOR="sed -i s/2/3/").attempt("edit", name),
+            cli.attempt("set", name, "--generate"),
+        ):
+            assert done.returncode == 0 and b"a rotation was under way" in done.stderr
+        status, output = finish(process)
+    assert status == 1 and "was abandoned" in output
