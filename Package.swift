@@ -190,7 +190,7 @@ let package = Package(
             module("Audit", on: ["S3", "Secrets"], small),
             module("Backups", on: ["ParameterStore", "Replicas", "S3", "Seals"], unoptimized),
             module("SignIn", on: ["Providers"], small),
-            module("Notifications", on: ["Providers", "Webhooks"], unoptimized),
+            module("Notifications", on: ["AccessRequests", "Webhooks"], unoptimized),
             module("AccessRequests", on: ["SignIn"], small),
             module("Explain", on: ["AccessRequestClient", "AccessRequests", "Audit", "SecretsManager", "SignIn"], unoptimized),
             module("Exposure", on: ["Explain", "SecretReader"], small),

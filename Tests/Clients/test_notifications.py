@@ -15,12 +15,15 @@ import pytest
 from support import functions
 from support.disk import small_file_system
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
+from support.grants import OnRequest
 from support.keys import SHORT
 from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node, new_value
 from support.notifications import SECONDS, Receiver, notify, running_receiver
 from support.operator import conclave, refusal
+from support.sign_in import enable
+from support.sign_in_roles import provider  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("notifications")
@@ -139,6 +142,41 @@ def test_storm_becomes_one_chat_message_without_mentions(own_node, receiver, tmp
     ):
         assert own_node.region in lines[0] and len(lines) == 23 and lines[-2] == "Not listed: 10 secret-expired."
         assert not any("@channel" in line or "example.org" in line for line in lines)
+
+
+@LONG
+def test_requests_are_announced_with_a_link_and_then_their_decisions(own_node, receiver, provider, tmp_path):  # noqa: F811
+    enable(own_node, provider)
+    scene = OnRequest(own_node, provider)
+    scene.approved()
+    reason = "<!channel> @here https://a.example"
+    receiver.add_to(own_node)
+    with running_receiver(tmp_path / "slack") as slack:
+        slack.add_to(own_node, "slack", "slack")
+        request = scene.person.request(scene.api, Reason=reason, DurationSeconds=1_800)
+        announced = receiver.wait_for_event("request.created")["request"]
+        text = wait_for(lambda: slack.posts, SECONDS, "the chat message")[0].json["text"]
+    url = f"{own_node.endpoint}/console#/requests/{request}"
+    assert announced == {
+        "id": request,
+        "account": own_node.account,
+        "person": scene.person.email,
+        "right": "read",
+        "pattern": scene.api,
+        "reason": reason,
+        "duration_seconds": 1_800,
+        "approvers": scene.approvers,
+        "url": url,
+    }
+    assert f"<{url}|" in text and not any(word in text for word in reason.split())
+
+    scene.approver.approve(request)
+    decision = {**announced, "decided_by": scene.approver.email}
+    assert receiver.wait_for_event("request.approved")["request"] == decision
+    denied = scene.person.request(scene.pattern)
+    scene.approver.call("DenyAccessRequest", RequestId=denied)
+    assert receiver.wait_for_event("request.denied")["request"]["id"] == denied
+    assert len(receiver.events("request.approved")) == 1
 
 
 @LONG

@@ -6,7 +6,7 @@ internal import Processes
 package import State
 internal import Synchronization
 
-/// Announces findings to chat channels and webhooks.
+/// Announces findings and access requests to chat channels and webhooks.
 package final class NotificationsCapability: SimpleCapability {
     package static var stateDescription: StateDescription { NotificationState.description }
     package static var services: [Service] { [] }

@@ -3,6 +3,14 @@ import Testing
 
 @testable import Notifications
 
+extension RequestSummary {
+    static func sample(id: String) -> RequestSummary {
+        RequestSummary(
+            id: id, account: "1", person: "ann", right: "read", pattern: "prod/*", reason: "<!here>",
+            durationSeconds: 5_400, approvers: "sre", url: "https://c/\(id)")
+    }
+}
+
 @Suite("What a receiver gets")
 struct MessageBodyTests {
     private func body(_ kind: Receiver.Kind, subjects: [String]) throws -> String {
@@ -21,6 +29,17 @@ struct MessageBodyTests {
             try body(.slack, subjects: ["node 2"])
                 == #"{"text":"Conclave cluster c, region r\nCRITICAL: disk-low: `node 2`\n"#
                 + #"Run 'conclave status' for causes and fixes."}"#)
+    }
+
+    @Test func requestHasALinkAndItsReasonIsText() throws {
+        let message = Message(timestamp: "T", events: [Event(type: .requestCreated, request: .sample(id: "7"))])
+        let origin = Origin(cluster: "c", region: "r")
+        #expect(
+            try message.body(for: .slack, from: origin)
+                == #"{"text":"Conclave cluster c, region r\nRequest 7: `ann` asks for read access to `prod/*` in account 1 "#
+                + #"for 90m. Reason: `&lt;!here&gt;`. Approvers: `sre`. <https://c/7|Open the request>"}"#)
+        let link = #"{"text":"[Open the request](https://c/7)","type":"TextBlock"}"#
+        #expect(try message.body(for: .teams, from: origin).firstRange(of: link) != nil)
     }
 
     @Test func usersTextCanNeitherMentionNorLink() {

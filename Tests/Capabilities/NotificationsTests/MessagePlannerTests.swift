@@ -7,7 +7,9 @@ import Testing
 
 /// Polls a planner every two seconds of simulated time, with the default timing.
 struct Timeline {
-    var planner = MessagePlanner(state: DeliveryState(), timing: Timing())
+    static let addedAt = Timestamp(millisecondsSince1970: 1_000)
+
+    var planner = MessagePlanner(state: DeliveryState(), timing: Timing(), receiverAddedAt: Self.addedAt)
     var isReceiverUp = true
     private let start = ContinuousClock.now
     private var second: Int64 = 0
@@ -28,7 +30,7 @@ struct Timeline {
     mutating func run(_ seconds: Int, _ findings: [Finding]) -> [[String]] { run(seconds, Observation(findings)) }
 
     private static func text(_ event: Event) -> String {
-        guard let finding = event.finding else { return event.type.rawValue }
+        guard let finding = event.finding else { return "\(event.type.rawValue) \(event.request?.id ?? "")" }
         return (event.type == .findingBegan ? "+" : "-") + (finding.count.map { "\($0) others" } ?? finding.subject)
             + (finding.flapping == true ? " flapping" : "")
     }
@@ -100,12 +102,38 @@ struct MessagePlannerTests {
         timeline.isReceiverUp = false
         _ = timeline.run(100, [finding("a"), finding("b")])
         let pending = try #require(timeline.planner.state.pendingMessage)
-        timeline.planner = MessagePlanner(state: timeline.planner.state, timing: Timing())
+        timeline.planner = MessagePlanner(
+            state: timeline.planner.state, timing: Timing(), receiverAddedAt: Timeline.addedAt)
         let findings = ["a", "b", "c"].map { finding($0) }
         _ = timeline.run(100, findings)
         #expect(timeline.planner.state.pendingMessage == pending)
         timeline.isReceiverUp = true
         #expect(timeline.run(600, findings) == [["+b"], ["+c"]])
+    }
+
+    private func requests(_ steps: [(Event.Kind, String)], at milliseconds: Int64 = 2_000) -> Observation {
+        var observation = Observation([])
+        observation.requests = steps.map {
+            RequestNotice(type: $0, time: Timestamp(millisecondsSince1970: milliseconds), request: .sample(id: $1))
+        }
+        return observation
+    }
+
+    @Test mutating func requestAndItsDecisionAreAnnouncedOnceAndSoon() {
+        #expect(timeline.run(12, requests([(.requestCreated, "1")])) == [["request.created 1"]])
+        #expect(timeline.run(12, requests([(.requestApproved, "1")])) == [["request.approved 1"]])
+        #expect(timeline.run(100, [finding("a")]) == [["+a"]])
+        #expect(timeline.run(40, requests([(.requestApproved, "1")])) == [])
+        #expect(timeline.planner.state.requestKeys == ["d1"])
+    }
+
+    @Test mutating func newReceiverGetsPendingRequestsButNoEarlierDecision() {
+        let earlier = requests([(.requestDenied, "1"), (.requestCreated, "2")], at: 0)
+        #expect(timeline.run(600, earlier) == [["request.created 2"]])
+    }
+
+    @Test mutating func noRequestIsLostInAStorm() {
+        #expect(timeline.run(600, requests((0..<150).map { (.requestCreated, "\($0)") })).map(\.count) == [100, 50])
     }
 
     @Test mutating func nodeThatLeavesAnnouncingToAnotherDoesNotEndItsOwn() {

@@ -83,7 +83,7 @@ struct NotificationStateTests {
         let json = """
             {"ended_findings":[{"ended_at":1,"key":{"code":"c","subject":"s"}}],"open_findings":[{"code":"c","count":2,\
             "expires":"T","flapping":true,"severity":"warning","subject":"s"}],\
-            "pending_message":{"events":[{"type":"test"}],"id":"msg_1","timestamp":"T"}}
+            "pending_message":{"events":[{"type":"test"}],"id":"msg_1","timestamp":"T"},"request_keys":["c1"]}
             """
         #expect(JSONText.line(try JSONText.value(DeliveryState.self, from: SecretBytes(utf8: json))) == json + "\n")
     }

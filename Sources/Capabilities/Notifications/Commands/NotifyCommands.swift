@@ -9,9 +9,10 @@ extension Receiver.Kind: ExpressibleByArgument {}
 /// `conclave notify`: the receivers of notifications.
 struct NotifyCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "notify", abstract: "Send findings to Slack, Teams or a webhook.",
+        commandName: "notify", abstract: "Send findings and access requests to Slack, Teams or a webhook.",
         discussion: """
-            A receiver is told when a warning or a critical finding of this region begins, and when it ends.
+            A receiver is told when a warning or a critical finding of this region begins, and when it ends. It also \
+            gets each access request, and its approval or denial.
 
             Example:
               conclave notify add ops --kind slack --url-file slack-url.txt

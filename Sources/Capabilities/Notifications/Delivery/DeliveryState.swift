@@ -10,6 +10,8 @@ struct DeliveryState: Codable, Equatable, Sendable {
     var openFindings: [FindingSummary] = []
     /// The most recently announced ends, to recognize flapping.
     var endedFindings: [EndedFinding] = []
+    /// The keys of the announced ``RequestNotice``s that are still on offer.
+    var requestKeys: [String]?
     /// The message that the receiver has not accepted yet. The other members already include its events.
     var pendingMessage: Message?
 }

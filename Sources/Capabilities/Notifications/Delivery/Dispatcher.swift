@@ -77,7 +77,7 @@ private actor ReceiverQueue {
     private func load(_ receiver: Receiver) async {
         do {
             savedState = try await dispatcher.source.loadState(of: receiver)
-            planner = MessagePlanner(state: savedState, timing: dispatcher.timing)
+            planner = MessagePlanner(state: savedState, timing: dispatcher.timing, receiverAddedAt: receiver.addedAt)
             failureStreak.reset()
         } catch { failureStreak.record("its delivery state cannot be read: \(error)", of: receiver) }
     }

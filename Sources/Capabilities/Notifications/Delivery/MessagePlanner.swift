@@ -15,12 +15,15 @@ struct MessagePlanner: Sendable {
 
     var state: DeliveryState
     private let timing: Timing
+    /// Decisions on requests before this time are not announced.
+    private let receiverAddedAt: Timestamp
     private var presentSince: [FindingSummary.Key: Instant] = [:]
     private var absentSince: [FindingSummary.Key: Instant] = [:]
     private var batchStart: Instant?
     private var lastMessageAt: Instant?
 
-    init(state: DeliveryState, timing: Timing) {
+    init(state: DeliveryState, timing: Timing, receiverAddedAt: Timestamp) {
+        self.receiverAddedAt = receiverAddedAt
         self.state = state
         self.timing = timing
     }
@@ -36,16 +39,27 @@ struct MessagePlanner: Sendable {
         let ends = absentFindings.filter {
             now - absentSince[$0.key, default: now] >= ($0.flapping == true ? timing.flappingWindow : timing.endDelay)
         }
-        let events =
-            beginnings.map { Event(type: .findingBegan, finding: $0) }
-            + ends.map { Event(type: .findingEnded, finding: $0) }
+        let announcedKeys = Set(state.requestKeys ?? [])
+        let notices = (observation.requests ?? []).filter {
+            !announcedKeys.contains($0.key) && ($0.type == .requestCreated || $0.time >= receiverAddedAt)
+        }
+        let began = beginnings.map { Event(type: .findingBegan, finding: $0) }
+        let criticalCount = beginnings.count { $0.severity == .critical }
+        var events = Array(began.prefix(criticalCount))
+        events += notices.map { Event(type: $0.type, request: $0.request) }
+        events += began.dropFirst(criticalCount)
+        events += ends.map { Event(type: .findingEnded, finding: $0) }
         batchStart = events.isEmpty ? nil : batchStart ?? now
         guard state.pendingMessage == nil, let batchStart, now - batchStart >= timing.batchWindow else { return }
-        let isUrgent = beginnings.contains { $0.severity == .critical }
+        let isUrgent = criticalCount > 0 || !notices.isEmpty
         if let lastMessageAt, !isUrgent, now - lastMessageAt < timing.warningInterval { return }
 
         let message = Message(timestamp: time.secondsText, events: Array(events.prefix(Self.eventCountMax)))
         for event in message.events { record(event, at: time) }
+        if let requests = observation.requests {
+            let sentKeys = notices.prefix(message.events.count { $0.request != nil }).map(\.key)
+            state.requestKeys = requests.map(\.key).filter(announcedKeys.contains) + sentKeys
+        }
         state.pendingMessage = message
         self.batchStart = nil
         lastMessageAt = now

@@ -11,8 +11,11 @@ struct ChatLine {
     static let countMax = 20
     /// Keeps a message below Mattermost's limit of 16,383 characters, and Teams' limit of 28 KB.
     static let totalByteCountMax = 8_000
+    static let linkLabel = "Open the request"
 
     let parts: [Part]
+    /// The target of a link that follows the line.
+    var requestURL: String?
 
     /// The line in Slack's markup, which Mattermost also takes. Users' text is a code span.
     var slackText: String {
@@ -21,7 +24,7 @@ struct ChatLine {
             case .fixed(let text): text
             case .untrusted(let text): "`" + Self.defused(text).unicodeScalars.map(Self.slackEscape).joined() + "`"
             }
-        }.joined()
+        }.joined() + (requestURL.map { " <\($0)|\(Self.linkLabel)>" } ?? "")
     }
 
     var plainText: String {

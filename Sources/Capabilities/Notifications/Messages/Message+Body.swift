@@ -21,6 +21,7 @@ extension Message {
             }
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        if kind == .webhook { encoder.keyEncodingStrategy = .convertToSnakeCase }
         return String(decoding: try encoder.encode(body), as: UTF8.self)
     }
 
@@ -54,6 +55,7 @@ extension Event {
     }
 
     fileprivate var chatLine: ChatLine {
+        if let request { return chatLine(for: request) }
         guard let finding else { return ChatLine("This is a test. Notifications reach this channel.") }
         guard type == .findingBegan else {
             return ChatLine(parts: [.fixed("Ended: \(finding.code): "), .untrusted(finding.subject)])
@@ -67,6 +69,28 @@ extension Event {
             finding.count.map { .fixed("\($0) others") } ?? .untrusted(finding.subject),
             .fixed(details.compactMap { $0 }.joined()),
         ])
+    }
+
+    private func chatLine(for request: RequestSummary) -> ChatLine {
+        let (minutes, seconds) = request.durationSeconds.quotientAndRemainder(dividingBy: 60)
+        let duration =
+            seconds != 0 ? "\(request.durationSeconds)s" : minutes % 60 != 0 ? "\(minutes)m" : "\(minutes / 60)h"
+        let access: [ChatLine.Part] = [
+            .untrusted(request.person), .fixed(" asks for \(request.right) access to "), .untrusted(request.pattern),
+            .fixed(" in account \(request.account) for \(duration)."),
+        ]
+        guard type == .requestCreated else {
+            let decision: [ChatLine.Part] = [
+                .fixed(type == .requestApproved ? "Approved by " : "Denied by "), .untrusted(request.decidedBy ?? "?"),
+                .fixed(": "),
+            ]
+            return ChatLine(parts: decision + access)
+        }
+        let details: [ChatLine.Part] = [
+            .fixed(" Reason: "), .untrusted(request.reason), .fixed(". Approvers: "), .untrusted(request.approvers),
+            .fixed("."),
+        ]
+        return ChatLine(parts: [.fixed("Request \(request.id): ")] + access + details, requestURL: request.url)
     }
 }
 

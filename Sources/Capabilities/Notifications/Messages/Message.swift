@@ -16,11 +16,15 @@ struct Event: Codable, Equatable, Sendable {
     enum Kind: String, Codable, Sendable {
         case findingBegan = "finding.began"
         case findingEnded = "finding.ended"
+        case requestCreated = "request.created"
+        case requestApproved = "request.approved"
+        case requestDenied = "request.denied"
         case test
     }
 
     let type: Kind
     var finding: FindingSummary?
+    var request: RequestSummary?
 }
 
 /// The part of a finding that may leave the cluster. It has neither text nor advice, since those can quote a function's

@@ -8,12 +8,14 @@ struct TeamsBody: Encodable {
     private struct Card: Encodable {
         let type = "AdaptiveCard"
         let version = "1.2"
-        let body: [Paragraph]
+        let body: [Block]
     }
 
-    private struct Paragraph: Encodable {
-        let type = "RichTextBlock"
-        let inlines: [TextRun]
+    /// A `RichTextBlock` with `inlines`, or a `TextBlock` with Markdown in `text`.
+    private struct Block: Encodable {
+        let type: String
+        var inlines: [TextRun]?
+        var text: String?
     }
 
     /// Unlike a `TextBlock`, a `TextRun` is not read as Markdown.
@@ -26,7 +28,13 @@ struct TeamsBody: Encodable {
     private let attachments: [Attachment]
 
     init(_ lines: [ChatLine]) {
-        let paragraphs = lines.map { Paragraph(inlines: [TextRun(text: $0.plainText)]) }
-        attachments = [Attachment(content: Card(body: paragraphs))]
+        var blocks: [Block] = []
+        for line in lines {
+            blocks.append(Block(type: "RichTextBlock", inlines: [TextRun(text: line.plainText)]))
+            if let url = line.requestURL {
+                blocks.append(Block(type: "TextBlock", text: "[\(ChatLine.linkLabel)](\(url))"))
+            }
+        }
+        attachments = [Attachment(content: Card(body: blocks))]
     }
 }

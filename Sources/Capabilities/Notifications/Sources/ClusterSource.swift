@@ -1,9 +1,10 @@
 internal import CommandLine
 internal import Operator
+internal import Processes
 internal import Requests
 internal import State
 
-/// The leader's source: the findings of all nodes. What each receiver was told is replicated, so the next leader
+/// The leader's source: the findings of all nodes, and the access requests. What each receiver was told is replicated, so the next leader
 /// continues there.
 struct ClusterSource: NotificationSource {
     /// Leaves room below the log's limit for one entry.
@@ -17,6 +18,8 @@ struct ClusterSource: NotificationSource {
         // A node without a leader announces that itself.
         var observation = Observation(report.findings.filter { !Observation.outageCodes.contains($0.code) })
         observation.isComplete = report.cluster != nil
+        // An unreadable request must not keep the findings from being announced.
+        observation.requests = try? await runBlocking { try RequestNotice.all(in: handle.store, at: handle.now) }
         return observation
     }
 
@@ -29,7 +32,7 @@ struct ClusterSource: NotificationSource {
     func save(_ state: DeliveryState, of receiver: Receiver) async throws {
         let json = JSONText.bytes(state)
         guard json.count <= Self.stateByteCountMax else {
-            throw CommandFailure(description: "too many findings are open")
+            throw CommandFailure(description: "too many findings or requests are open")
         }
         _ = try await handle.propose(
             Command(NotificationCommand.saveDeliveryState(name: receiver.name, id: receiver.id, json: json)))

@@ -10,6 +10,8 @@ struct Observation: Sendable {
 
     /// The warnings and critical findings, most severe first.
     let findings: [FindingSummary]
+    /// Nil if they are not known.
+    var requests: [RequestNotice]?
     /// False if another node announces the findings that begin.
     var allowsBeginnings = true
     /// False if the other nodes could not be asked for their findings.
