@@ -165,7 +165,7 @@ def test_write_between_the_check_and_the_save_is_not_overwritten(window, sm, fol
 
     console.page.route("**/*", interfere)
     console.press("Review and save", "Save 1 secret")
-    console.assert_text("another value than you started from")
+    console.assert_text("not the one that you started from")
     assert value_of(sm, name) == "theirs"
     assert "CONCLAVE_EDIT" not in str(sm.describe_secret(SecretId=name)["VersionIdsToStages"])
 
@@ -320,20 +320,22 @@ def test_variables_are_added_and_imported_in_both_layouts(console, sm, folders):
     console.press("Stage")
     console.assert_text("exists already")
     console.enter("Name", "db#timeout")
-    console.press("Stage", "Import .env")
+    console.active_area.get_by_label(f"Value in {prod}").press("Enter")
+    console.assert_text("1 change staged")
+    console.press("Import .env")
     console.enter("Paste a .env file", "LOG_LEVEL=info\nAPI_KEY=new\nTF_VAR_x=1\nEMPTY=")
     console.press("Stage")
     console.assert_text(f"{dev}EMPTY", "It is empty")
     console.press("Close", "Import .env")
     console.choose("Into the folder", staging)
-    console.enter("Paste a .env file", "port=5432\nEMPTY=")
+    console.enter("Paste a .env file", "port=6432\nEMPTY=")
     console.active_area.get_by_role("radio", name="One JSON secret").check()
     console.enter("Name of the JSON secret", "db")
     check_accessibility(console, "environments-import")
     console.press("Stage", "Review and save", "Save 4 secrets")
     console.assert_text("Saved 4 secrets.")
     assert [value_of(sm, dev + name) for name in ("API_KEY", "TF_VAR_x")] == ["new", "1"]
-    assert value_of(sm, f"{staging}db") == '{"port": 5432, "host": "b", "pool": 10, "EMPTY": ""}'
+    assert value_of(sm, f"{staging}db") == '{"port": 6432, "host": "b", "pool": 10, "EMPTY": ""}'
     assert json.loads(value_of(sm, f"{prod}db"))["timeout"] == "30"
 
 

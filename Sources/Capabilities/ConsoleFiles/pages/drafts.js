@@ -72,6 +72,9 @@ export function pageAt(address, rebuild) {
   return [top, draftNotice(rebuild), rest];
 }
 
+/** Returns the URL hash of a draft page that has an element matching `selector`, if there is one. */
+export const draftAddress = (selector) => [...pages].find(([, elements]) => elements.some((each) => each.matches(selector)))?.[0];
+
 function dropAll() {
   pages.clear();
   dialogs = [];

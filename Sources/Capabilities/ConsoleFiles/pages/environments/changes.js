@@ -1,11 +1,12 @@
 // Stages changes to secrets in memory, and saves each with compare-and-set.
 //
 // A change has the secret's `name`, its description `secret` unless it is new, the stored value `base`, the new `value`,
-// and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret }`.
+// and `edits`, their differences. `origins` maps the keys of copied parts to `{ label, secret }`. `conflicts` holds the
+// keys of the parts that somebody else has also changed.
 
 import { secrets, unless } from "../api/services.js";
 import { pendingVersion } from "../secrets/value.js";
-import { differences, isSamePart, membersOf, readValue, summaries, summarize, WHOLE, withParts } from "./values.js";
+import { differences, isSamePart, membersOf, partsOf, readValue, summaries, summarize, WHOLE, withParts } from "./values.js";
 
 const VALUE_BYTES_MAX = 65_536;
 const SAVE_ATTEMPTS = 3;
@@ -14,7 +15,7 @@ const DRAFT_LABEL = "CONCLAVE_EDIT";
 
 export const DOTENV_ORIGIN = { label: "the .env file" };
 
-export const newChange = (name, secret, base) => ({ name, secret, base, value: base, origins: new Map(), edits: new Map() });
+export const newChange = (name, secret, base) => ({ name, secret, base, value: base, origins: new Map(), edits: new Map(), conflicts: new Set() });
 export const originOf = ({ origins }, key) => origins.get(origins.has(key) ? key : WHOLE);
 
 function refuseCopyOverRotation(change) {
@@ -22,10 +23,18 @@ function refuseCopyOverRotation(change) {
   throw new Error("This secret rotates, so a copied value would not match its database. Edit the value if you must change it.");
 }
 
+/** Recomputes `edits`. A conflict on a member ends when that member equals the stored one. */
+function updateEdits(change) {
+  change.edits = change.value ? differences(change.base, change.value) : new Map();
+  const resolved = [...change.conflicts].filter((key) => key !== WHOLE && !change.edits.has(key));
+  for (const key of resolved) change.conflicts.delete(key);
+  if (resolved.length && !change.conflicts.size) change.error = undefined;
+}
+
 /** Recomputes what depends on the change's values, and drops the change if it has no effect. */
 async function update(changes, change) {
-  const { base, value } = change;
-  change.edits = value ? differences(base, value) : new Map();
+  const { value } = change;
+  updateEdits(change);
   if (!change.edits.size) return void changes.delete(change.name);
   const summary = await summarize(value);
   if (change.value === value) change.summary = summary;
@@ -53,24 +62,25 @@ export async function stageVariables(folder, variables, settings) {
   return changes;
 }
 
-export async function unstage(changes, name, key) {
+/** Reverts the parts `keys` of a change to their stored values. */
+export async function unstage(changes, name, keys) {
   const change = changes.get(name);
   if (!change) return;
-  change.value = key === WHOLE ? undefined : withParts(change.value, new Map([[key, membersOf(change.base)?.get(key)]]));
+  change.value = keys.includes(WHOLE) ? undefined : withParts(change.value, partsOf(change.base, keys));
   await update(changes, change);
 }
 
-/**
- * Moves a change onto the value that somebody else has stored. Their changes to other members are kept. Sets
- * `hasConflict` if they changed a part that this change also does.
- */
+/** Moves a change onto the value that somebody else has stored, keeps their other members, and records conflicts. */
 function rebase(change, current) {
-  const theirs = change.base && !change.edits.has(WHOLE) && membersOf(current);
+  const isByMember = !change.edits.has(WHOLE) && (change.base || !change.origins.has(WHOLE));
+  const theirs = isByMember && membersOf(current);
   const collides = ([key, { before, after }]) => ![before, after].some((part) => isSamePart(part, theirs.get(key)));
-  const hasConflict = theirs ? [...change.edits].some(collides) : differences(change.base, current).size > 0;
-  if (theirs) change.value = withParts(current, new Map([...change.edits].map(([key, { after }]) => [key, after])));
-  Object.assign(change, { base: current, edits: differences(current, change.value) });
-  change.hasConflict ||= hasConflict;
+  if (theirs) for (const [key] of [...change.edits].filter(collides)) change.conflicts.add(key);
+  else if (differences(change.base, current).size) change.conflicts.add(WHOLE);
+  // Between them, the two changes may have removed every member.
+  if (theirs) change.value = withParts(current, new Map([...change.edits].map(([key, { after }]) => [key, after]))) ?? { text: "{}" };
+  change.base = current;
+  updateEdits(change);
 }
 
 const valueMembers = ({ text, isBinary }) => ({ [isBinary ? "SecretBinary" : "SecretString"]: text, ClientRequestToken: crypto.randomUUID() });
@@ -121,7 +131,7 @@ async function store(change) {
     // The value is already stored, for example by an earlier attempt whose answer was lost.
     if (!change.edits.size) return;
     refuseCopyOverRotation(change);
-    if (change.hasConflict) throw new Error("The secret has another value than you started from. Reveal shows it as “Before”.");
+    if (change.conflicts.size) throw new Error("The stored value is not the one that you started from. Reveal shows it as “Before”.");
     if (pendingVersion(change.secret)) throw new Error("A rotation has not finished. Save when it has, or cancel it on the secret's Rotation tab.");
     if (await replace(change)) return;
   }

@@ -2,10 +2,11 @@
 // folder. A "row" is an entry or one of its JSON members, and has one "cell" for each slot.
 
 import { missingRight } from "../api/rights.js";
+import { ifAllowed, secrets } from "../api/services.js";
 import { ownARN, session } from "../api/session.js";
 import { isReplica } from "../secrets/badges.js";
 import { needs } from "../secrets/needs.js";
-import { searchUpTo } from "../secrets/search.js";
+import { mayList, searchUpTo } from "../secrets/search.js";
 import { currentVersion } from "../secrets/value.js";
 import { readValue, summaries, WHOLE } from "./values.js";
 
@@ -15,31 +16,49 @@ const SECRETS_MAX = 5_000;
 const arnFor = (name) => ownARN("secretsmanager", session.region, `secret:${name}-AAAAAA`);
 const versionOf = (secret) => currentVersion({ VersionIdsToStages: secret.SecretVersionsToStages });
 
+const tooMany = (folder) => new Error(`${folder} has more than ${SECRETS_MAX.toLocaleString("en")} secrets. Choose the folders inside it.`);
+
 async function secretsIn(folder) {
   const { found, isWhole } = await searchUpTo(SECRETS_MAX, { Prefix: folder, IncludePlannedDeletion: true });
-  if (!isWhole) throw new Error(`${folder} has more than ${SECRETS_MAX.toLocaleString("en")} secrets. Choose the folders inside it.`);
+  if (!isWhole) throw tooMany(folder);
   for (const secret of found) if (summaries.get(secret.ARN)?.version !== versionOf(secret)) summaries.delete(secret.ARN);
   return found;
 }
 
+/** Returns the names that ListSecrets gives the caller. Unlike SearchSecrets, it includes secrets that they may not describe. */
+async function listedNames(folder) {
+  if (!(await mayList())) return [];
+  const names = [];
+  let NextToken;
+  do {
+    const page = await ifAllowed(secrets("ListSecrets", { Filters: [{ Key: "name", Values: [folder] }], SortBy: "name", NextToken }));
+    names.push(...(page?.SecretList ?? []).map((secret) => secret.Name).filter((name) => name.startsWith(folder)));
+    if (names.length > SECRETS_MAX) throw tooMany(folder);
+    NextToken = page?.NextToken;
+  } while (NextToken);
+  return names;
+}
+
 /** A slot's `state` is "present", "empty" (no value yet), "deleted", "missing", or "hidden" if it may not be described. */
-async function newSlot(name, secret) {
-  if (secret) return { name, secret, state: secret.DeletedDate ? "deleted" : versionOf(secret) ? "present" : "empty" };
-  return { name, state: (await missingRight(["secretsmanager:DescribeSecret", arnFor(name)])) ? "hidden" : "missing" };
+async function newSlot(name, secret, isListed) {
+  if (secret) return { name, secret, exists: !secret.DeletedDate, state: secret.DeletedDate ? "deleted" : versionOf(secret) ? "present" : "empty" };
+  return { name, exists: isListed, state: isListed || (await missingRight(["secretsmanager:DescribeSecret", arnFor(name)])) ? "hidden" : "missing" };
 }
 
 /** Lists the folders. Returns `entries`, a map by name, and `entry`, which adds an entry unless it exists. */
 export async function loadEntries(folders, stagedNames) {
-  const secrets = new Map((await Promise.all(folders.map(secretsIn))).flat().map((secret) => [secret.Name, secret]));
+  // ListSecrets goes first, so that a secret created between the two calls is not taken for a hidden one.
+  const listed = new Set((await Promise.all(folders.map(listedNames))).flat());
+  const described = new Map((await Promise.all(folders.map(secretsIn))).flat().map((secret) => [secret.Name, secret]));
   const entries = new Map();
 
   async function entry(name) {
-    const slots = await Promise.all(folders.map((folder) => newSlot(folder + name, secrets.get(folder + name))));
+    const slots = await Promise.all(folders.map((folder) => newSlot(folder + name, described.get(folder + name), listed.has(folder + name))));
     if (!entries.has(name)) entries.set(name, { name, slots });
     return entries.get(name);
   }
 
-  const inUse = [...[...secrets.values()].filter((secret) => !secret.DeletedDate).map((secret) => secret.Name), ...stagedNames];
+  const inUse = [...[...described.values()].filter((secret) => !secret.DeletedDate).map((secret) => secret.Name), ...listed, ...stagedNames];
   const names = folders.flatMap((folder) => inUse.filter((name) => name.startsWith(folder)).map((name) => name.slice(folder.length)));
   await Promise.all([...new Set(names)].map(entry));
   return { entries, entry };
@@ -112,7 +131,7 @@ function newRow(entry, key, changes) {
 export function buildRows(entries, changes) {
   return [...entries.keys()].sort().flatMap((name) => {
     const entry = entries.get(name);
-    if (!entry.slots.some((slot) => changes.has(slot.name) || (slot.secret && !slot.secret.DeletedDate))) return [];
+    if (!entry.slots.some((slot) => changes.has(slot.name) || slot.exists)) return [];
     const known = entry.slots.flatMap((slot) => [summaries.get(slot.secret?.ARN), changes.get(slot.name)?.summary]);
     const keys = [...new Set(known.flatMap((summary) => [...(summary?.digests.keys() ?? [])]))].filter((key) => key !== WHOLE);
     return { ...newRow(entry, WHOLE, changes), members: keys.sort().map((key) => newRow(entry, key, changes)) };

@@ -7,10 +7,11 @@ import { button, openDialog, say, tell } from "../ui/actions.js";
 import { h } from "../ui/dom.js";
 import { field, form, input, select, submitButton, textarea } from "../ui/forms.js";
 import { count, link, quiet, table } from "../ui/layout.js";
+import { submitByEnter } from "../ui/pairs.js";
 import { inTurns } from "../ui/turns.js";
 import { DOTENV_ORIGIN, newChange, stage } from "./changes.js";
-import { checkRights, hasValue, readSlot } from "./comparison.js";
-import { membersOf, partOf, WHOLE } from "./values.js";
+import { checkReading, checkRights, hasValue, readSlot } from "./comparison.js";
+import { importedMembers, membersOf, partOf, partsOf, WHOLE } from "./values.js";
 
 const FAILURES_SHOWN = 50;
 
@@ -20,13 +21,16 @@ export const cellName = ({ slot, key }) => (key === WHOLE ? slot.name : `${slot.
 /** Returns the slot's staged value, or else reads its stored one. */
 const valueOf = async (board, slot) => board.changes.get(slot.name)?.value ?? readSlot(slot);
 
-function requiredPart(value, cell) {
-  const part = partOf(value, cell.key);
-  if (!part) throw new Error(`${cellName(cell)} does not exist.`);
-  return part;
+async function readParts(board, slot, keys) {
+  // Checking first keeps predictable refusals out of the audit trail.
+  await checkReading(slot);
+  if (slot.deniedRight) throw new Error(`To read ${slot.name}, you need the right ${slot.deniedRight}.`);
+  const parts = partsOf(await valueOf(board, slot), keys);
+  for (const [key, part] of parts) if (!part) throw new Error(`${cellName({ slot, key })} does not exist.`);
+  return parts;
 }
 
-export const readCell = async (board, cell) => requiredPart(await valueOf(board, cell.slot), cell);
+export const readCell = async (board, { slot, key }) => (await readParts(board, slot, [key])).get(key);
 
 async function beginChange(board, slot) {
   await checkRights(slot);
@@ -56,10 +60,10 @@ function stagingDialog(board, title, content, submit) {
 /** Stages copies of the parts `keys` of an entry from one column to another. With `onlyMissing`, it replaces nothing. */
 async function copyParts(board, entry, keys, from, to, onlyMissing) {
   const slot = entry.slots[from];
-  const [source, change] = [await valueOf(board, slot), await beginChange(board, entry.slots[to])];
-  const wanted = keys.filter((key) => !onlyMissing || !partOf(change.value, key));
-  const parts = new Map(wanted.map((key) => [key, requiredPart(source, { slot, key })]));
-  if (parts.size) await stage(board.changes, change, parts, { label: board.folders[from], secret: slot.secret });
+  const change = await beginChange(board, entry.slots[to]);
+  const existing = partsOf(change.value, keys);
+  const wanted = keys.filter((key) => !onlyMissing || !existing.get(key));
+  if (wanted.length) await stage(board.changes, change, await readParts(board, slot, wanted), { label: board.folders[from], secret: slot.secret });
 }
 
 export async function fillCell(board, row, from, to) {
@@ -81,6 +85,8 @@ function reportSkipped(errors, nameOf, title) {
 export async function fillMissing(board, rows, from, to) {
   const groups = Map.groupBy(rows, (row) => row.entry);
   const work = (entry) => copyParts(board, entry, groups.get(entry).map((row) => row.key), from, to, true);
+  // Checks made together share requests, and their answers are cached.
+  await Promise.all([...groups.keys()].flatMap(({ slots }) => [checkReading(slots[from]), checkRights(slots[to])]));
   const errors = await board.inBulk("Staged", [...groups.keys()], work);
   await board.afterStaging();
   reportSkipped(errors, (entry) => entry.slots[to].name, "Some values were not filled");
@@ -114,7 +120,7 @@ function checkedName(text) {
 
 export function addVariable(board) {
   const name = input({ required: true, maxlength: 512, placeholder: "DATABASE_URL" });
-  const areas = board.folders.map(() => textarea({ rows: 1 }));
+  const areas = board.folders.map(() => textarea({ rows: 1, onkeydown: submitByEnter }));
 
   async function submit() {
     const [, secretName, key = WHOLE] = name.value.trim().match(/^([^#]*)(?:#(.*))?$/);
@@ -149,12 +155,6 @@ export function importDotenv(board) {
     await stage(board.changes, change, partsFor(change.value), DOTENV_ORIGIN);
   }
 
-  /** A member whose text is unchanged keeps its JSON type. */
-  function changedMembers(value, variables) {
-    const old = membersOf(value);
-    return new Map([...variables].map(([key, text]) => [key, old?.get(key)?.text === text ? old.get(key) : { text }]));
-  }
-
   async function submit() {
     const variables = variablesOf(editor.read());
     const column = folder.value;
@@ -164,7 +164,7 @@ export function importDotenv(board) {
     };
     let errors = new Map();
     if (layout.isSeparate()) errors = await inTurns(variables.keys(), work, () => dialog.open);
-    else await put(checkedName(name.value.trim()), (value) => changedMembers(value, variables));
+    else await put(checkedName(name.value.trim()), (value) => importedMembers(value, variables));
     if (errors.size === variables.size) throw errors.values().next().value;
     return async () => {
       await board.showStaged();

@@ -1,7 +1,8 @@
 // The environments page: variables in rows, folders in columns. The URL holds only the folders.
 
 import { session } from "../api/session.js";
-import { button, openDialog } from "../ui/actions.js";
+import { draftAddress } from "../drafts.js";
+import { button, openDialog, say } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
 import { asFolder } from "../ui/folders.js";
 import { field, input, select } from "../ui/forms.js";
@@ -20,19 +21,20 @@ const TYPING_MILLISECONDS = 150;
 /** Maps each view to the flag that its rows have. */
 const VIEWS = { All: "entry", Missing: "isMissing", Different: "isDifferent", Equal: "isEqual", "Not compared": "isUnknown", Staged: "isStaged" };
 
-/** The folders last shown, and the caller who chose them. The menu leads back to them, and so to staged changes. */
+/** The folders last shown, and the caller who chose them. The menu leads back to them. */
 let last;
 
 const queryOf = (folders) => ({ folders: folders.join(" ") });
 
 /** Replaces the URL, and waits until the router has begun to show it, which discards the current request. */
-function redirect(query) {
-  const target = address("environments", query);
+function redirectTo(target) {
   // The user may have gone elsewhere while this module was loading.
   if (!/^#\/(environments|compare)\b/.test(location.hash) || location.hash === target) return [];
   location.replace(target);
   return new Promise((resolve) => addEventListener("hashchange", resolve, { once: true }));
 }
+
+const redirect = (query) => redirectTo(address("environments", query));
 
 /** Serves links to `#/compare?left=…&right=…`. */
 export function comparePage() {
@@ -42,6 +44,10 @@ export function comparePage() {
 
 export async function environmentsPage() {
   const { folders, near = "" } = asked();
+  // Only one page has staged changes, so that a second one cannot hide or replace them.
+  const staged = draftAddress(".environments[data-unsaved]");
+  if (staged && (folders || near)) say("You have staged changes here. They stay if you choose other folders.");
+  if (staged) return redirectTo(staged);
   if (folders) return boardPage(folders.split(" "));
   if (!near && last?.arn === session.arn) return redirect(queryOf(last.folders));
   const [folder, startedAt] = [asFolder(near), location.hash];
@@ -268,7 +274,7 @@ async function boardPage(askedFolders) {
   }
 
   async function compare(entries) {
-    // Asking first keeps certain refusals out of the audit trail.
+    // Checking first keeps predictable refusals out of the audit trail.
     await Promise.all(unreadSlots(entries).map(checkReading));
     await inBulk("Read", unreadSlots(entries), readSlot);
     await draw();

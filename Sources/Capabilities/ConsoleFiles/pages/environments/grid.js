@@ -23,7 +23,7 @@ const LABELS = {
   missing: ({ isStaged }) => (isStaged ? h("span.quiet", "Removed") : h("span.absent.bad", "Missing")),
   empty: () => h("span.absent.bad", "No value"),
   deleted: ({ slot }) => h("span.absent.bad", link("Deleted", "secrets", slot.name)),
-  hidden: () => locked("May not see", "It may or may not exist. You need the right secretsmanager:DescribeSecret."),
+  hidden: () => locked("May not see", "You need the right secretsmanager:DescribeSecret for this name."),
   denied: ({ slot }) => locked("May not read", `You need the right ${slot.deniedRight}.`),
   failed: ({ slot }) => h("div", badge("Could not be read", "warn"), h("small", messageOf(slot.error))),
   plain: () => h("span.quiet", "Not JSON"),
@@ -96,7 +96,7 @@ export function newGrid(board) {
     const [of, from] = [cellName(cell), sourceColumn(row, column)];
     const isPointless = from < 0 || (cell.digest && cell.digest === row.cells[from].digest);
     const isFillable = !isPointless && !(cell.slot.secret?.RotationEnabled && hasValue(cell));
-    const undo = () => unstage(board.changes, cell.slot.name, cell.key).then(board.afterStaging);
+    const undo = () => unstage(board.changes, cell.slot.name, [cell.key]).then(board.afterStaging);
     const arrow = from < column ? "right" : "left";
     const filler = () => iconButton(arrow, `Fill from ${board.labels[from]}`, () => fillCell(board, row, from, column), { of: `into ${of}` });
     return [

@@ -31,10 +31,11 @@ function editLine(change, key, { before, after }, discard) {
   const side = (label, part) => part && h("div", h("small", label), valueText(part));
   const build = () => h(".columns.list-value", side("Before", before), side("After", after));
   const { place, toggle } = revealer("Reveal", h("span", { hidden: true }), build, { of, isCompact: true });
+  const conflict = change.conflicts.has(key) && badge("Conflict", "bad");
   const kind = !after ? badge("Removed", "bad") : before ? badge("Changed", "warn") : badge(change.secret ? "Added" : "New", "good");
   const origin = originOf(change, key);
   const title = h("div", key === WHOLE ? h("strong", change.name) : h("code", key), origin && h("small", `From ${origin.label}`));
-  return [h(".edit", title, kind, h(".icon-buttons", toggle, iconButton("undo", "Discard", () => discard(change, key), { of }))), place];
+  return [h(".edit", title, conflict || kind, h(".icon-buttons", toggle, iconButton("undo", "Discard", () => discard(change, [key]), { of }))), place];
 }
 
 /**
@@ -47,8 +48,8 @@ export async function review(changes, onChange, note) {
   const saved = [];
   let dialog;
 
-  async function discard(change, key) {
-    await unstage(changes, change.name, key);
+  async function discard(change, keys) {
+    await unstage(changes, change.name, keys);
     if (changes.size) await draw();
     else dialog.close();
     await onChange(0);
@@ -56,12 +57,13 @@ export async function review(changes, onChange, note) {
 
   function failure(change) {
     const keepMine = () => {
-      change.hasConflict = change.error = undefined;
+      change.conflicts.clear();
+      change.error = undefined;
       return draw();
     };
     const of = `for ${change.name}`;
-    const choices = [button("Use mine", keepMine, { of }), button("Keep theirs", () => discard(change, WHOLE), { of })];
-    return h(".notice.stack.bad", h("p", h("strong", "Not saved. "), failureReason(change.error)), change.hasConflict && h(".row", choices));
+    const choices = [button("Use mine", keepMine, { of }), button("Keep theirs", () => discard(change, [...change.conflicts]), { of })];
+    return h(".notice.stack.bad", h("p", h("strong", "Not saved. "), failureReason(change.error)), change.conflicts.size > 0 && h(".row", choices));
   }
 
   const item = (change) =>

@@ -2,6 +2,7 @@
 // "part" is either: the key WHOLE stands for the whole value.
 
 import { session } from "../api/session.js";
+import { merged } from "../secrets/dotenv-editor.js";
 import { toPairs, withPairs } from "../secrets/members.js";
 import { fetchValue } from "../secrets/value.js";
 
@@ -23,13 +24,22 @@ async function digest(...data) {
   return String.fromCharCode(...new Uint8Array(bytes));
 }
 
+const pairsOf = (value) => (value && !value.isBinary ? toPairs(value.text) : undefined);
+const asMembers = (pairs) => pairs && new Map(pairs.map(({ Key, Value, isJSON }) => [Key, { text: Value, isJSON }]));
+
 /** Returns a map from keys to members, or undefined if the value is not a JSON object. */
-export function membersOf(value) {
-  const pairs = value && !value.isBinary ? toPairs(value.text) : undefined;
-  return pairs && new Map(pairs.map(({ Key, Value, isJSON }) => [Key, { text: Value, isJSON }]));
+export const membersOf = (value) => asMembers(pairsOf(value));
+
+/** Returns the members that `value` gets from `variables`, a map from names to texts. They keep their JSON types. */
+export const importedMembers = (value, variables) => asMembers(merged(pairsOf(value)?.filter(({ Key }) => variables.has(Key)) ?? [], variables));
+
+/** Returns a map from each of `keys` to its part, or to undefined. The value is parsed only once. */
+export function partsOf(value, keys) {
+  const members = membersOf(value);
+  return new Map(keys.map((key) => [key, key === WHOLE ? value : members?.get(key)]));
 }
 
-export const partOf = (value, key) => (key === WHOLE ? value : membersOf(value)?.get(key));
+export const partOf = (value, key) => partsOf(value, [key]).get(key);
 
 const identity = (part) => [part?.text, Boolean(part?.isBinary), Boolean(part?.isJSON)];
 export const isSamePart = (one, other) => identity(one).every((each, index) => each === identity(other)[index]);

@@ -11,7 +11,7 @@ import { isSameValue, parsed, toPairs, withPairs } from "./members.js";
  * Merges variables into pairs. A non-string member, such as a number, keeps its JSON type if the new value parses as
  * that type.
  */
-function merged(pairs, variables) {
+export function merged(pairs, variables) {
   const byKey = new Map(pairs.map((pair) => [pair.Key, pair]));
   for (const [Key, Value] of variables) {
     const old = byKey.get(Key);

@@ -8,7 +8,7 @@ import { textarea, withLineEnds } from "./forms.js";
  * Submits the form on Enter: a cell looks like a single-line field, so Enter must not add a line break to a password.
  * Shift+Enter adds one.
  */
-function submitByEnter(event) {
+export function submitByEnter(event) {
   if (event.key !== "Enter" || event.shiftKey || event.isComposing || !event.target.matches("textarea")) return;
   event.preventDefault();
   event.target.form.requestSubmit();

@@ -1,0 +1,116 @@
+"""The environments page loses no input and no concurrent change, and does not show a refusal as a missing secret."""
+
+import json
+
+from playwright.sync_api import expect
+from test_environments import assert_row, create, edit, read_count, show, value_of
+
+from support.functions import policy
+from support.marks import LONG
+
+pytestmark = LONG
+ALLOW_ALL = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}
+# Counts the calls of JSON.parse on long texts.
+COUNT_PARSES = """() => {
+    const parse = JSON.parse;
+    window.parses = 0;
+    JSON.parse = text => (window.parses += text.length > 2000, parse(text));
+}"""
+
+
+def test_keeping_their_member_keeps_my_other_members(window, sm):
+    folders = create(sm, {"db": ['{"host": "a", "pool": 1, "__proto__": "x", "2": 1.50}']})
+    name = f"{folders[0]}db"
+    console = show(window(), folders)
+    console.press("Compare db")
+    edit(console, f"{name}#host", "mine")
+    edit(console, f"{name}#pool", "2")
+    sm.put_secret_value(SecretId=name, SecretString='{"host": "theirs", "pool": 1, "__proto__": "x", "2": 1.50}')
+    console.press("Review and save", "Save 1 secret")
+    expect(console.active_area.locator(".edit")).to_contain_text(["hostConflict", "poolChanged"])
+    console.press(f"Keep theirs for {name}")
+    expect(console.active_area.locator(".changes .notice")).to_have_count(0)
+    console.press("Save 1 secret")
+    console.assert_text("Saved 1 secret.")
+    assert value_of(sm, name) == '{"host": "theirs", "pool": 2, "__proto__": "x", "2": 1.50}'
+
+
+def test_member_is_added_to_a_secret_that_somebody_created_meanwhile(window, sm):
+    folders = create(sm, {"db": ['{"pool": 1}']})
+    name = f"{folders[1]}db"
+    console = show(window(), folders)
+    console.press("Compare db", f"Fill from dev into {name}#pool")
+    sm.create_secret(Name=name, SecretString='{"host": "theirs"}')
+    console.press("Review and save", "Save 1 secret")
+    console.assert_text("Saved 1 secret.")
+    assert json.loads(value_of(sm, name)) == {"host": "theirs", "pool": 1}
+
+
+def test_every_link_leads_back_to_staged_changes(window, sm):
+    dev, staging, prod = create(sm, {"key": ["a", "b", "c"]})
+    console = show(window(), [dev.rstrip("/"), staging])
+    edit(console, f"{dev}key", "mine")
+    console.follow("Keys")
+    console.follow("Environments")
+    console.assert_text("1 change staged")
+    console.go("secrets", folder=prod)
+    console.press("Compare folders")
+    console.assert_text("You have staged changes here", "1 change staged")
+    console.press("Discard it")
+    console.assert_no_text("change staged")
+    console.go("environments", folders=prod)
+    expect(console.active_area.locator("thead a")).to_have_text([prod])
+
+
+def test_staged_changes_outlast_an_expired_session_but_not_signing_out(window, node, sm):
+    folders = create(sm, {"key": ["a"]})
+    console = window()
+    console.page.clock.install()
+    show(console, folders, node.client(service="sts").get_session_token()["Credentials"])
+    edit(console, f"{folders[0]}key", "typed-value")
+    for _ in range(2):
+        console.page.clock.fast_forward("25:00")
+        console.keep_alive()
+    console.page.clock.fast_forward("10:00")
+    console.assert_text("What you typed is kept")
+    console.sign_in().assert_text("1 change staged")
+    console.press("Sign out")
+    console.sign_in().go("environments", folders=" ".join(folders))
+    assert_row(console, "key", "•", "Missing", "Missing")
+    console.assert_no_text("change staged")
+
+
+def test_listed_secret_that_may_not_be_described_is_not_missing(window, user, sm):
+    folders = create(sm, {"both": ["a", "b"], "only": [None, "b"]})
+    for name in ("both", "only"):
+        sm.tag_resource(SecretId=folders[1] + name, Tags=[{"Key": "hidden", "Value": "yes"}])
+    condition = {"StringEquals": {"secretsmanager:ResourceTag/hidden": "yes"}}
+    console = show(window(), folders, user(policy(ALLOW_ALL, {**ALLOW_ALL, "Effect": "Deny", "Condition": condition})))
+    assert_row(console, "both", "•", "May not see", "Missing")
+    assert_row(console, "only", "Missing", "May not see", "Missing")
+
+
+def test_filling_gaps_does_not_try_to_read_a_refused_value_on_another_page(window, user, sm):
+    wide = json.dumps({f"V{index:03}": "x" for index in range(100)})
+    dev, staging, _ = create(sm, {"a": [wide], "z": ["x"]})
+    refused = sm.describe_secret(SecretId=f"{dev}z")["ARN"]
+    deny = {"Effect": "Deny", "Action": "secretsmanager:GetSecretValue", "Resource": refused}
+    console = show(window(), [dev, staging], user(policy(ALLOW_ALL, deny)))
+    console.press(f"Copy {dev}a")
+    console.assert_text("Rows 1 to 100")
+    console.go("keys")
+    console.go("environments", folders=f"{dev} {staging}")
+    console.press(f"Fill 2 gaps from dev into {staging}")
+    console.assert_text(f"To read {dev}z, you need the right")
+    assert read_count(console) == 2
+
+
+def test_filling_many_members_parses_each_value_only_a_few_times(window, sm):
+    members = {f"V{index:03}": "x" for index in range(500)}
+    dev, staging, _ = create(sm, {"env": [json.dumps(members), '{"V000": "x"}']})
+    console = show(window(), [dev, staging])
+    console.press("Compare env")
+    console.page.evaluate(COUNT_PARSES)
+    console.press(f"Fill 499 gaps from dev into {staging}")
+    console.assert_text("499 changes staged")
+    assert console.page.evaluate("() => window.parses") < 20
