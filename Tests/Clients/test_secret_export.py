@@ -98,6 +98,12 @@ def test_env_refuses_binary_values_and_names_that_are_no_variables(cli, sm):
     assert re.findall(r"^  '(.+?)' ", error, flags=re.M) == ["1A", "KEY", "api-key", "sub/A"]
 
 
+def test_env_refuses_variables_whose_values_bash_evaluates(cli, sm):
+    names = ["HISTCMD", "MAILCHECK", "OPTIND", "RANDOM", "SRANDOM"]
+    error = cli.refusal("export", make_folder(sm, {"app": dict.fromkeys([*names, "OK"], "a[$(id)]")}) + "app")
+    assert re.findall(r"^  '(.+?)' ", error, flags=re.M) == names
+
+
 @LONG
 def test_export_warns_about_what_changes_or_needs_a_flag_of_the_import(node, cli, sm, tmp_path):
     folder = make_folder(sm, {"app": {"PORT": 1, "LD_PRELOAD": "x", "A": "ENC(x)", "B": "op://a/b"}})

@@ -8,11 +8,19 @@ internal import SecretReader
 
 /// Writes the files of `conclave secret export`, which the import reads back unchanged.
 package enum ExportFile {
+    /// Bash evaluates what is assigned to these as arithmetic, even if it is quoted, and so runs `a[$(command)]`.
+    private static let bashIntegerVariables: Set = [
+        "BASHPID", "HISTCMD", "MAILCHECK", "OPTIND", "RANDOM", "SECONDS", "SRANDOM",
+    ]
+
     /// Returns a line of a `.env` file from which bash, Compose, Node.js, python-dotenv and the import all read this
     /// value. They share no escape sequence, so the value must fit between one kind of quotes as it is.
     package static func environmentLine(name: String, value: FetchedSecretValue) throws(InvalidValue) -> SecretBytes {
         guard VariableName.isValid(name) else {
             throw InvalidValue("is not a variable's name, which has only letters, digits and '_', and no leading digit")
+        }
+        guard !bashIntegerVariables.contains(name) else {
+            throw InvalidValue("is a special variable of bash, which could run its value as a command")
         }
         guard value.isText else { throw InvalidValue("is binary") }
         let quote = try value.bytes.withUnsafeBytes(quote(for:)).get()
