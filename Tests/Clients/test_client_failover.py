@@ -318,6 +318,8 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
     "logout": login_and_logout,
     "operator snapshot list": snapshot_list,
     "region list": lambda c: c("region", "list", "--format", "json"),
+    # Status 1 reports that no standby is ready; 3 would be no answer.
+    "region standby check": lambda c: "No region is paired" in c("region", "standby", "check", statuses=(1,)),
     "render": lambda c: c("render", c.file("{{secret:" + c.secret("text") + "}}")) == "text",
     "rotation abandon": names(Client.failed_rotation, "rotation", "abandon"),
     "rotation check": rotation_check,
