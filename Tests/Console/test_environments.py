@@ -237,6 +237,9 @@ def test_rotating_secret_is_never_filled_and_not_saved_during_a_rotation(window,
     console.press("Import .env")
     console.choose("Into the folder", "prod/")
     console.enter("Paste a .env file", "db=copied")
+    # No secret here is named like a variable, so the dialog suggests the recommended layout.
+    expect(console.active_area.get_by_role("radio", name="One JSON secret")).to_be_checked()
+    console.active_area.get_by_role("radio", name="One secret per variable").check()
     console.press("Stage")
     console.assert_text("This secret rotates, so a copied value")
     console.press("Cancel", "Fill from prod into dev/db")
@@ -264,6 +267,7 @@ def test_replica_is_read_only(window, regions, name):
     expect(cells(console, "key").first.get_by_role("button")).to_have_count(2)
     console.press("Import .env")
     console.enter("Paste a .env file", "key=z")
+    console.active_area.get_by_role("radio", name="One secret per variable").check()
     console.press("Stage")
     console.assert_text(f"It is a replica. Change it in {HOME}.")
 

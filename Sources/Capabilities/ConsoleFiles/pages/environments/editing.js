@@ -142,13 +142,22 @@ export function addVariable(board) {
   stagingDialog(board, "Add a variable", [field("Name", name, hint), values], submit);
 }
 
+/** Judges by names like DB_HOST, since values are read only on request. */
+function hasSecretPerVariable(board, column) {
+  return [...(board.entries?.values() ?? [])].some(({ name, slots }) => slots[column].secret && /^[A-Z][A-Z0-9_]*$/.test(name));
+}
+
 export function importDotenv(board) {
   const folder = select(Object.fromEntries(board.folders.map((each, index) => [index, each])));
   const editor = dotenvEditor("", "Variables that the file lacks stay as they are.");
   const name = input({ maxlength: 512, placeholder: "env" });
   const nameField = field("Name of the JSON secret", name, "Inside the folder. It may exist already.");
-  const layout = layoutChooser(true, (isSeparate) => (nameField.hidden = isSeparate));
-  nameField.hidden = true;
+  const layout = layoutChooser(false, (isSeparate) => (nameField.hidden = isSeparate));
+  const suggestLayout = () => layout.choose(hasSecretPerVariable(board, folder.value));
+  suggestLayout();
+  // Another folder gets its own suggestion only until the user has chosen a layout.
+  folder.addEventListener("change", suggestLayout);
+  layout.element.addEventListener("click", () => folder.removeEventListener("change", suggestLayout));
 
   async function put(secretName, partsFor) {
     const change = await beginChange(board, (await board.entry(secretName)).slots[folder.value]);

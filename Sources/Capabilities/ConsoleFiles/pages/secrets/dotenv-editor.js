@@ -94,5 +94,9 @@ export function layoutChooser(isSeparate, onChange) {
     choice(separate, "One secret per variable", "Each is named FOLDER/VARIABLE, and has its own history and permissions."),
     choice(together, "One JSON secret", "It is changed and rolled back as a whole, and can hold empty values."),
   );
-  return { element, isSeparate: () => separate.checked };
+  function choose(isSeparate) {
+    (isSeparate ? separate : together).checked = true;
+    onChange(isSeparate);
+  }
+  return { element, choose, isSeparate: () => separate.checked };
 }
