@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.audit import records
+from support.audit import records, wait_for_records
 from support.functions import policy, register
 from support.importer import stored_values
 from support.keys import allow_statement, make_key, user
@@ -100,6 +100,7 @@ def test_diff_compares_secrets_and_members(cli, sm, value):
     assert MARKER not in text and "scheduled for deletion" in text and "has no value" in text
     shown = cli.attempt("diff", left + "db#password", right + "db", "--show-values").stdout.decode()
     assert f"  < {value}\n  > {value}x\n" in shown
+    assert diff(cli, left + "db#port", right + "db")[0] == 1
     assert diff(cli, left, left)[0] == 0
     assert f"write {left}" in cli.refusal("diff", left[:-1], right[:-1], status=2)
     assert "found no secret" in cli.refusal("diff", "none/a/", "none/b/", status=2)
@@ -123,9 +124,25 @@ def test_what_the_caller_may_not_read_is_never_missing_equal_or_left_out(node, c
     reader = cli.as_identity(granted_user(node, read=right))
     assert diff(reader, left, right) == (2, dict.fromkeys(values, "unreadable from"))
 
-    words = [executable(), "run", "--prefix", right, "--", "printenv", "OPEN"]
-    done = subprocess.run(words, env=restricted.environment, capture_output=True, text=True)
-    assert done.stdout == "x\n" and f"'{right}hidden' is left out" in done.stderr
+
+def test_correct_use_leaves_no_denial_in_the_audit_trail(node, cli, sm):
+    source, target = make_folder(sm, {"A": "1", "B": {"k": "1"}}), new_name() + "/"
+    grantee, write_only = granted_user(node, read=source, write=target), user(node, "secretsmanager:PutSecretValue")
+    granted = cli.as_identity(grantee)
+    subprocess.run([executable(), "run", "--prefix", source, "--", "true"], env=granted.environment, check=True)
+    granted("copy", source, target)
+    granted("diff", source, target)
+    granted("export", source)
+    for name in ("A", "B#k", "new", "other#k"):
+        granted("set", target + name, "--generate")
+    granted.with_variables(EDITOR="sed -i s/^/x/")("edit", target + "A")
+    granted("delete", target + "new")
+    cli.as_identity(write_only)("set", target + "A", typed=b"2")
+    assert current_value(sm, target + "A") == "2"
+    for somebody, last_action in [(grantee, "DeleteSecret"), (write_only, "PutSecretValue")]:
+        wait_for_records(node, last_action, "--principal", somebody.arn)
+        trail = records(node, "--principal", somebody.arn)
+        assert [record["eventName"] for record in trail if "AccessDenied" in record.get("errorCode", "")] == []
 
 
 def test_copy_creates_what_is_missing_and_overwrites_only_on_request(node, cli, sm, value):
@@ -170,6 +187,18 @@ def test_copy_of_members_keeps_the_rest_of_the_target(cli, sm):
     assert [current_value(sm, folder + name) for name in ("c", "sub/k", "sub/plain")] == ['{"m":1.50}', "new", "p"]
     assert results(copy(cli, source + "#k", folder + "plain", "--overwrite")) == (2, {"#k": "refused"})
     assert "no member 'none'" in cli.refusal("copy", source + "#none", target, status=2)
+
+
+def test_merge_never_removes_a_member_of_the_target(cli, sm):
+    old = {"own": "1", "tls": {"ca": "old", "key": "k"}}
+    source = make_folder(sm, {"empty": {}, "broken": '{"a": 1,}', "nested": {"tls": {"ca": "new", "crl": "c"}}})
+    target = make_folder(sm, dict.fromkeys(["empty", "broken", "nested"], old))
+    plan = {"empty": "equal", "broken": "different", "nested#tls.ca": "different", "nested#tls.crl": "created"}
+    assert results(copy(cli, source, target, "--merge")) == (1, plan)
+    plan |= {"broken": "refused", "nested#tls.ca": "overwritten", "nested#tls.crl": "equal"}
+    assert results(copy(cli, source, target, "--merge", "--overwrite")) == (2, plan)
+    stored = [json.loads(current_value(sm, target + name)) for name in ("empty", "broken", "nested")]
+    assert stored == [old, old, {"own": "1", "tls": {"ca": "new", "key": "k", "crl": "c"}}]
 
 
 def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(node, cli, sm):
@@ -262,4 +291,4 @@ def test_calls_grow_linearly_and_need_only_a_grant(own_node, count):
     calls = wait_for(all_calls, 120, "the audit records", every=1)
     assert calls.pop("SearchSecrets") <= 3 * (count // 100 + 1)
     per_secret = {"GetSecretValue": 3 * count, "DescribeSecret": count, "CreateSecret": count}
-    assert calls == {**per_secret, "ListSecrets": 3, "GetResourcePolicy": 1}
+    assert calls == {**per_secret, "ListMissingRights": 4}

@@ -5,6 +5,7 @@ internal import CommandLine
 internal import Crypto
 internal import FoundationEssentials
 internal import Glibc
+internal import HTTPClient
 internal import Import
 internal import JSON
 internal import SecretReader
@@ -116,7 +117,14 @@ struct SecretSet: AsyncParsableCommand {
             throw CommandFailure(description: "the value is not UTF-8, which a member must be; store it as Base64")
         }
         let name = secret.id
-        if !name.hasPrefix("arn:"), try await secret.send("DescribeSecret").code == SingleSecretClient.notFoundCode {
+        let reference = ValueReference(id: name)
+        let results = try await secret.client.read([reference])
+        var current: FetchedVersion?
+        var isMissing = false
+        do throws(ClientFailure) { current = try results.version(of: reference) } catch {
+            isMissing = error.code == SingleSecretClient.notFoundCode
+        }
+        if isMissing, !name.hasPrefix("arn:") {
             let object = JSONValue.object([JSONMember(name: member, value: .secret(bytes))])
             let version = UUID().uuidString.lowercased()
             let creation = try await secret.client.call("CreateSecret") { json in
@@ -130,8 +138,8 @@ struct SecretSet: AsyncParsableCommand {
                 return outcome
             }
         }
-        let current = try await secret.read(ValueReference(id: name))
-        return try await secret.update(from: current) { version in
+        let base = if let current { current } else { try await secret.read(reference) }
+        return try await secret.update(from: base) { version in
             let document = try SecretDocument(version)
             return try document.setting(path: member, to: document.typedValue(bytes, at: member))
         }

@@ -83,9 +83,9 @@ struct SingleSecretClient {
     /// Returns the warning for a write that is about to be made, if a rotation is under way. A caller who may not
     /// describe the secret gets none.
     mutating func rotationWarning() async throws -> String? {
-        guard let json = try await send("DescribeSecret").json, SecretMetadata(json).isRotationUnderWay else {
-            return nil
-        }
+        guard try await !client.lacksPermission("secretsmanager:DescribeSecret", on: id),
+            let json = try await send("DescribeSecret").json, SecretMetadata(json).isRotationUnderWay
+        else { return nil }
         return "Warning: a rotation was under way. This write may have ended it, or its version may replace yours; "
             + "check with 'conclave rotation show'."
     }

@@ -80,6 +80,7 @@ extension APIClient {
     package func undescribableSecrets(in folder: String, besides found: [String]) async throws(ClientFailure)
         -> [JSONValue]
     {
+        if try await lacksPermission("secretsmanager:ListSecrets", on: "*") { return [] }
         let found = Set(found)
         do throws(ClientFailure) {
             return try await list(SecretSearch(prefix: folder)).secrets.filter {

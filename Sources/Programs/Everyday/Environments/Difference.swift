@@ -37,6 +37,17 @@ struct Difference {
             reason: from.isText == to.isText ? nil : "one is binary, and the other text", from: from, to: to)
     }
 
+    /// Compares one member as a whole. At most one side is nil.
+    static func ofMember(_ path: String, _ from: JSONValue?, _ to: JSONValue?) -> Difference {
+        var difference = between(from?.asValue, to?.asValue)
+        if difference.result == .equal, from?.kind != to?.kind {
+            difference = Difference(
+                result: .different, reason: "only one is a string", from: difference.from, to: difference.to)
+        }
+        difference.member = path
+        return difference
+    }
+
     /// Descends into objects. Lists are compared as a whole.
     private static func between(_ from: [JSONMember], _ to: [JSONMember], below prefix: String) -> [Difference] {
         let (fromValues, toValues) = (from.valuesByName, to.valuesByName)
@@ -47,13 +58,7 @@ struct Difference {
             if case .object(let from)? = from, case .object(let to)? = to, !from.isEmpty || !to.isEmpty {
                 return between(from, to, below: path + ".")
             }
-            var difference = between(from?.asValue, to?.asValue)
-            if difference.result == .equal, from?.kind != to?.kind {
-                difference = Difference(
-                    result: .different, reason: "only one is a string", from: difference.from, to: difference.to)
-            }
-            difference.member = path
-            return [difference]
+            return [ofMember(path, from, to)]
         }
     }
 }
@@ -68,4 +73,11 @@ extension JSONValue {
 extension [JSONMember] {
     /// Keyed by bytes, since `String` treats different spellings of a character as equal and JSON does not.
     var valuesByName: [[UInt8]: JSONValue] { Dictionary(map { ([UInt8]($0.name.utf8), $0.value) }) { $1 } }
+
+    /// Replaces members in place, and appends the new ones.
+    func setting(_ changes: [JSONMember]) -> [JSONMember] {
+        let (oldValues, newValues) = (valuesByName, changes.valuesByName)
+        return map { JSONMember(name: $0.name, value: newValues[[UInt8]($0.name.utf8)] ?? $0.value) }
+            + changes.filter { oldValues[[UInt8]($0.name.utf8)] == nil }
+    }
 }

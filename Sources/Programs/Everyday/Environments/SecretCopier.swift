@@ -46,7 +46,7 @@ struct SecretCopier {
         self.merges = merges
         self.isDryRun = isDryRun
         importer = SecretImporter(into: to.client, isDryRun: isDryRun, overwrites: overwrites)
-        protections = SkippedProtections(source: from.client)
+        protections = SkippedProtections(source: from.client, isCluster: true)
     }
 
     /// - Returns: One entry for the secret, or one for each member if members are copied.
@@ -115,10 +115,16 @@ struct SecretCopier {
         var changes: String?
         if let version = target.version {
             guard version.value != value else { return [Entry(name: job.label, result: .equal)] }
-            if merges, sourceMember == nil, let members = try? SecretDocument(source).members, !members.isEmpty,
-                (try? SecretDocument(version)) != nil
-            {
-                return try await writeMembers(members, to: version, of: target.metadata, job)
+            if merges, sourceMember == nil {
+                switch (try? SecretDocument(source), try? SecretDocument(version)) {
+                case (let document?, .some):
+                    return try await writeMembers(document.members, to: version, of: target.metadata, job)
+                case (nil, nil): break
+                default:
+                    // The other value may be mistyped JSON, so replacing the target could remove members.
+                    let reason = "cannot be merged, since only one of the two values is a JSON object"
+                    return [Entry(name: job.label, result: overwrites ? .refused : .different, reason: reason)]
+                }
             }
             changes = sourceMember == nil ? Self.memberChanges(Difference.between(source, version)) : nil
             guard overwrites else { return [Self.keptEntry(job.label, of: target.metadata, changes: changes)] }
@@ -135,24 +141,47 @@ struct SecretCopier {
     ) async throws -> [Entry] {
         var entries: [Entry] = []
         let overwrites = overwrites
+        /// Reports one member, and returns its new value, or nil if it stays as it is.
+        func merge(_ new: JSONValue, into old: JSONValue?, name: String) -> JSONValue? {
+            var entry = Entry(name: name, result: .created)
+            if let old {
+                if old.isIdentical(to: new) {
+                    entry = Entry(name: name, result: .equal)
+                } else if job.targetMember == nil, case .object(let new) = new, case .object(let old) = old {
+                    let changes = mergeAll(new, into: old, prefix: name + ".")
+                    return changes.isEmpty ? nil : .object(old.setting(changes))
+                } else {
+                    entry = overwrites ? Entry(name: name, result: .overwritten) : Self.keptEntry(name, of: metadata)
+                }
+            }
+            entries.append(entry)
+            return entry.result.verb == nil ? nil : new
+        }
+        /// Returns the members that change.
+        func mergeAll(_ new: [JSONMember], into old: [JSONMember], prefix: String) -> [JSONMember] {
+            let oldValues = old.valuesByName
+            return new.compactMap { member in
+                merge(member.value, into: oldValues[Array(member.name.utf8)], name: prefix + member.name)
+                    .map { JSONMember(name: member.name, value: $0) }
+            }
+        }
         func merged(with version: FetchedVersion) throws -> SecretBytes {
             let document: SecretDocument
             do throws(ClientFailure) { document = try SecretDocument(version) } catch {
                 throw InvalidValue(error.description)
             }
-            let values = document.members.valuesByName
-            entries = members.map { member in
-                let name = "\(job.target)#\(member.name)"
-                let old = job.targetMember.map(document.value(at:)) ?? values[Array(member.name.utf8)]
-                guard let old else { return Entry(name: name, result: .created) }
-                if old.isIdentical(to: member.value) { return Entry(name: name, result: .equal) }
-                return overwrites ? Entry(name: name, result: .overwritten) : Self.keptEntry(name, of: metadata)
+            entries = []
+            if let path = job.targetMember, let member = members.first {
+                guard let value = merge(member.value, into: document.value(at: path), name: job.label) else {
+                    return version.value.bytes
+                }
+                try Self.checkIsWritable(metadata)
+                return try document.setting(path: path, to: value)
             }
-            let changes = zip(members, entries).filter { $1.result.verb != nil }.map(\.0)
-            guard let first = changes.first else { return version.value.bytes }
+            let changes = mergeAll(members, into: document.members, prefix: job.target + "#")
+            guard !changes.isEmpty else { return version.value.bytes }
             try Self.checkIsWritable(metadata)
-            return try job.targetMember.map { try document.setting(path: $0, to: first.value) }
-                ?? document.setting(changes)
+            return document.setting(changes)
         }
         if isDryRun {
             let value = FetchedSecretValue(isText: true, bytes: try merged(with: current))
@@ -162,7 +191,7 @@ struct SecretCopier {
             var secret = SingleSecretClient(id: metadata.arn, client: client)
             _ = try await secret.update(from: current, merged)
         }
-        return entries
+        return entries.isEmpty ? [Entry(name: job.label, result: .equal)] : entries
     }
 
     private static func checkIsWritable(_ target: SecretMetadata) throws(InvalidValue) {

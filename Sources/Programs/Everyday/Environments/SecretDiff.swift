@@ -62,9 +62,7 @@ struct SecretDiff: AsyncParsableCommand {
         guard fromValue != nil || toValue != nil else {
             throw CommandFailure(description: "neither secret has the member '\(member.asOneLine)'")
         }
-        var difference = Difference.between(fromValue?.asValue, toValue?.asValue)
-        difference.member = member
-        return [row(toVersion.name, difference)]
+        return [row(toVersion.name, Difference.ofMember(member, fromValue, toValue))]
     }
 
     /// One side may be a JSON secret, whose members then stand for the secrets of a folder.

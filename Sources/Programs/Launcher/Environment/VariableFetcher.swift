@@ -2,7 +2,6 @@ internal import AWSClient
 internal import AgentConfig
 internal import CommandLine
 internal import HTTPClient
-internal import JSON
 internal import SecretReader
 
 /// Fetches all variables of a selection, or none.
@@ -36,15 +35,11 @@ struct VariableFetcher: Sendable {
         let deletionReports = deletions.reports
         var versions = FetchedVersions()
         var listings: [SecretSelection.Group: [ValueReference]] = [:]
-        var warnings: [String] = []
         for group in selection.groups {
             switch group {
             case .members: break
             case .folder(let folder):
-                let names = try await listSecretNames(in: folder)
-                listings[group] = names.map { ValueReference(id: $0) }
-                // After the start, `deletions` notices a secret that the caller can no longer describe.
-                if current == nil { warnings += await omissionWarnings(in: folder, listed: names) }
+                listings[group] = try await listSecretNames(in: folder).map { ValueReference(id: $0) }
             case .parameterPath(let path): listings[group] = try await fetchParameters(below: path, into: &versions)
             }
         }
@@ -62,9 +57,7 @@ struct VariableFetcher: Sendable {
             }
         }
         versions = try await client.read(listed, adding: versions)
-        var variables = try makeVariables(from: versions, listings: listings)
-        variables.warnings += warnings
-        return variables
+        return try makeVariables(from: versions, listings: listings)
     }
 
     private func makeVariables(from versions: FetchedVersions, listings: [SecretSelection.Group: [ValueReference]])
@@ -122,14 +115,6 @@ struct VariableFetcher: Sendable {
             throw ClientFailure("found no secret in '\(folder)'; \(advice)\(hint)")
         }
         return names
-    }
-
-    private func omissionWarnings(in folder: String, listed: [String]) async -> [String] {
-        do throws(ClientFailure) {
-            return try await client.undescribableSecrets(in: folder, besides: listed).map {
-                "the secret '\($0["Name"]?.text ?? "")' is left out: you lack secretsmanager:DescribeSecret on it"
-            }
-        } catch { return ["cannot check whether secrets in '\(folder)' are left out: \(error)"] }
     }
 
     private func fetchParameters(below path: String, into fetchedVersions: inout FetchedVersions)
