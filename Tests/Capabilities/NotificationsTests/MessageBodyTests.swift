@@ -4,9 +4,9 @@ import Testing
 @testable import Notifications
 
 extension RequestSummary {
-    static func sample(id: String) -> RequestSummary {
+    static func sample(id: String, reason: String = "<!here>") -> RequestSummary {
         RequestSummary(
-            id: id, account: "1", person: "ann", right: "read", pattern: "prod/*", reason: "<!here>",
+            id: id, account: "1", person: "ann", right: "read", pattern: "prod/*", reason: reason,
             durationSeconds: 5_400, approvers: "sre", url: "https://c/\(id)")
     }
 }

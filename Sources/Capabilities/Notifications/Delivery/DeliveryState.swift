@@ -1,4 +1,4 @@
-/// What one receiver has been told. The next message is the difference between this and an ``Observation``.
+/// What was announced to one receiver. The next message is the difference between this and an ``Observation``.
 struct DeliveryState: Codable, Equatable, Sendable {
     struct EndedFinding: Codable, Equatable, Sendable {
         let key: FindingSummary.Key
@@ -8,9 +8,9 @@ struct DeliveryState: Codable, Equatable, Sendable {
 
     /// The findings whose beginning is announced, and whose end is not.
     var openFindings: [FindingSummary] = []
-    /// The most recently announced ends, to recognize flapping.
+    /// The most recently announced ends and lowered counts, to recognize flapping.
     var endedFindings: [EndedFinding] = []
-    /// The keys of the announced ``RequestNotice``s that are still on offer.
+    /// The keys of the announced ``RequestNotice``s that the source still reports.
     var requestKeys: [String]?
     /// The message that the receiver has not accepted yet. The other members already include its events.
     var pendingMessage: Message?

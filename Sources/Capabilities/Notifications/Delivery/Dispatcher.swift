@@ -5,7 +5,7 @@ internal import Operator
 internal import Processes
 internal import State
 
-/// Says what there is to announce, and stores what each receiver has been told.
+/// Provides the observations, and stores each receiver's delivery state.
 protocol NotificationSource: Sendable {
     /// Nil if nothing is known yet.
     func observe() async throws -> Observation?
@@ -38,7 +38,7 @@ struct Dispatcher: Sendable {
         }
     }
 
-    /// A restored cluster has none until it is resumed, since the original may still be running.
+    /// Returns no receivers in a restored cluster until it is resumed, since the original may still be running.
     private func activeReceivers() async throws -> [Receiver] {
         try await runBlocking { [store = sender.node.store] in
             try store.areRotationsPaused() ? [] : try store.receivers()
@@ -95,7 +95,7 @@ private actor ReceiverQueue {
             sendSchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
             retryAfter = .now + (error.retryAfter ?? .zero)
             failureStreak.record(
-                error.description, of: receiver, reportsAtOnce: error.retryAfter ?? .zero > .seconds(60))
+                error.description, of: receiver, reportsImmediately: error.retryAfter ?? .zero > .seconds(60))
         }
     }
 

@@ -10,11 +10,11 @@ final class FailureStreak: Sendable {
 
     var finding: Finding? { streak.withLock { $0.finding } }
 
-    /// - Parameter reportsAtOnce: For a failure that is not retried soon.
-    func record(_ reason: String, of receiver: Receiver, reportsAtOnce: Bool = false) {
+    /// - Parameter reportsImmediately: For a failure that is not retried soon.
+    func record(_ reason: String, of receiver: Receiver, reportsImmediately: Bool = false) {
         streak.withLock { streak in
             streak.count += 1
-            guard reportsAtOnce || streak.count >= Self.reportedCountMin else { return }
+            guard reportsImmediately || streak.count >= Self.reportedCountMin else { return }
             streak.finding = Finding(
                 "notifications-failing", .warning, subject: "receiver \(receiver.name)",
                 text: "Notifications do not reach the receiver \(receiver.name): \(reason).",

@@ -7,10 +7,12 @@ internal import State
 struct MessagePlanner: Sendable {
     typealias Instant = ContinuousClock.Instant
 
-    /// Further events wait for the next message. Together with the next two, this bounds the stored state.
+    /// Further events wait for the next message. Together with the next three, this bounds the stored state.
     static let eventCountMax = 100
     /// Further findings of one code are only counted.
     static let subjectsPerCodeMax = 20
+    /// Also counts the announced findings that are absent but have not ended, so that their return is not announced.
+    private static let storedSubjectsPerCodeMax = 2 * subjectsPerCodeMax
     private static let endedCountMax = 100
 
     var state: DeliveryState
@@ -19,6 +21,10 @@ struct MessagePlanner: Sendable {
     private let receiverAddedAt: Timestamp
     private var presentSince: [FindingSummary.Key: Instant] = [:]
     private var absentSince: [FindingSummary.Key: Instant] = [:]
+    /// The counts that are below the announced ones: since when, and their highest value in that time.
+    private var fallenCounts: [FindingSummary.Key: (since: Instant, peak: Int)] = [:]
+    /// When each announced finding was last observed, or else when this planner first missed it.
+    private var lastSeenAt: [FindingSummary.Key: Instant] = [:]
     private var batchStart: Instant?
     private var lastMessageAt: Instant?
 
@@ -30,15 +36,15 @@ struct MessagePlanner: Sendable {
 
     /// Takes a new observation. If a message is due and none is pending, makes it the state's pending message.
     mutating func update(with observation: Observation, at now: Instant, time: Timestamp) {
+        evictStaleSubjects(for: observation, at: now)
         let findings = limitingSubjects(of: observation)
+        lowerCounts(to: observation.isComplete ? findings : [], at: now, time: time)
         presentSince = Dictionary(findings.map { ($0.key, presentSince[$0.key] ?? now) }) { first, _ in first }
         let absentFindings = state.openFindings.filter { presentSince[$0.key] == nil && observation.provesEnd(of: $0) }
         absentSince = Dictionary(absentFindings.map { ($0.key, absentSince[$0.key] ?? now) }) { first, _ in first }
 
         let beginnings = observation.allowsBeginnings ? beginnings(among: findings, at: now, time: time) : []
-        let ends = absentFindings.filter {
-            now - absentSince[$0.key, default: now] >= ($0.flapping == true ? timing.flappingWindow : timing.endDelay)
-        }
+        let ends = absentFindings.filter { now - absentSince[$0.key, default: now] >= endDelay(of: $0) }
         let announcedKeys = Set(state.requestKeys ?? [])
         let notices = (observation.requests ?? []).filter {
             !announcedKeys.contains($0.key) && ($0.type == .requestCreated || $0.time >= receiverAddedAt)
@@ -54,6 +60,9 @@ struct MessagePlanner: Sendable {
         let isUrgent = criticalCount > 0 || !notices.isEmpty
         if let lastMessageAt, !isUrgent, now - lastMessageAt < timing.warningInterval { return }
 
+        // A request that chat would only count waits for the next message, since approvers need its link.
+        let listedCount = ChatLine.lines(fitting: events).count
+        events = Array(events.prefix(listedCount)) + events.dropFirst(listedCount).filter { $0.request == nil }
         let message = Message(timestamp: time.secondsText, events: Array(events.prefix(Self.eventCountMax)))
         for event in message.events { record(event, at: time) }
         if let requests = observation.requests {
@@ -75,25 +84,69 @@ struct MessagePlanner: Sendable {
             if let known = announced[finding.key] {
                 guard finding.severity < known.severity || finding.count ?? 1 > known.count ?? 1 else { return nil }
                 finding.flapping = known.flapping
-            } else if recentlyEnded.contains(finding.key) {
-                finding.flapping = true
             }
+            if recentlyEnded.contains(finding.key) { finding.flapping = true }
             return finding
         }.sorted { $0.severity < $1.severity }
+    }
+
+    private func endDelay(of finding: FindingSummary) -> Duration {
+        finding.flapping == true ? timing.flappingWindow : timing.endDelay
+    }
+
+    /// Makes room for new subjects of a code that stays truncated. Announces no end, since none is proven.
+    private mutating func evictStaleSubjects(for observation: Observation, at now: Instant) {
+        let storedKeys = Set(state.openFindings.filter { $0.count == nil }.map(\.key))
+        let observedKeys = Set(observation.findings.filter { $0.count == nil }.map(\.key))
+        lastSeenAt = Dictionary(
+            uniqueKeysWithValues: storedKeys.map { ($0, observedKeys.contains($0) ? now : lastSeenAt[$0] ?? now) })
+        let subjectCounts = Dictionary(storedKeys.union(observedKeys).map { ($0.code, 1) }, uniquingKeysWith: +)
+        state.openFindings = state.openFindings.filter { finding in
+            let isFull = subjectCounts[finding.code, default: 0] > Self.storedSubjectsPerCodeMax
+            let isStale = now - lastSeenAt[finding.key, default: now] >= timing.flappingWindow
+            return !isFull || !isStale || observation.provesEnd(of: finding)
+        }
+    }
+
+    /// Lowers each stored count that has stayed lower for the end delay, so that its next rise is announced. The fall
+    /// is recorded like an end, so that a count that keeps falling and rising is recognized as flapping.
+    private mutating func lowerCounts(to findings: [FindingSummary], at now: Instant, time: Timestamp) {
+        let previous = fallenCounts
+        fallenCounts = [:]
+        for finding in findings {
+            guard let count = finding.count,
+                let index = state.openFindings.firstIndex(where: { $0.key == finding.key }),
+                count < state.openFindings[index].count ?? 0
+            else { continue }
+            let since = previous[finding.key]?.since ?? now
+            let peak = max(count, previous[finding.key]?.peak ?? 0)
+            if now - since < endDelay(of: state.openFindings[index]) {
+                fallenCounts[finding.key] = (since, peak)
+            } else {
+                state.openFindings[index].count = peak
+                state.openFindings[index].flapping = nil
+                recordEnd(of: finding.key, at: time)
+            }
+        }
     }
 
     /// Keeps the findings that are announced or have room, and replaces the others of each code with their count.
     private func limitingSubjects(of observation: Observation) -> [FindingSummary] {
         let announcedKeys = Set(state.openFindings.filter { $0.count == nil }.map(\.key))
-        var subjectCounts = Dictionary(announcedKeys.map { ($0.code, 1) }, uniquingKeysWith: +)
+        let presentKeys = announcedKeys.intersection(observation.findings.map(\.key))
+        var presentCounts = Dictionary(presentKeys.map { ($0.code, 1) }, uniquingKeysWith: +)
+        var storedCounts = Dictionary(announcedKeys.map { ($0.code, 1) }, uniquingKeysWith: +)
         var listed: [FindingSummary] = []
         var others: [String: FindingSummary] = [:]
         var seenKeys: Set<FindingSummary.Key> = []
         for finding in observation.findings where finding.count != nil || seenKeys.insert(finding.key).inserted {
             if finding.count == nil, announcedKeys.contains(finding.key) {
                 listed.append(finding)
-            } else if finding.count == nil, subjectCounts[finding.code, default: 0] < Self.subjectsPerCodeMax {
-                subjectCounts[finding.code, default: 0] += 1
+            } else if finding.count == nil, presentCounts[finding.code, default: 0] < Self.subjectsPerCodeMax,
+                storedCounts[finding.code, default: 0] < Self.storedSubjectsPerCodeMax
+            {
+                presentCounts[finding.code, default: 0] += 1
+                storedCounts[finding.code, default: 0] += 1
                 listed.append(finding)
             } else {
                 let earlier = others[finding.code]
@@ -108,12 +161,14 @@ struct MessagePlanner: Sendable {
     private mutating func record(_ event: Event, at time: Timestamp) {
         guard let finding = event.finding else { return }
         state.openFindings.removeAll { $0.key == finding.key }
-        var endedFindings = state.endedFindings.filter { $0.key != finding.key && isRecent($0, at: time) }
-        if event.type == .findingBegan {
-            state.openFindings.append(finding)
-        } else {
-            endedFindings.append(DeliveryState.EndedFinding(key: finding.key, endedAt: time.millisecondsSince1970))
-        }
+        guard event.type == .findingBegan else { return recordEnd(of: finding.key, at: time) }
+        state.openFindings.append(finding)
+        state.endedFindings.removeAll { $0.key == finding.key }
+    }
+
+    private mutating func recordEnd(of key: FindingSummary.Key, at time: Timestamp) {
+        var endedFindings = state.endedFindings.filter { $0.key != key && isRecent($0, at: time) }
+        endedFindings.append(DeliveryState.EndedFinding(key: key, endedAt: time.millisecondsSince1970))
         state.endedFindings = endedFindings.suffix(Self.endedCountMax)
     }
 

@@ -1,4 +1,4 @@
-/// The delays that keep notifications few.
+/// The delays that debounce and batch notifications.
 struct Timing: Sendable {
     /// For the setting `short-schedules`.
     static let short = Timing(

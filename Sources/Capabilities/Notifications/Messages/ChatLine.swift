@@ -1,7 +1,6 @@
 internal import CommandLine
 
-/// One line of a chat message. It keeps users' text apart, so that the text can neither mention anybody nor form a
-/// link.
+/// One line of a chat message. User input is a separate part, which is escaped so that it forms no mention or link.
 struct ChatLine {
     enum Part {
         case fixed(String)
@@ -22,7 +21,8 @@ struct ChatLine {
         parts.map { part in
             switch part {
             case .fixed(let text): text
-            case .untrusted(let text): "`" + Self.defused(text).unicodeScalars.map(Self.slackEscape).joined() + "`"
+            case .untrusted(let text):
+                "`" + Self.escapingMentionsAndLinks(text).unicodeScalars.map(Self.slackEscape).joined() + "`"
             }
         }.joined() + (requestURL.map { " <\($0)|\(Self.linkLabel)>" } ?? "")
     }
@@ -31,7 +31,7 @@ struct ChatLine {
         parts.map { part in
             switch part {
             case .fixed(let text): text
-            case .untrusted(let text): Self.defused(text)
+            case .untrusted(let text): Self.escapingMentionsAndLinks(text)
             }
         }.joined()
     }
@@ -47,7 +47,7 @@ struct ChatLine {
     }
 
     /// Inserts zero-width spaces into mentions, host names and URLs, which chat programs recognize even in plain text.
-    private static func defused(_ text: String) -> String {
+    private static func escapingMentionsAndLinks(_ text: String) -> String {
         var result = ""
         var previous: Unicode.Scalar = " "
         for scalar in text.asOneLine.unicodeScalars {

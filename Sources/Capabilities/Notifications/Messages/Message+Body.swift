@@ -28,12 +28,7 @@ extension Message {
     /// Lists the first events, and counts the others.
     private func chatLines(from origin: Origin) -> [ChatLine] {
         var lines = [ChatLine("Conclave cluster \(origin.cluster), region \(origin.region)")]
-        var byteCount = 0
-        for line in events.prefix(ChatLine.countMax).map(\.chatLine) {
-            byteCount += line.slackText.utf8.count
-            guard byteCount <= ChatLine.totalByteCountMax else { break }
-            lines.append(line)
-        }
+        lines += ChatLine.lines(fitting: events)
         let omittedEvents = events.dropFirst(lines.count - 1)
         if !omittedEvents.isEmpty {
             let counts = Dictionary(omittedEvents.map { ($0.category, $0.finding?.count ?? 1) }, uniquingKeysWith: +)
@@ -43,6 +38,21 @@ extension Message {
         }
         if events.contains(where: { $0.type == .findingBegan }) {
             lines.append(ChatLine("Run 'conclave status' for causes and fixes."))
+        }
+        return lines
+    }
+}
+
+extension ChatLine {
+    /// Returns the lines of the first events that fit into one message. The first always fits, so that an oversized
+    /// request cannot block the queue.
+    static func lines(fitting events: [Event]) -> [ChatLine] {
+        var lines: [ChatLine] = []
+        var byteCount = 0
+        for line in events.prefix(countMax).map(\.chatLine) {
+            byteCount += line.slackText.utf8.count
+            guard lines.isEmpty || byteCount <= totalByteCountMax else { break }
+            lines.append(line)
         }
         return lines
     }

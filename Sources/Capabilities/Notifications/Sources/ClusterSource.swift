@@ -4,8 +4,8 @@ internal import Processes
 internal import Requests
 internal import State
 
-/// The leader's source: the findings of all nodes, and the access requests. What each receiver was told is replicated, so the next leader
-/// continues there.
+/// The leader's source: the findings of all nodes, and the access requests. The delivery state is replicated, so
+/// the next leader resumes from it.
 struct ClusterSource: NotificationSource {
     /// Leaves room below the log's limit for one entry.
     private static let stateByteCountMax = 240 << 10

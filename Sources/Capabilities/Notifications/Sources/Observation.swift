@@ -1,12 +1,12 @@
 internal import Operator
 internal import State
 
-/// What there is to announce at one moment.
+/// A snapshot of the findings and access requests to announce.
 struct Observation: Sendable {
     /// The findings that mean that the cluster has no leader.
     static let outageCodes: Set = ["no-majority", "no-leader"]
     /// The findings that mean that a node's own findings are unknown.
-    private static let silentNodeCodes: Set = ["node-unreachable", "node-sealed", "node-starting"]
+    private static let unavailableNodeCodes: Set = ["node-unreachable", "node-sealed", "node-starting"]
 
     /// The warnings and critical findings, most severe first.
     let findings: [FindingSummary]
@@ -19,7 +19,7 @@ struct Observation: Sendable {
     /// The codes of which some findings are only counted.
     private let truncatedCodes: Set<String>
     /// Subjects such as `node 2`.
-    private let silentNodes: [String]
+    private let unavailableNodes: [String]
 
     init(_ findings: [Finding]) {
         self.findings = findings.filter { $0.severity != .advice }.map { finding in
@@ -30,12 +30,13 @@ struct Observation: Sendable {
                 expires: finding.expires?.secondsText, count: isOverflow ? finding.count : nil)
         }
         truncatedCodes = Set(self.findings.filter { $0.count != nil }.map(\.code))
-        silentNodes = findings.filter { Self.silentNodeCodes.contains($0.code) }.map(\.subject)
+        unavailableNodes = findings.filter { Self.unavailableNodeCodes.contains($0.code) }.map(\.subject)
     }
 
     /// Whether the absence of a finding means that it has ended. It may instead be cut from a long list, or be known
     /// only to a node that does not answer.
     func provesEnd(of finding: FindingSummary) -> Bool {
-        isComplete && !truncatedCodes.contains(finding.code) && !silentNodes.contains { finding.subject.hasSuffix($0) }
+        isComplete && !truncatedCodes.contains(finding.code)
+            && !unavailableNodes.contains { finding.subject.hasSuffix($0) }
     }
 }

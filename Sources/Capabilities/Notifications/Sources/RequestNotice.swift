@@ -19,10 +19,10 @@ struct RequestSummary: Codable, Equatable, Sendable {
     var url: String?
 }
 
-/// A step of an access request, which each receiver is told once.
+/// A step of an access request, announced once to each receiver.
 struct RequestNotice: Sendable {
-    /// How long a decision is offered to a receiver that has not taken it.
-    private static let decisionDays = 1
+    /// How long an undelivered decision is kept for a failing receiver.
+    private static let decisionRetentionDays = 1
     private static let reasonByteCountMax = 500
 
     let type: Event.Kind
@@ -36,7 +36,7 @@ struct RequestNotice: Sendable {
         let publicURL = try store.signInSettings()?.publicUrl
         let records = try store.openAccessRequests() + store.endedAccessRequests()
         return records.compactMap { RequestNotice($0, publicURL: publicURL) }
-            .filter { $0.type == .requestCreated || now < $0.time.adding(days: decisionDays) }
+            .filter { $0.type == .requestCreated || now < $0.time.adding(days: decisionRetentionDays) }
             .sorted { $0.time < $1.time }
     }
 }
