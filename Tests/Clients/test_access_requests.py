@@ -179,6 +179,22 @@ def test_stale_read_honours_grants_but_no_approval(node, scene):
     assert [record["requestParameters"]["secretId"] for record in reads] == [scene.db]
 
 
+def test_requests_in_an_hour_are_limited(scene):
+    for _ in range(60):
+        ended = scene.person.call("EndAccessRequest", RequestId=scene.person.request(scene.db))
+        assert ended["Request"]["State"] == "ended"
+    assert error_of(scene.person.call("CreateAccessRequest", Pattern=scene.db, Reason="more")) == (
+        "LimitExceededException",
+        "A person can make 60 requests in an hour. Try again later.",
+    )
+
+
+def test_access_key_lists_requests_only_with_a_right(node, scene):
+    request = scene.person.request(scene.db)
+    assert call(node, user(node).credentials, "ListAccessRequests", IncludeEnded=True) == {"Requests": []}
+    assert request in [listed["RequestId"] for listed in call(node, None, "ListAccessRequests")["Requests"]]
+
+
 def test_deny_of_an_operation_counts_and_open_requests_are_limited(node, scene):
     requests = [scene.person.request(scene.db, Reason=str(number)) for number in range(20)]
     assert error_of(scene.person.call("CreateAccessRequest", Pattern=scene.db, Reason="more")) == (

@@ -17,7 +17,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from support.denials import DIRECT, PATHS, REPLICAS, TAGS, Row, Scenario, SharedRegions, denials
+from support.denials import DIRECT, PATHS, REPLICAS, TAGS, Row, Scenario, SharedRegions, denials, signed_in
 from support.functions import Invocation, policy
 from support.keys import allow_statement
 from support.marks import sample
@@ -419,6 +419,30 @@ def test_call_is_refused_by_each_deny_and_succeeds_without_it(shared_regions, ro
     if path in row.closed:
         assert scene.attempt() != "ok"
         return
+    check_denials(scene)
+
+
+# The rows, by operation and variant, that run under a grant narrower than `admin`.
+GRANT_RIGHTS = {
+    (READ, ""): "read",
+    ("secretsmanager:PutSecretValue", ""): "write",
+    ("ssm:GetParametersByPath", "parameter"): "read",
+    ("ssm:PutParameter", "parameter"): "write",
+}
+
+
+@pytest.mark.parametrize(("operation", "variant"), GRANT_RIGHTS)
+def test_grant_of_a_pattern_is_refused_by_each_deny(shared_regions, operation, variant):
+    (row,) = [row for row in ROWS if (row.operation, row.variant) == (operation, variant)]
+    scene = Scenario(shared_regions, row)
+    pattern = f"ssm:/{scene.name}/*" if row.of_parameter else scene.name
+    signed_in(scene, Right=GRANT_RIGHTS[operation, variant], Pattern=pattern)
+    row.prepare(scene)
+    check_denials(scene)
+
+
+def check_denials(scene: Scenario) -> None:
+    row = scene.row
     outcomes = {}
     for place, statement in denials(scene):
         if row.returns_value:

@@ -15,11 +15,13 @@ from harness.program import Program
 from harness.state_file import PAGE_BYTES, StateFile
 from support.contents import all_secrets, without_deleted_secrets
 from support.damage import OTHERS, VALUE, create_access_fixture, hide_resource_policy
+from support.grants import OnRequest, node_with_sign_in
 from support.keys import make_key, outcome
 from support.marks import IS_LONG, LONG
 from support.node import Node
 from support.operator import conclave, refusal
 from support.release import FIXTURES, previous_executable, rotate, unpack
+from support.sign_in import ScriptedProvider
 
 pytestmark = pytest.mark.about("backups")
 
@@ -108,6 +110,16 @@ def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original_node, copy,
         "after",
     ]
     assert conclave("cluster", "verify", "--data-dir", node.data).returncode == 0
+
+
+@LONG
+def test_lost_access_request_is_reported(tmp_path, salvage):
+    with ScriptedProvider(tmp_path) as provider, node_with_sign_in(tmp_path / "damaged", provider) as node:
+        OnRequest(node, provider).approved()
+        assert node.stop() == 0
+        file = StateFile(node.data)
+        file.corrupt_value(file.row("accessRequests", b""))
+        assert "is lost" in salvage(node.data, node)[1]["access requests"]
 
 
 def test_secrets_and_users_that_lost_a_policy_group_or_boundary_are_locked(original_node, copy, salvage):

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import time
 
 import pytest
 
@@ -14,8 +15,10 @@ from support.grants import DENIED, ROLE, Person, access, call, new_folder, node_
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome, user
 from support.marks import LONG
-from support.node import ACCOUNT, new_name
+from support.node import ACCOUNT, executable, new_name
 from support.operator import conclave, refusal
+from support.regions import ARRIVES_SECONDS, AWAY, Regions
+from support.release import previous_executable
 from support.sign_in import CONSOLE, Browser, Login, Refused, ScriptedProvider, enable
 from support.sign_in_roles import administer, provider  # noqa: F401
 from support.waiting import wait_for
@@ -70,6 +73,8 @@ def test_person_is_a_verified_address_or_a_subject(node, provider):
     person = Person(node, provider, signs_in=False, email_verified=False)
     put_grant(node, Person=person.subject, Pattern=f"{folder}/*")
     assert person.sign_in().read(f"{folder}/db") == "ok"
+    revoked = access(node, "revoke", "--person", person.subject, "--read", f"{folder}/*").stdout
+    assert "their teams still count" in revoked and "conclave access who-can" in revoked
 
 
 def test_sign_in_asks_for_no_role_but_a_command_line_is_still_confirmed(node, provider, team):
@@ -97,6 +102,66 @@ def test_grants_count_in_every_role_of_the_person_but_in_no_derived_session(node
     arn = node.client(service="iam").create_role(RoleName=team + "2", AssumeRolePolicyDocument=policy(trust))["Role"]
     derived = person.login.client("sts").assume_role(RoleArn=arn["Arn"], RoleSessionName=person.email)["Credentials"]
     assert outcome(client_with_credentials(node, derived).get_secret_value, SecretId=f"{folder}/db") == DENIED
+
+
+def test_limits_of_conclave_people_cannot_be_bypassed_in_another_role(node, provider, team):
+    folder = new_folder(node, "granted", "own", "requested")
+    granted, own, requested = (f"{folder}/{name}" for name in ("granted", "own", "requested"))
+    put_grant(node, Team=team, Pattern=granted)
+    put_grant(node, Team=team, Pattern=requested, Approvers=team)
+    assert administer(node, "grant", "--group", team, "--role", team).returncode == 0
+    access(node, "grant", "--role", team, "--read", own)
+    inside = Person(node, provider, team)
+    request = inside.request(requested)
+    outside = Person(node, provider, team, signs_in=False).sign_in(team)
+    iam = node.client(service="iam")
+    trust = iam.get_role(RoleName=ROLE)["Role"]["AssumeRolePolicyDocument"]
+    edited = {**trust["Statement"][0]}
+    edited["Condition"] = {**edited["Condition"], "IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}
+    deny = policy({"Effect": "Deny", "Action": "secretsmanager:DeleteSecret", "Resource": "*"})
+    boundary = "arn:aws:iam::aws:policy/PowerUserAccess"
+    limits = [
+        (
+            lambda: iam.put_role_policy(RoleName=ROLE, PolicyName="limit", PolicyDocument=deny),
+            lambda: iam.delete_role_policy(RoleName=ROLE, PolicyName="limit"),
+        ),
+        (
+            lambda: iam.put_role_permissions_boundary(RoleName=ROLE, PermissionsBoundary=boundary),
+            lambda: iam.delete_role_permissions_boundary(RoleName=ROLE),
+        ),
+        (
+            lambda: iam.update_assume_role_policy(RoleName=ROLE, PolicyDocument=policy(edited)),
+            lambda: iam.update_assume_role_policy(RoleName=ROLE, PolicyDocument=json.dumps(trust, indent=2)),
+        ),
+    ]
+    note = f"Grants count only in the role {ROLE}"
+    query = ("--principal", outside.email, "--action", "GetSecretValue", "--resource", granted, "--format", "json")
+    for add_limit, remove_limit in limits:
+        add_limit()
+        try:
+            assert [inside.read(granted), outside.read(granted), outside.read(own)] == ["ok", DENIED, "ok"]
+            assert note in access(node, "explain", *query).stdout
+            assert note in json.dumps(outside.call("CreateAccessRequest", Pattern=requested, Reason="r"))
+            assert note in json.dumps(outside.call("ApproveAccessRequest", RequestId=request))
+        finally:
+            remove_limit()
+        assert outside.read(granted) == "ok"
+
+
+def test_session_from_assume_role_expires_with_the_grant_that_allowed_it(node, provider, team):
+    grant = call(node, None, "PutAccessGrant", Team=team, Right="admin", DurationSeconds=600)
+    assert "AssumeRole" in grant["Warnings"][0]
+    sts = Person(node, provider, team).login.client("sts")
+    iam = node.client(service="iam")
+
+    def expiry(trusted):
+        statement = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": trusted}}
+        role = iam.create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=policy(statement))["Role"]
+        return sts.assume_role(RoleArn=role["Arn"], RoleSessionName="derived")["Credentials"]["Expiration"].timestamp()
+
+    assert expiry(f"arn:aws:iam::{ACCOUNT}:root") == grant["Grant"]["ExpiresAt"]
+    # A trust policy that names the role needs no grant.
+    assert expiry(f"arn:aws:iam::{ACCOUNT}:role/{ROLE}") > time.time() + 1_800
 
 
 def test_token_of_a_program_does_not_open_the_role(node, provider, team):
@@ -132,6 +197,17 @@ def test_grants_cover_their_kms_keys_and_parameters(node, provider, team):
     assert outcome(own.get_parameter, Name=f"/{folder}/b/db", WithDecryption=True) == "ok"
     assert outcome(own.get_parameters_by_path, Path=f"/{folder}/b/db") == DENIED
     assert outcome(own.delete_parameter, Name=f"/{folder}/b/db") == DENIED
+
+
+def test_wildcard_before_the_last_slash_does_not_open_the_folder_above(node, provider, team):
+    folder = new_name("folder")
+    for name in ("root-password", "app/db"):
+        node.client(service="ssm").put_parameter(Name=f"/{folder}/{name}", Value="x", Type="String")
+    for pattern in ("/*/*", "?/*", ""):
+        put_grant(node, Team=team, Pattern=f"ssm:/{folder}{pattern}")
+    read = Person(node, provider, team).login.client("ssm").get_parameters_by_path
+    assert [outcome(read, Path=f"/{folder}{slash}", Recursive=True) for slash in ("", "/")] == [DENIED, DENIED]
+    assert [found["Name"] for found in read(Path=f"/{folder}/app/")["Parameters"]] == [f"/{folder}/app/db"]
 
 
 def test_grant_ends_by_itself_and_can_require_a_second_factor(node, provider, team):
@@ -173,7 +249,7 @@ def test_only_who_may_change_every_role_can_grant(node, team):
     assert call(node, caller.credentials, "PutAccessGrant", Team=team, Right="admin")["__type"] == DENIED
 
 
-def test_role_of_grants_is_not_taken_over_or_deleted_and_its_denies_count(node, provider, team):
+def test_conclave_people_is_not_taken_over_or_deleted_and_its_denies_count(node, provider, team):
     root = new_account_root(node)
     iam = client_with_credentials(node, root.credentials, "iam")
     trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": root.arn}})
@@ -237,7 +313,11 @@ def test_explain_who_can_and_missing_rights_see_grants(node, provider, team):
     assert "They can request it" in explain(person.email, "api")["changes"][0]
     assert explain("absent@example.org", "db", "--context", f"groups={team}")["decision"] == "allowed"
     entries = json.loads(access(node, "who-can", f"{folder}/db", "--format", "json").stdout)["principals"]
-    assert [(e["principal"], e["type"], e["read"], e["change"]) for e in entries if team in e["principal"]] == [
+    entries = [entry for entry in entries if team in entry["principal"]]
+    # Release 0.9.0 cannot decode a type that it does not know.
+    assert {entry["type"] for entry in entries} == {"session"}
+    assert [team, "team", "yes", "no"] in map(str.split, access(node, "who-can", f"{folder}/db").stdout.splitlines())
+    assert [(e["principal"], e["grantee"], e["read"], e["change"]) for e in entries] == [
         (team, "team", "yes", "no"),
         (team + "2", "team", "conditional", "conditional"),
     ]
@@ -258,3 +338,32 @@ def test_grants_need_sign_in_and_name_their_issuer(own_node, provider, team, tmp
         assert f"(of {provider.host}" in access(own_node, "list").stdout
         assert "another issuer" in conclave("sign-in", "check", "--data-dir", own_node.data).stdout
     access(own_node, "revoke", "--team", team, "--admin")
+
+
+@LONG
+def test_grants_require_a_completed_upgrade(make_node, provider, team):
+    node = make_node(binary=previous_executable("--last")).start()
+    assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
+    node.kill()
+    node.binary = executable()
+    enable(node.start(same_port=True), provider)
+    assert "need release 0.10.0 on all nodes" in refused(node, "grant", "--team", team, "--admin")
+    assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
+    wait_for(lambda: "Grant" in call(node, None, "PutAccessGrant", Team=team, Right="admin"), 60, "the upgrade")
+
+
+@LONG
+def test_accounts_with_grants_cannot_be_shared_with_the_previous_release(tmp_path, provider, team):
+    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
+    try:
+        home, away = regions.home, regions.away
+        enable(home, provider)
+        wait_for(lambda: "Grant" in call(home, None, "PutAccessGrant", Team=team, Right="admin"), 60, "the level")
+        share = ("region", "accounts", "share", AWAY, "--data-dir", home.data)
+        assert "has grants to teams or people" in refusal(conclave(*share))
+        away.kill()
+        away.binary = executable()
+        regions.start(away)
+        wait_for(lambda: conclave(*share).returncode == 0, 2 * ARRIVES_SECONDS, "the region to finish its upgrade")
+    finally:
+        regions.end()

@@ -18,7 +18,8 @@ package struct AccessRequestsCapability: SimpleCapability {
     package static var stateDescription: StateDescription {
         StateDescription(
             commands: [AccessRequestCommand.self], refusals: [AccessRequestFailure.self], tables: [.accessRequests],
-            observers: [RefoundingObserver()])
+            observers: [RefoundingObserver()],
+            salvage: { $0.reportLostRows(of: $0.store.tables[.accessRequests], content: "access requests") })
     }
 
     package static var services: [Service] {

@@ -38,6 +38,13 @@ extension AccessQuery {
         answers[selectedIndex].notes.append(
             (isSignedIn ? "They are signed in to \(roles)." : assumptionsNote)
                 + " This answer is for \(sessions[selectedIndex].displayName).")
+        let selected = sessions[selectedIndex]
+        let identities = selected.account.identities
+        if let person = selected.person?.identity, !identities.grantsCount(inRole: selected.principal.ownerID),
+            identities.hasGrant(for: person, at: selected.now.millisecondsSince1970 / 1_000)
+        {
+            answers[selectedIndex].notes.append(AccessGrant.restrictedRoleNote)
+        }
         return answers[selectedIndex]
     }
 

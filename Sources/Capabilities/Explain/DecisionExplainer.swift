@@ -83,7 +83,10 @@ struct DecisionExplainer {
 
     /// Suggests to a signed-in person the request or the grant that would allow the call.
     private var grantSuggestions: [String] {
-        guard let person = caller.person?.identity, isSameAccount else { return [] }
+        let identities = caller.account.identities
+        guard let person = caller.person?.identity, isSameAccount,
+            identities.grantRole == nil || identities.grantsCount(inRole: caller.principal.ownerID)
+        else { return [] }
         let request = AccessRequest(
             caller: .roleSession(arn: caller.principal.arn, roleID: nil), action: action, resource: resource.name)
         if let command = caller.grants?.requestCommand(for: request, context: conditionValue) {

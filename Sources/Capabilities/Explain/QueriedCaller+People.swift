@@ -48,7 +48,7 @@ extension AccessQuery {
         return try? Person(token: token, settings: settings, at: now)
     }
 
-    /// What ``assumedPerson(_:at:)`` takes for granted.
+    /// The note that tells the user which claims ``assumedPerson(_:at:)`` assumes.
     var assumptionsNote: String {
         "They have no session, so an address counts as verified"
             + (assumedGroups.isEmpty ? " and their groups are not known. Give each: --context groups=GROUP" : ".")
@@ -68,7 +68,8 @@ extension QueriedCaller {
             as: person.attributes, signIn,
             Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),
             partition: partition)
-        self = caller.holding(try services.identities.grants(of: caller.principal, caller.person, in: caller.account))
+        self = caller.withGrants(
+            try services.identities.grants(of: caller.principal, caller.person, in: caller.account))
     }
 }
 

@@ -84,6 +84,36 @@ struct AccessRequestStateTests {
         #expect(try stored(id) == nil)
     }
 
+    @Test("a withdrawal ends only a pending request, and like a denial keeps cached permissions")
+    func withdrawal() throws {
+        let (pending, approved) = (request(0).id, request(1).id)
+        for number in 0...1 { try apply(.create(request(number))) }
+        try apply(.answer(approved, isApproved: true, by: bob, team: "t"))
+        #expect(try apply(.withdraw(pending, by: "ann")) == .done)
+        #expect(try apply(.withdraw(approved, by: "ann")) == .failed(.accessChanged))
+        #expect(try [pending, approved].map { try stored($0)?.state } == [.ended, .approved])
+        let commands: [AccessRequestCommand] = [
+            .withdraw(pending, by: "ann"), .answer(pending, isApproved: false, by: bob, team: "t"),
+            .answer(pending, isApproved: true, by: bob, team: "t"), .end([approved], by: "ann"),
+        ]
+        let keepsPermissions = commands.map { $0.effects(in: fixture.store.schema).permissions == .unchanged }
+        #expect(keepsPermissions == [true, true, false, false])
+    }
+
+    @Test("withdrawn requests do not evict an earlier approval")
+    func eviction() throws {
+        let id = request().id
+        try apply(.create(request()))
+        try apply(.answer(id, isApproved: true, by: bob, team: "t"))
+        try apply(.end([id], by: "ann"))
+        try apply(.recordRotation(id, succeeded: true, note: ""))
+        for number in 1...102 {
+            try apply(.create(request(number)))
+            try apply(.withdraw(request(number).id, by: "ann"))
+        }
+        #expect(try (0...2).map { try stored(request($0).id) != nil } == [true, false, true])
+    }
+
     @Test("an account's open requests and a person's ended ones are limited")
     func limits() throws {
         for number in 0..<102 {
@@ -115,6 +145,7 @@ struct AccessRequestStateTests {
             ),
             (.end(["a"], by: "b"), [3, 1, 1, 97, 1, 98]), (.expire(["a"]), [4, 1, 1, 97]),
             (.remove(["a"]), [5, 1, 1, 97]), (.recordRotation("a", succeeded: true, note: "b"), [6, 1, 97, 1, 1, 98]),
+            (.withdraw("a", by: "b"), [7, 1, 97, 1, 98]),
         ]
         for (command, expected) in cases {
             var bytes: [UInt8] = []

@@ -279,10 +279,10 @@ def in_role(scene: Scenario) -> None:
 
 
 def signed_in(scene: Scenario, **terms: Any) -> Person:
-    """Signs a person in to a role that allows nothing, and gives them an administrator's grant."""
+    """Signs a person in to a role that allows nothing, and gives them a grant, by default of `admin`."""
     provider = scene.world.provider
     person = Person(scene.node, provider, signs_in=False)
-    put_grant(scene.node, Person=person.email, Right="admin", **terms)
+    put_grant(scene.node, Person=person.email, **{"Right": "admin", **terms})
     scene.own_allow = {**EVERYTHING, "Action": "sts:GetCallerIdentity"}
     condition = {"Bool": {"conclave:SignIn": "true", "conclave:HasGrant": "true"}}
     scene.new_role(

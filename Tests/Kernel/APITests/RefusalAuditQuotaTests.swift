@@ -18,12 +18,14 @@ struct RefusalAuditQuotaTests {
     }
 
     /// Submits 2,000 refusals of about 1,000 bytes each, and returns how many are recorded.
-    private mutating func admitted(_ account: String, role: String) -> Int {
+    private mutating func admitted(_ account: String, role: String, person: String? = nil) -> Int {
         (0..<2_000).count { session in
             var fields = AuditFields(.read, operation: "ListSecrets", ["padding": String(repeating: "x", count: 940)])
             fields.add(.account, account)
             fields.add(.role, role)
             fields.add(.caller, "\(role)/\(1_000 + session)")
+            fields.add(.callerType, person.map { _ in "AssumedRole" })
+            fields.add(.sourceIdentity, person)
             return quota.tryCharge(fields.with(.denied))
         }
     }
@@ -41,6 +43,14 @@ struct RefusalAuditQuotaTests {
                 "count=\(6_000 - counts.prefix(3).reduce(0, +))", "count=\(2_000 - counts[3])",
             ])
         #expect(later.isEmpty && quota.summarizedCallCount == 8_000 - counts.reduce(0, +))
+    }
+
+    @Test("each person in conclave-people has their own share, within the account's quota")
+    mutating func people() {
+        let people = ["ann", "bob", "eve"].map { admitted("1", role: "role/conclave-people", person: $0) }
+        #expect(people[0] > 400 && people[1] == people[0] && people[2] <= 1)
+        let others = ["ann", "bob"].map { admitted("2", role: "role/app", person: $0) }
+        #expect(others[0] > 400 && others[1] == 0)
     }
 
     @Test("a role gets a quarter of the trail over the retention period")

@@ -43,6 +43,18 @@ struct RequestQuotaTests {
         #expect(!quota.tryAcquire(federated("a", of: nil), at: second))
     }
 
+    @Test(arguments: [("conclave-people", true), ("app", false)])
+    func `each person has their own quota only in conclave-people`(role: String, isSeparate: Bool) {
+        func session(_ name: String) -> Principal {
+            var session = Session(.role(id: "AROA1", name: role), name: name, issuedAt: 0, expiresAt: 1)
+            session.signIn = Session.SignIn(
+                id: [], account: "123456789012", personName: name, hasSecondFactor: false, expiresAt: 1)
+            return Principal(.session(session), in: "123456789012", accessKeyID: "ASIA1")
+        }
+        let quota = RequestQuota(perSecondMax: 1)
+        #expect(["ann", "ann", "bob"].map { quota.tryAcquire(session($0), at: second) } == [true, false, isSeparate])
+    }
+
     @Test func `a user shares its quota with its federated users`() {
         let quota = RequestQuota(perSecondMax: 2)
         let ann = Principal.User(id: "AIDAann", name: "ann")

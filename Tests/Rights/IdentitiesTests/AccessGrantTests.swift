@@ -84,6 +84,55 @@ struct AccessGrantTests {
         #expect(throws: Quota.grants.exceededError) {
             try identities.putGrant(try grant("t", .read, "more"), roleID: Self.roleID, at: 0)
         }
+        #expect(identities.allGrants.count == 10_000)
+        #expect(try identities.putGrant(try grant("t", .read, "app-0/*"), roleID: Self.roleID, at: 0).previous != nil)
+    }
+
+    @Test(
+        "a grant allows reading a path only if its pattern covers everything below",
+        arguments: [
+            ("/prod/*", ["/prod", "/prod/", "/prod/a", "/prod/a/"]), ("/prod?/*", []), ("/prod/*/*", ["/prod/a/"]),
+            ("/*/*", ["/prod/", "/prod/a", "/prod/a/"]), ("/*/a/*", ["/prod/a", "/prod/a/"]), ("/prod", []),
+            ("/pro?", []), ("/prod?", []), ("/prod//*", []), ("//*", []), ("/prod/?*", ["/prod/a", "/prod/a/"]),
+            ("/prod/${aws:PrincipalTag/empty}/*", []), ("/prod/${aws:userid}/*", ["/prod/a", "/prod/a/"]),
+        ] as [(String, [String])])
+    func parameterPaths(pattern: String, expected: [String]) throws {
+        let grants = try #require(
+            try identities([grant("t", .read, "ssm:" + pattern)]).grants(
+                of: person("t"), approvals: [], inRole: Self.roleID))
+        let caller = Caller.roleSession(arn: "arn:aws:sts::\(Self.account):assumed-role/r/s", roleID: Self.roleID)
+        let values: [ConditionKey: ContextValue] = [.known(.userID): .text("a"), .principalTag("empty"): .text("")]
+        var allowed: [String] = []
+        for path in ["/", "/prod", "/prod/", "/prod/a", "/prod/a/"] {
+            let arn = "arn:aws:ssm:r:\(Self.account):parameter\(path)"
+            let name =
+                path.hasSuffix("/")
+                ? ResourceName(arn: String(arn.dropLast()), optionalSuffix: "/") : ResourceName(arn: arn)
+            let request = AccessRequest(
+                caller: caller, action: Action("ssm:GetParametersByPath"), resource: try #require(name))
+            if grants.policies.decide(request, context: { values[$0] }).isAllowed { allowed.append(path) }
+        }
+        #expect(allowed == expected)
+    }
+
+    @Test("admin lasts until the end of the last grant or approval of it that counts")
+    func adminExpiry() throws {
+        var temporary = try grant("temporary", .admin, "*")
+        temporary.expiresAt = 100
+        var permanent = try grant("mfa", .admin, "*")
+        permanent.requiresSecondFactor = true
+        var onRequest = try grant("asks", .admin, "*")
+        onRequest.approval = AccessGrant.ApprovalTerms(approvers: "u", maxSeconds: 900, rotatesAfter: false)
+        let approvals = [
+            ApprovedAccess(requestID: "1", grantID: onRequest.id, right: .admin, pattern: "*", expiresAt: 200),
+            ApprovedAccess(requestID: "2", grantID: onRequest.id, right: .read, pattern: "a", expiresAt: 300),
+        ]
+        let identities = try identities([temporary, permanent, onRequest])
+        let expiries = [([], false), (approvals, false), (approvals, true)].map { approvals, hasSecondFactor in
+            identities.grants(of: person("temporary", "mfa", "asks"), approvals: approvals, inRole: Self.roleID)?
+                .adminExpiry(hasSecondFactor: hasSecondFactor)
+        }
+        #expect(expiries == [100, 200, nil])
     }
 
     @Test("the row of a grant is fixed")

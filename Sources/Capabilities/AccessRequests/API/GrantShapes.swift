@@ -89,6 +89,9 @@ extension SecretGrant.Access {
     /// What to tell whoever gives this right for a limited time.
     package var temporaryAccessWarnings: [String] {
         self == .admin
-            ? ["An administrator can make their access permanent, for example with a new grant or an access key."] : []
+            ? [
+                "An administrator can make their access permanent, for example with a new grant or an access key. "
+                    + "If you end the access early, their sessions from AssumeRole last up to an hour longer."
+            ] : []
     }
 }

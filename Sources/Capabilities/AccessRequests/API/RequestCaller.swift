@@ -17,7 +17,7 @@ extension RequestOperation {
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    /// Anybody can list or repeat a call, so only a change of the state is always recorded.
+    /// Calls that change nothing count against the audit quota, since they need no permission.
     static func countsAgainstRefusalAuditQuota(_ record: AuditFields) -> Bool { true }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ClosureOutput> {
@@ -47,6 +47,8 @@ struct RequestCaller: Sendable {
     let identity: PersonIdentity?
     /// The caller's unexpired grants that need approval, narrowest first.
     let requestable: [AccessGrant]
+    /// Whether the caller has signed in to a role in which the account's grants do not count.
+    let areGrantsIgnored: Bool
     private let identities: AccountIdentities
     private let canListAll: Bool
     private let canEndAll: Bool
@@ -65,6 +67,7 @@ struct RequestCaller: Sendable {
             !$0.hasExpired(at: call.epochSeconds)
         }
         identities = account.identities
+        areGrantsIgnored = identities.hasGrants && !identities.grantsCount(inRole: call.principal.ownerID)
         canListAll = try check.isAllowed(Action("conclave:\(ListAccessRequests.name)"))
         canEndAll = try check.isAllowed(Action("conclave:\(EndAccessRequest.name)"))
     }
@@ -91,12 +94,15 @@ struct RequestCaller: Sendable {
         canEndAll || isRequester(of: request) || isApprover(of: request)
     }
 
+    var canSeeAnyRequest: Bool { identity != nil || canListAll || canEndAll }
+
     func canSee(_ request: AccessRequestRecord) -> Bool { canListAll || canEnd(request) }
 
     /// Returns why the caller may not approve or deny the request; nil if they may.
     func refusal(toAnswer request: AccessRequestRecord) -> APIError? {
         if person?.mayBeSame(as: request.requester) == true { return AccessRequestFailure.ownRequest.apiError }
         guard isApprover(of: request) else { return AccessRequestFailure.notApprover.apiError }
+        guard !areGrantsIgnored else { return .grantsIgnored }
         return hasSecondFactor(for: identities.grant(id: request.grantID)) ? nil : .secondFactorRequired
     }
 
@@ -170,6 +176,7 @@ struct RequestCaller: Sendable {
 }
 
 extension APIError {
+    static let grantsIgnored = APIError(.accessDenied, AccessGrant.restrictedRoleNote)
     static let secondFactorRequired = APIError(
         .accessDenied, "The grant requires a second factor. Sign in again with one.")
 }

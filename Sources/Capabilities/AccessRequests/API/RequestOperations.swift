@@ -31,6 +31,9 @@ enum ListRequestableAccess: RequestOperation {
 enum CreateAccessRequest: RequestOperation {
     static let name = "CreateAccessRequest"
     static let cost = CostClass.query
+    /// Limits how fast a person can fill the audit trail and notify approvers. Stored requests are counted, so this
+    /// must not exceed ``State/Transition/endedRequestsPerPersonMax``.
+    private static let requestsPerHourMax = 60
 
     struct Input: InputStructure {
         let scope: AccessScopeInput
@@ -55,6 +58,7 @@ enum CreateAccessRequest: RequestOperation {
             throw APIError(
                 .accessDenied, "Only a person who has signed in can request access. Run 'conclave login' first.")
         }
+        guard !caller.areGrantsIgnored else { throw .grantsIgnored }
         return try call.offload { () throws(APIError) in
             try chooseGrant(for: right, on: pattern, input, caller)
         }.flatMap { grant, terms throws(APIError) in
@@ -71,9 +75,31 @@ enum CreateAccessRequest: RequestOperation {
                     && ($0.grantID, $0.right, $0.pattern, $0.reason, $0.durationSeconds)
                         == (grant.id, right, pattern.text, input.reason, request.durationSeconds)
             }
+            if duplicate == nil { try checkLimits(for: request, open: open, call) }
             caller.addToAuditRecord((duplicate ?? request).id)
             if let duplicate { return .now(caller.response(duplicate)) }
             return try caller.propose(.create(request), on: request.id)
+        }
+    }
+
+    /// Refuses a request before it is proposed, so that the refusal costs no log entry.
+    private static func checkLimits(for request: AccessRequestRecord, open: [AccessRequestRecord], _ call: Call)
+        throws(APIError)
+    {
+        let idPrefix = AccessRequestRecord.idPrefix(of: request.requester.subject)
+        let (failure, ended) = try call.store.runQuery { store in
+            try store.environment.read { txn in
+                (
+                    try store.openRequestLimitFailure(idPrefix: idPrefix, in: request.account, txn),
+                    try store.accessRequests(RequestKey.ended(request.account, idPrefix), txn)
+                )
+            }
+        }
+        if let failure { throw failure.apiError }
+        let hourAgo = request.createdAt.adding(milliseconds: -3_600_000)
+        guard (open + ended).count(where: { $0.createdAt > hourAgo }) < requestsPerHourMax else {
+            throw APIError(
+                .limitExceeded, "A person can make \(requestsPerHourMax) requests in an hour. Try again later.")
         }
     }
 
@@ -126,6 +152,9 @@ enum ListAccessRequests: RequestOperation {
     static func run(_ input: Input, as caller: RequestCaller) throws(APIError) -> Reply<ClosureOutput> {
         if let request = try input.id.map({ id throws(APIError) in try caller.find(id) }) {
             return .now(ClosureOutput { $0.member("Requests", objects: [caller.output(request)]) })
+        }
+        guard caller.canSeeAnyRequest else {
+            return .now(ClosureOutput { $0.member("Requests", objects: [ClosureOutput]()) })
         }
         let account = caller.call.account
         return try caller.call.readOffloaded { store in
@@ -184,7 +213,9 @@ enum EndAccessRequest: RequestOperation {
                 .accessDenied, "Only the requester, an approver or a caller with conclave:\(name) can end a request.")
         }
         guard request.isOpen else { return .now(caller.response(request)) }
-        return try caller.propose(.end([request.id], by: caller.name), on: request.id)
+        return try caller.propose(
+            request.state == .pending ? .withdraw(request.id, by: caller.name) : .end([request.id], by: caller.name),
+            on: request.id)
     }
 }
 

@@ -12,6 +12,8 @@ package enum AccessRequestCommand: Equatable, Sendable {
     case answer(String, isApproved: Bool, by: AccessRequestRecord.Person, team: String)
     /// Ends those of the requests that are open.
     case end([String], by: String)
+    /// Ends a request that is pending. Unlike `end`, it invalidates no cached permissions.
+    case withdraw(String, by: String)
     /// Closes those of the requests whose time is over.
     case expire([String])
     /// Removes those of the requests that need not be kept.
@@ -33,6 +35,7 @@ extension AccessRequestCommand: StateCommand {
         case expire = 4
         case remove = 5
         case recordRotation = 6
+        case withdraw = 7
     }
 
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
@@ -46,6 +49,7 @@ extension AccessRequestCommand: StateCommand {
                 try reader.requestID(), isApproved: try reader.flag(), by: try .init(from: &reader),
                 team: try reader.shortText())
         case .end: self = .end(try ids(&reader), by: try reader.shortText())
+        case .withdraw: self = .withdraw(try reader.requestID(), by: try reader.shortText())
         case .expire: self = .expire(try ids(&reader))
         case .remove: self = .remove(try ids(&reader))
         case .recordRotation:
@@ -73,6 +77,10 @@ extension AccessRequestCommand: StateCommand {
             bytes.write(Kind.end.rawValue)
             bytes.write(list: ids) { $0.write($1) }
             bytes.write(truncated(name))
+        case .withdraw(let id, let name):
+            bytes.write(Kind.withdraw.rawValue)
+            bytes.write(id)
+            bytes.write(truncated(name))
         case .expire(let ids):
             bytes.write(Kind.expire.rawValue)
             bytes.write(list: ids) { $0.write($1) }
@@ -91,16 +99,16 @@ extension AccessRequestCommand: StateCommand {
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        case .answer, .end, .expire:
+        case .answer(_, isApproved: true, _, _), .end, .expire:
             CommandEffects(resource: nil, otherResources: [], permissions: .accountRevision, commit: .beforeResponse)
-        case .create, .remove, .recordRotation: .none
+        case .create, .answer, .withdraw, .remove, .recordRotation: .none
         }
     }
 
     package var lowDiskExemption: Revocation? {
         switch self {
         case .end, .expire: .credential
-        case .create, .answer, .remove, .recordRotation: nil
+        case .create, .answer, .withdraw, .remove, .recordRotation: nil
         }
     }
 
@@ -116,6 +124,7 @@ extension AccessRequestCommand: StateCommand {
         case .answer(let id, let isApproved, let person, let team):
             try transition.answerAccessRequest(id, isApproved: isApproved, by: person, of: team, in: &txn)
         case .end(let ids, let name): try transition.closeAccessRequests(ids, endedBy: name, in: &txn)
+        case .withdraw(let id, let name): try transition.withdrawAccessRequest(id, by: name, in: &txn)
         case .expire(let ids): try transition.closeAccessRequests(ids, endedBy: nil, in: &txn)
         case .remove(let ids): try transition.removeAccessRequests(ids, in: &txn)
         case .recordRotation(let id, let succeeded, let note):

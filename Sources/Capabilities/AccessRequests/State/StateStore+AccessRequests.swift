@@ -74,7 +74,18 @@ extension StateStore {
         return requests
     }
 
-    func rowCount(_ prefix: [UInt8], _ txn: borrowing some Transaction & ~Copyable) throws -> Int {
+    /// Returns the limit that another open request of a person would exceed, if any.
+    func openRequestLimitFailure(idPrefix: String, in account: AccountID, _ txn: borrowing some Transaction & ~Copyable)
+        throws -> AccessRequestFailure?
+    {
+        if try rowCount(RequestKey.open(account, idPrefix), txn) >= Transition.openRequestsPerPersonMax {
+            return .tooManyOfPerson
+        }
+        return try rowCount(RequestKey.open(account), txn) >= Transition.openRequestsPerAccountMax
+            ? .tooManyOfAccount : nil
+    }
+
+    private func rowCount(_ prefix: [UInt8], _ txn: borrowing some Transaction & ~Copyable) throws -> Int {
         var count = 0
         try tables[.accessRequests].raw.forEach(prefix: prefix.span.bytes, from: .edge, in: txn) { _, _ in
             count += 1

@@ -9,7 +9,8 @@ internal import State
 extension Transition {
     static let openRequestsPerPersonMax = 20
     static let openRequestsPerAccountMax = 1_000
-    /// Beyond this, a person's oldest ended requests are removed early. The audit trail still has them.
+    /// Beyond this, a person's oldest ended requests are removed early. The audit trail still has them. Approved
+    /// requests are counted apart from the others, so that a person cannot push their approvals out of the list.
     static let endedRequestsPerPersonMax = 100
 
     mutating func createAccessRequest(_ request: AccessRequestRecord, in txn: inout WriteTransaction) throws {
@@ -18,19 +19,14 @@ extension Transition {
         guard request.state == .pending, request.account == account, request.id.hasPrefix(idPrefix),
             try store.accessRequest(request.id, in: account, txn) == nil
         else { throw StoreFailure.accessChanged }
-        guard try store.rowCount(RequestKey.open(account, idPrefix), txn) < Self.openRequestsPerPersonMax else {
-            throw StoreFailure.refusal(AccessRequestFailure.tooManyOfPerson)
-        }
-        guard try store.rowCount(RequestKey.open(account), txn) < Self.openRequestsPerAccountMax else {
-            throw StoreFailure.refusal(AccessRequestFailure.tooManyOfAccount)
+        if let failure = try store.openRequestLimitFailure(idPrefix: idPrefix, in: account, txn) {
+            throw StoreFailure.refusal(failure)
         }
         let ended = try store.accessRequests(RequestKey.ended(account, idPrefix), txn).filter {
             $0.rotation != .pending
-        }
-        for old in ended.sorted(by: { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) })
-            .dropLast(Self.endedRequestsPerPersonMax)
-        {
-            try delete(old, in: &txn)
+        }.sorted { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) }
+        for group in [ended.filter { $0.approvedAt == nil }, ended.filter { $0.approvedAt != nil }] {
+            for old in group.dropLast(Self.endedRequestsPerPersonMax) { try delete(old, in: &txn) }
         }
         try save(request, in: &txn)
     }
@@ -54,6 +50,13 @@ extension Transition {
         request.approvedBy = person.name
         try save(request, in: &txn)
         try advanceAccountRevision(in: &txn)
+    }
+
+    mutating func withdrawAccessRequest(_ id: String, by name: String, in txn: inout WriteTransaction) throws {
+        guard let request = try store.accessRequest(id, in: mutation.account, txn), request.isOpen else { return }
+        // If it was approved meanwhile, the proposer retries with a command that invalidates cached permissions.
+        guard request.state == .pending else { throw StoreFailure.accessChanged }
+        try close(request, as: .ended, by: name, in: &txn)
     }
 
     /// - Parameter name: Nil closes only the requests whose time is over.

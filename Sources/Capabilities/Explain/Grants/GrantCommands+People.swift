@@ -7,9 +7,9 @@ internal import JSON
 
 extension AccessCommands.Grant {
     private struct Result: Encodable {
-        let grant: GrantSummary
+        let grant: GrantRow
         let changed: Bool
-        let replaced: GrantSummary?
+        let replaced: GrantRow?
     }
 
     func grantToPeople() async throws {
@@ -26,8 +26,8 @@ extension AccessCommands.Grant {
             json.member("RotateAfter", target.rotateAfter)
         }
         let result = Result(
-            grant: GrantSummary(answer["Grant"] ?? .null), changed: answer.isTrue("Changed"),
-            replaced: answer["Replaced"].map(GrantSummary.init))
+            grant: GrantRow(answer["Grant"] ?? .null), changed: answer.isTrue("Changed"),
+            replaced: answer["Replaced"].map(GrantRow.init))
         let lines =
             ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
             + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
@@ -42,7 +42,7 @@ extension AccessCommands.Grant {
 extension AccessCommands.Revoke {
     private struct Result: Encodable {
         let changed: Bool
-        let remaining: [GrantSummary]
+        let remaining: [GrantRow]
     }
 
     func revokeFromPeople() async throws {
@@ -51,9 +51,12 @@ extension AccessCommands.Revoke {
             target.writeGrant(on: pattern, to: &$0)
         }
         let result = Result(
-            changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantSummary.init))
+            changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantRow.init))
         var lines = result.changed ? ["Removed the grant."] : []
         if !result.remaining.isEmpty { lines += ["These remain:"] + result.remaining.map { "  " + $0.sentence } }
+        if !target.person.isEmpty {
+            lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
+        }
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
         guard result.changed else {
             throw CommandFailure(
@@ -78,7 +81,7 @@ extension AccessCommands {
 
         func run() async throws {
             let grants = try await options.client(retryPolicy: .query).listAll("Grants", of: ListAccessGrants.name)
-                .map(GrantSummary.init)
+                .map(GrantRow.init)
             let rows = grants.map { grant in
                 [
                     "\(grant.kind) \(grant.name)" + (grant.otherIssuer ? " (of \(grant.issuer ?? ""))" : ""),
@@ -97,7 +100,7 @@ extension AccessCommands {
 }
 
 /// A grant in a response, as the commands print it.
-private struct GrantSummary: Encodable {
+private struct GrantRow: Encodable {
     let kind: String
     let name: String
     let right: String

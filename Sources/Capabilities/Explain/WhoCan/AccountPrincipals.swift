@@ -78,12 +78,12 @@ struct AccountPrincipals {
         }
     }
 
-    /// Evaluates a team or a person as a session in the role of grants.
+    /// Evaluates a team or a person as a session in `conclave-people`.
     private func grantee(_ name: AnalyzedPrincipal.Name) throws -> AnalyzedPrincipal? {
         let identities = account.identities
         guard !identities.isDisabled, let role = identities.grantRole else { return nil }
         let caller = try QueriedCaller(role.arn, services)
-            .holding(identities.analyzedGrants(name.grantIDs.compactMap(identities.grant(id:)), inRole: role.id))
+            .withGrants(identities.analyzedGrants(name.grantIDs.compactMap(identities.grant(id:)), inRole: role.id))
         return CallerPermissions(caller.principal, in: account, grants: caller.grants).map {
             AnalyzedPrincipal(
                 name: name, principal: caller.principal, permissions: $0, now: caller.now, region: caller.region,

@@ -4,7 +4,7 @@ internal import Operator
 struct SecretAccess: Codable, Sendable, PagedAnswer {
     enum Kind: String, Codable, Sendable {
         case root, user, role
-        /// People who sign in, and have a grant.
+        /// People who sign in, and have a grant. Never sent as a `type`; see ``Entry/grantee``.
         case team, person
         /// A session that a policy names by its own ARN.
         case session
@@ -58,6 +58,9 @@ struct SecretAccess: Codable, Sendable, PagedAnswer {
         var assumedBy: [TrustedPrincipal]?
         /// Whether `assumedBy` may be incomplete.
         var assumedByIsTruncated: Bool?
+        /// `team` or `person` for people with a grant. Their `type` is `session`, since clients of release 0.9.0 fail
+        /// on a type that they do not know.
+        var grantee: String?
     }
 
     /// The secret's ARN.
@@ -74,8 +77,9 @@ extension SecretAccess.Entry {
             let matchingGrants = grants.filter { $0.access == access }
             return matchingGrants.isEmpty ? .no : matchingGrants.contains(where: \.onlyIf.isEmpty) ? .yes : .conditional
         }
+        let isGrantee = name.kind == .team || name.kind == .person
         self.init(
-            principal: name.text, type: name.kind, read: certainty(of: .read), change: certainty(of: .change),
-            grants: grants)
+            principal: name.text, type: isGrantee ? .session : name.kind, read: certainty(of: .read),
+            change: certainty(of: .change), grants: grants, grantee: isGrantee ? name.kind.rawValue : nil)
     }
 }

@@ -37,7 +37,9 @@ extension AccessCommands {
 extension SecretAccess {
     /// Formats a table, followed by each principal's reasons.
     fileprivate var text: String {
-        let rows = principals.map { [$0.principal, $0.type.rawValue, $0.read.rawValue, $0.change.rawValue] }
+        let rows = principals.map {
+            [$0.principal, $0.grantee ?? $0.type.rawValue, $0.read.rawValue, $0.change.rawValue]
+        }
         let parts = [
             ([secret] + notes).map { $0.asOneLine + "\n" }.joined(),
             TextTable.text(["PRINCIPAL", "TYPE", "READ", "CHANGE"], rows),

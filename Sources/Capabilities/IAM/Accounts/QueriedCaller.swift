@@ -107,10 +107,10 @@ package struct QueriedCaller: RequestOrigin {
     }
 
     /// Returns a copy of this role session that has a person's grants.
-    package func holding(_ grants: PersonGrants?) -> QueriedCaller {
+    package func withGrants(_ grants: PersonGrants?) -> QueriedCaller {
         var caller = self
         caller.grants = grants
-        caller.policySources += grants?.held.map(\.source) ?? []
+        caller.policySources += grants?.active.map(\.source) ?? []
         return caller
     }
 

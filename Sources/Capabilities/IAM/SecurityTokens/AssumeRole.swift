@@ -2,6 +2,7 @@ internal import API
 internal import Access
 internal import Identities
 internal import Policies
+internal import State
 
 /// AssumeRole: issues temporary credentials for a role that trusts the caller (iam-api.md 10.2).
 enum AssumeRole: Operation {
@@ -65,9 +66,29 @@ enum AssumeRole: Operation {
                 .stsAccessDenied(call.principal.arn, $0, on: input.roleARN)
             }
             let session = try role.authorize(input.session, of: requester, call)
-            let seconds = try role.duration(session, call)
+            var seconds = try role.duration(session, call)
+            if let expiry = try grantExpiry(for: input.session, in: role, of: requester, call) {
+                seconds = min(seconds, Int(expiry - call.epochSeconds))
+            }
             try session.checkPolicies(in: identities, call)
             return Output(session: try session.issue(role.sessionSource, for: seconds, in: identities.account, call))
         }
+    }
+
+    /// Returns the end of the temporary `admin` grant that an authorized request depends on; nil if it depends on none.
+    /// No other kind of grant allows AssumeRole.
+    private static func grantExpiry(
+        for request: SessionRequest, in role: AssumableRole, of requester: RoleRequester, _ call: Call
+    ) throws(APIError) -> Int64? {
+        let hasSecondFactor = call.principal.session?.signIn?.hasSecondFactor == true
+        guard let expiry = requester.permissions.grants?.adminExpiry(hasSecondFactor: hasSecondFactor) else {
+            return nil
+        }
+        guard let account = try call.services.identities.currentAccount(call.account),
+            let permissions = CallerPermissions(call.principal, in: account, person: requester.permissions.person)
+        else { return expiry }
+        let withoutGrants = RoleRequester(
+            action: requester.action, permissions: permissions, makeDenialError: requester.makeDenialError)
+        return (try? role.authorize(request, of: withoutGrants, call)) == nil ? expiry : nil
     }
 }

@@ -5,27 +5,33 @@ internal import Secrets
 internal import State
 
 /// Prevents sharing accounts with a region that cannot evaluate their policies. Release 0.8.0 does not have most
-/// AWS-managed policies, and refuses every call of a user or role that has an unknown one attached.
+/// AWS-managed policies, and refuses every call of a user or role that has an unknown one attached. Release 0.9.0
+/// ignores grants to teams and people.
 extension RegionHandler {
     /// How long to wait for the first greeting of a region that cannot be dialled.
     private static let greetingTimeout = Duration.seconds(5)
 
-    /// - Throws: If an account uses an AWS-managed policy that the region's release may not have.
+    /// - Throws: If an account has grants, or uses an AWS-managed policy, that the region's release may not have.
     func requirePolicies(areKnownTo region: String) async throws {
         try await localCluster.handle.catchUp()
-        guard let record = try localCluster.store.region(region), try !isStoredLevelUpgraded(region),
-            let (account, policy) = try additionalPolicyInUse()
-        else { return }
-        guard try await refreshLevel(of: record.region) ?? .v0_1 < .v0_9 else { return }
+        let storedLevel = try localCluster.store.level(ofRegion: region) ?? .v0_1
+        guard let record = try localCluster.store.region(region), storedLevel < .v0_10 else { return }
+        let (accountWithGrants, policyInUse) = try newerFeaturesInUse()
+        guard accountWithGrants != nil || policyInUse != nil && storedLevel < .v0_9 else { return }
+        let level = try await refreshLevel(of: record.region) ?? storedLevel
+        if let accountWithGrants, level < .v0_10 {
+            throw RegionAdminFailure(
+                description:
+                    "the accounts are not shared: account \(accountWithGrants) has grants to teams or people, and "
+                    + "region '\(region)' has not reported that its upgrade to release 0.10.0 is complete; finish the "
+                    + "upgrade there and see that the regions reach each other, or revoke the grants")
+        }
+        guard let (account, policy) = policyInUse, level < .v0_9 else { return }
         throw RegionAdminFailure(
             description:
                 "the accounts are not shared: account \(account) uses the policy \(policy), which release 0.8.0 lacks, and region "
                 + "'\(region)' has not reported that its upgrade to release 0.9.0 is complete; finish the upgrade there and see that the "
                 + "regions reach each other, or stop using the policy")
-    }
-
-    private func isStoredLevelUpgraded(_ region: String) throws -> Bool {
-        (try localCluster.store.level(ofRegion: region) ?? .v0_1) >= .v0_9
     }
 
     /// Returns the feature level that the region reports in a greeting, if any. The stored level is not enough: it
@@ -48,17 +54,21 @@ extension RegionHandler {
         return try localCluster.store.level(ofRegion: region.name)
     }
 
-    /// Finds an account that uses an AWS-managed policy that release 0.8.0 does not have.
-    private func additionalPolicyInUse() throws -> (account: AccountID, policy: String)? {
+    /// Finds an account that has grants, and one that uses an AWS-managed policy that release 0.8.0 does not have.
+    private func newerFeaturesInUse() throws -> (grants: AccountID?, policy: (AccountID, String)?) {
         let store = localCluster.store
+        var accountWithGrants: AccountID?
+        var policyInUse: (AccountID, String)?
         for account in try store.accounts() {
             let emptyIdentities = AccountIdentities(account: account.description, partition: store.scope.partition)
             var identities = emptyIdentities
             for row in try store.identities(of: account, after: 0)?.changedRows ?? [] {
                 try identities.load(key: row.key, content: row.content)
             }
-            if let policy = identities.additionalAWSPolicy(addedSince: emptyIdentities) { return (account, policy) }
+            if identities.hasGrants { accountWithGrants = accountWithGrants ?? account }
+            policyInUse =
+                policyInUse ?? identities.additionalAWSPolicy(addedSince: emptyIdentities).map { (account, $0) }
         }
-        return nil
+        return (accountWithGrants, policyInUse)
     }
 }

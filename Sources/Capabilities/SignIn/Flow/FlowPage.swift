@@ -12,7 +12,7 @@ struct RoleChoice {
     let address: String?
     let region: String
 
-    /// The role of grants, if it is the only choice. People do not know about that role, so they are not asked.
+    /// `conclave-people`, if it is the only choice. People do not know about that role, so they are not asked.
     var impliedRole: SignInRole? { roles.count == 1 && roles[0].name == AccessGrant.roleName ? roles[0] : nil }
 }
 

@@ -205,7 +205,7 @@ package struct SignInService: Sendable {
             prefix: .temporary, account: reference.account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let principal = Principal(
             .session(session), in: reference.account, accessKeyID: accessKeyID, partition: services.scope.partition)
-        // Renewals count against their role's quota, like every other call by its sessions.
+        // Renewals count against the same quota as the calls of the session.
         guard action == .signIn || services.quota.tryAcquire(principal, at: services.now()) else {
             throw SignInFailure.unavailable
         }

@@ -36,7 +36,7 @@ extension RequestAttributes {
     package func decide(_ request: AccessRequest, resourcePolicy: Policy?, context: RequestContext) -> Decision {
         let decision = permissions.policies.decide(request, resourcePolicy: resourcePolicy, context: context)
         if let standingPermissions = permissions.withoutApprovals, let record = call.auditRecord,
-            let id = permissions.grants?.grant(behind: decision)?.requestID,
+            let id = permissions.grants?.allowingGrant(for: decision)?.requestID,
             !standingPermissions.policies.decide(request, resourcePolicy: resourcePolicy, context: context).isAllowed
         {
             let detail = ApprovedAccess.auditDetail(id)

@@ -1,5 +1,6 @@
 internal import AuditRecords
 internal import AuditTrail
+internal import Identities
 internal import State
 
 /// Limits how much of the audit trail unprivileged calls can fill. Any caller with an access key can make such calls,
@@ -48,7 +49,11 @@ struct RefusalAuditQuota {
         let caller =
             fields[.role] ?? fields[.provider] ?? (fields[.callerType] == "FederatedUser" ? nil : fields[.caller])
             ?? "federated users"
-        let callerKey = "\(account) \(caller)"
+        // Everybody with a grant shares one role, so charge the person there. The account's quota bounds both their
+        // total and the number of entries.
+        let isPerson = fields[.callerType] == "AssumedRole" && caller.hasSuffix("/\(AccessGrant.roleName)")
+        let person = isPerson ? fields[.sourceIdentity] : nil
+        let callerKey = "\(account) \(caller) \(person ?? "")"
         if usedBytes[account, default: 0] + byteCount <= burstByteCount,
             usedBytes[callerKey, default: 0] + 2 * byteCount <= burstByteCount
         {

@@ -47,6 +47,11 @@ package struct AccessGrant: Codable, Equatable, Sendable {
     /// The role to which grants admit people.
     package static let roleName = "conclave-people"
 
+    /// Explains why ``AccountIdentities/grantsCount(inRole:)`` is false.
+    package static let restrictedRoleNote =
+        "Grants count only in the role \(roleName), because it has a Deny, a permissions boundary or an edited trust "
+        + "policy. Sign in to that role."
+
     /// Random, and new whenever the terms change, which ends the requests that are based on the grant.
     package internal(set) var id: String
     /// The provider's ``Policies/Issuer/name``.

@@ -18,6 +18,16 @@ extension AccountIdentities {
     /// The role to which grants admit people, if it exists.
     package var grantRole: Identity? { roles[SortKey(ignoringCase: AccessGrant.roleName)].map { identity($0) } }
 
+    /// Whether grants count in sessions of a role. While ``grantRole`` has a Deny, a permissions boundary or an edited
+    /// trust policy, they count only there, since another role would bypass those limits.
+    package func grantsCount(inRole roleID: String) -> Bool {
+        guard let record = roles[SortKey(ignoringCase: AccessGrant.roleName)] else { return false }
+        if record.id == roleID { return true }
+        guard let rolePolicies = policies(ofRole: record.id) else { return false }
+        return rolePolicies.permissionsBoundary == nil && !rolePolicies.identity.policies.contains(where: \.hasDeny)
+            && record.trustPolicy.text.filter { !$0.isWhitespace } == Self.grantRoleTrustPolicy
+    }
+
     /// Stores a grant, in place of the one with the same grantee, right and pattern. Creates the ``grantRole`` if
     /// needed.
     ///

@@ -3,7 +3,7 @@ internal import JSON
 package import Policies
 internal import Synchronization
 
-/// What the identity provider has verified about a signed-in person. Grants go by nothing else.
+/// What the identity provider has verified about a signed-in person. Grants are matched against only these values.
 package struct PersonIdentity: Sendable {
     /// The provider's ``Policies/Issuer/name``.
     package let issuer: String
@@ -50,11 +50,13 @@ package struct ApprovedAccess: Sendable {
 }
 
 /// A grant or an approval, compiled.
-package struct HeldGrant: Sendable {
+package struct CompiledGrant: Sendable {
     package let grant: AccessGrant
     /// Set if the policy is that of an approved request under ``grant``.
-    package fileprivate(set) var requestID: String?
+    fileprivate var approval: ApprovedAccess?
     fileprivate let policy: Policy
+
+    package var requestID: String? { approval?.requestID }
 
     package var source: PolicySource {
         PolicySource(
@@ -69,21 +71,23 @@ package final class PersonGrants: Sendable {
     package static let approvalKey = "conclave:ApprovedBy"
 
     /// The grants in effect. Their policies follow the role's own, in this order.
-    package let held: [HeldGrant]
+    package let active: [CompiledGrant]
     package let policies: CallerPolicies
     /// Nil if the person has no approvals.
     package let policiesWithoutApprovals: CallerPolicies?
     /// The grants that need approval, narrowest first.
-    package let requestable: [HeldGrant]
+    package let requestable: [CompiledGrant]
     private let requestablePolicies: CallerPolicies
 
-    fileprivate init(role: CallerPolicies, standing: [HeldGrant], approved: [HeldGrant], requestable: [HeldGrant]) {
-        func policies(_ rolePolicies: [Policy], _ grants: [HeldGrant]) -> CallerPolicies {
+    fileprivate init(
+        role: CallerPolicies, standing: [CompiledGrant], approved: [CompiledGrant], requestable: [CompiledGrant]
+    ) {
+        func policies(_ rolePolicies: [Policy], _ grants: [CompiledGrant]) -> CallerPolicies {
             CallerPolicies(
                 identity: PolicySet(rolePolicies + grants.map(\.policy)), permissionsBoundary: role.permissionsBoundary)
         }
-        held = standing + approved
-        self.policies = policies(role.identity.policies, held)
+        active = standing + approved
+        self.policies = policies(role.identity.policies, active)
         policiesWithoutApprovals = approved.isEmpty ? nil : policies(role.identity.policies, standing)
         self.requestable = requestable.sorted {
             ($0.grant.right, $1.grant.pattern.utf8.count) < ($1.grant.right, $0.grant.pattern.utf8.count)
@@ -92,10 +96,19 @@ package final class PersonGrants: Sendable {
     }
 
     /// Returns the grant that made a decision of ``policies``, if one did.
-    package func grant(behind decision: Decision) -> HeldGrant? {
+    package func allowingGrant(for decision: Decision) -> CompiledGrant? {
         guard let index = decision.allowingIdentityPolicyIndex else { return nil }
-        let rolePolicyCount = policies.identity.policies.count - held.count
-        return index < rolePolicyCount ? nil : held[index - rolePolicyCount]
+        let rolePolicyCount = policies.identity.policies.count - active.count
+        return index < rolePolicyCount ? nil : active[index - rolePolicyCount]
+    }
+
+    /// Returns when the last of the person's grants and approvals of `admin` ends, in seconds since 1970. Nil if there
+    /// is none, or one has no end.
+    package func adminExpiry(hasSecondFactor: Bool) -> Int64? {
+        let expiry = active.filter {
+            ($0.approval?.right ?? $0.grant.right) == .admin && (hasSecondFactor || !$0.grant.requiresSecondFactor)
+        }.map { min($0.grant.expiresAt ?? .max, $0.approval?.expiresAt ?? .max) }.max()
+        return expiry == .max ? nil : expiry
     }
 
     /// Returns the command that requests an approval which would allow the call; nil if the person can request none.
@@ -132,21 +145,21 @@ extension AccountIdentities {
     /// - Parameters:
     ///   - approvals: One counts only while the person has the grant that it is based on.
     ///   - roleID: The unique ID of the role that the person has signed in to.
-    /// - Returns: Nil if the person has no grant, or the role's policies cannot be read.
+    /// - Returns: Nil if the person has no grant, grants do not count in the role, or its policies cannot be read.
     package func grants(of person: PersonIdentity, approvals: [ApprovedAccess], inRole roleID: String) -> PersonGrants?
     {
         let records = person.granteeKeys.sorted().flatMap(records(of:))
         guard !records.isEmpty else { return nil }
         return grantCache.policies(of: digest([roleID] + records.map(\.grant.id) + approvals.map(\.requestID))) {
-            guard let role = policies(ofRole: roleID) else { return nil }
+            guard grantsCount(inRole: roleID), let role = policies(ofRole: roleID) else { return nil }
             let all = records.compactMap(compile)
             let requestable = all.filter { $0.grant.approval != nil }
-            let approved = approvals.compactMap { approval -> HeldGrant? in
+            let approved = approvals.compactMap { approval -> CompiledGrant? in
                 guard let grant = requestable.first(where: { $0.grant.id == approval.grantID })?.grant else {
                     return nil
                 }
                 return policy(of: grant, narrowedTo: approval).map {
-                    HeldGrant(grant: grant, requestID: approval.requestID, policy: $0)
+                    CompiledGrant(grant: grant, approval: approval, policy: $0)
                 }
             }
             return PersonGrants(
@@ -158,24 +171,26 @@ extension AccountIdentities {
     /// Compiles grants for an analysis of who has access. Those that need approval are in effect under a condition on
     /// ``PersonGrants/approvalKey``.
     package func analyzedGrants(_ grants: [AccessGrant], inRole roleID: String) -> PersonGrants? {
-        let held = grants.compactMap { grant in
+        let compiled = grants.compactMap { grant in
             let approvers = grant.approval?.approvers.replacing("${", with: "${$}{")
             return policy(of: grant, if: approvers.map { [("StringEquals", [PersonGrants.approvalKey: $0])] } ?? []).map
             {
-                HeldGrant(grant: grant, policy: $0)
+                CompiledGrant(grant: grant, policy: $0)
             }
         }
-        return policies(ofRole: roleID).map { PersonGrants(role: $0, standing: held, approved: [], requestable: []) }
+        return policies(ofRole: roleID).map {
+            PersonGrants(role: $0, standing: compiled, approved: [], requestable: [])
+        }
     }
 
     private func records(of granteeKey: String) -> [GrantRecord] {
         Array(grants.records(after: SortKey(granteeKey)).prefix { $0.sortKey.text.utf8.starts(with: granteeKey.utf8) })
     }
 
-    private func compile(_ record: GrantRecord) -> HeldGrant? {
+    private func compile(_ record: GrantRecord) -> CompiledGrant? {
         record.compiledPolicy.withLock { compiled in
             compiled = compiled ?? policy(of: record.grant)
-            return compiled.map { HeldGrant(grant: record.grant, policy: $0) }
+            return compiled.map { CompiledGrant(grant: record.grant, policy: $0) }
         }
     }
 

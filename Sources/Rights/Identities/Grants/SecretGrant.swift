@@ -127,7 +127,7 @@ package struct SecretGrant {
             ]
         }
         var statements = [allow(actions)]
-        if pattern.name.hasSuffix("/*"), pattern.name != "/*" {
+        if pattern.coversFolderWithoutSlash {
             statements.append(
                 Statement(actions: ["ssm:GetParametersByPath"], resource: String(resourceARN.dropLast(2))))
         }

@@ -76,6 +76,16 @@ package struct SecretPattern: Hashable, Sendable {
     /// part of it.
     var resource: String { isForParameters ? "parameter\(name)" : "secret:\(name)\(Self.suffix)" }
 
+    /// Whether the pattern is `FOLDER/*`, and `FOLDER` matches only paths whose contents the pattern covers.
+    ///
+    /// Policies also see a path with its trailing slash. So `FOLDER` must not be able to end in one, as `/prod/*` and
+    /// `/prod?` can, which match `/prod/`. Of the variables, only a tag can be empty or contain a slash.
+    var coversFolderWithoutSlash: Bool {
+        guard name.hasSuffix("/*"), let last = name.dropLast(2).last else { return false }
+        guard last == "}" else { return !"*?/".contains(last) }
+        return Glob(name).variables.last?.contains("/") == false
+    }
+
     package var hasVariables: Bool { !Glob(text).variables.isEmpty }
 
     package var usesUsernameVariable: Bool { Glob(text).variables.contains { $0.lowercased() == "aws:username" } }
