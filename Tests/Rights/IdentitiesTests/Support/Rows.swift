@@ -51,6 +51,7 @@ extension AccountIdentities {
         check(instanceProfiles)
         check(openIDProviders)
         check(lastUses)
+        check(grants)
         for (reference, expected) in references {
             if referenceCount(reference) != expected {
                 flaws.append("\(reference) is counted \(referenceCount(reference)) times, not \(expected)")
@@ -60,6 +61,8 @@ extension AccountIdentities {
                 case .attachment(let id), .boundary(let id): policyRecord(policyID: id) != nil
                 case .membership(let id): groups[id: id] != nil
                 case .instanceProfile(let id): roles[id: id] != nil
+                // Teams exist only at the identity provider.
+                case .approvers: true
                 }
             if !exists { flaws.append("\(reference) is dangling") }
         }
