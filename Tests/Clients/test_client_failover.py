@@ -273,6 +273,12 @@ def snapshot_list(client: Client) -> bool:
     return json.loads(client("operator", "snapshot", "list", "--format", "json")) is not None
 
 
+def standby_check(client: Client) -> bool:
+    assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", client.node.data).returncode == 0
+    # Status 1 reports that no standby is ready; 3 would be no answer.
+    return "No region is paired" in client("region", "standby", "check", statuses=(1,))
+
+
 def function_name(client: Client) -> str:
     return register(client.node).rpartition(":")[2]
 
@@ -318,8 +324,7 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
     "logout": login_and_logout,
     "operator snapshot list": snapshot_list,
     "region list": lambda c: c("region", "list", "--format", "json"),
-    # Status 1 reports that no standby is ready; 3 would be no answer.
-    "region standby check": lambda c: "No region is paired" in c("region", "standby", "check", statuses=(1,)),
+    "region standby check": standby_check,
     "render": lambda c: c("render", c.file("{{secret:" + c.secret("text") + "}}")) == "text",
     "rotation abandon": names(Client.failed_rotation, "rotation", "abandon"),
     "rotation check": rotation_check,
