@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
 
 from support.node import Node
 from support.programs import system_program
-from support.sign_in import send
+from support.sign_in import Provider, send
 from support.waiting import wait_for
 
 TIMEOUT_MILLISECONDS = 30_000
@@ -137,6 +137,14 @@ class Console:
 
     def sign_in(self, key: dict | None = None) -> Console:
         self.submit_sign_in(key)
+        self.page.locator("main:not(.gate) h1").wait_for()
+        return self
+
+    def sign_in_as(self, provider: Provider, sub: str) -> Console:
+        """Signs in through the identity provider, as a person who has grants and no other role."""
+        self.press(f"Sign in with {provider.host}")
+        self.page.locator("input[name=sub]:visible").first.fill(sub)
+        self.page.get_by_role("button", name="Authorize", exact=True).click()
         self.page.locator("main:not(.gate) h1").wait_for()
         return self
 

@@ -35,7 +35,7 @@ def create(console, noun, name, **fields):
 def test_new_user_gets_a_policy_and_an_access_key(console, node, sm, iam, name):
     arn = sm.create_secret(Name=name, SecretString="read")["ARN"]
     iam.create_group(GroupName=name)
-    create(console.load("access").sign_in(), "user", name)
+    create(console.load("access", "users").sign_in(), "user", name)
     console.press("Write a policy")
     console.enter("Name", "reader")
     console.enter("Policy", document("secretsmanager:GetSecretValue", Resource=arn))
@@ -109,7 +109,7 @@ def test_last_use_of_an_access_key_is_shown(window, fresh_node):
         90,
         "the use of the key",
     )
-    console = window(fresh_node).load("access").sign_in()
+    console = window(fresh_node).load("access", "users").sign_in()
     expect(console.row("ann").locator("[data-label='Last used'] time")).to_be_visible()
     console.follow("ann")
     console.assert_text(f"sts in {fresh_node.region}")
@@ -260,7 +260,7 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
 
 @LONG
 def test_folder_reader_sees_the_permissions_that_the_lists_need(console, reader):
-    console.load("access").sign_in(reader("prod/shop/")).assert_text("for iam:ListUsers")
+    console.load("access", "users").sign_in(reader("prod/shop/")).assert_text("for iam:ListUsers")
     console.go("access", "sessions")
     console.assert_text("for conclave:ListSignInSessions")
 

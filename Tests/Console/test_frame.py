@@ -6,7 +6,18 @@ from support.identities import document
 from support.marks import LONG
 from support.node import new_value
 
-AREAS = ("Secrets", "Environments", "Parameters", "Rotation", "Access", "Audit", "Keys", "Cluster", "Overview")
+AREAS = (
+    "Secrets",
+    "Environments",
+    "Parameters",
+    "Rotation",
+    "Access",
+    "Requests",
+    "Audit",
+    "Keys",
+    "Cluster",
+    "Overview",
+)
 
 
 def test_every_area_opens(console):

@@ -53,7 +53,7 @@ def test_browser_stores_no_secret_and_values_and_sessions_time_out(window, node,
     console.press("Sign out")
     console.assert_text("The session is revoked")
     console.sign_in(temporary).page.reload()
-    console.follow("Access")
+    console.go("access", "users")
     console.assert_text("IAM does not accept these temporary credentials")
     assert temporary["SecretAccessKey"] not in str(console.stored_session())
     console.go("new")

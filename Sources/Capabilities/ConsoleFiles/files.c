@@ -15,11 +15,17 @@ static const ConsoleFile files[] = {
     {"access/access.css", (Text){
         #embed "pages/access/access.css" suffix(, 0)
     }},
+    {"access/grant-people.js", (Text){
+        #embed "pages/access/grant-people.js" suffix(, 0)
+    }},
     {"access/grant-policy.js", (Text){
         #embed "pages/access/grant-policy.js" suffix(, 0)
     }},
     {"access/grant.js", (Text){
         #embed "pages/access/grant.js" suffix(, 0)
+    }},
+    {"access/grants.js", (Text){
+        #embed "pages/access/grants.js" suffix(, 0)
     }},
     {"access/identity.js", (Text){
         #embed "pages/access/identity.js" suffix(, 0)
@@ -62,6 +68,9 @@ static const ConsoleFile files[] = {
     }},
     {"access/simulator.js", (Text){
         #embed "pages/access/simulator.js" suffix(, 0)
+    }},
+    {"access/terms.js", (Text){
+        #embed "pages/access/terms.js" suffix(, 0)
     }},
     {"access/users.js", (Text){
         #embed "pages/access/users.js" suffix(, 0)
@@ -275,6 +284,12 @@ static const ConsoleFile files[] = {
     }},
     {"parameters/write.js", (Text){
         #embed "pages/parameters/write.js" suffix(, 0)
+    }},
+    {"requests/request-form.js", (Text){
+        #embed "pages/requests/request-form.js" suffix(, 0)
+    }},
+    {"requests/requests.js", (Text){
+        #embed "pages/requests/requests.js" suffix(, 0)
     }},
     {"rotation/check.js", (Text){
         #embed "pages/rotation/check.js" suffix(, 0)

@@ -1,4 +1,4 @@
-// Lists the account's users, groups, roles, policies and sign-in sessions.
+// Lists the account's grants, users, groups, roles, policies and sign-in sessions.
 
 import { iam } from "../api/services.js";
 import { areaTabs, offeredDestinations } from "../navigation.js";
@@ -7,6 +7,7 @@ import { h } from "../ui/dom.js";
 import { field, input } from "../ui/forms.js";
 import { address, ago, card, heading, link, table } from "../ui/layout.js";
 import { attempt } from "../ui/problem.js";
+import { grantsCard } from "./grants.js";
 import { identityPage } from "./identity.js";
 import { listAll } from "./names.js";
 import { managedPolicyPage } from "./policies.js";
@@ -24,9 +25,9 @@ const KINDS = {
   policies: { one: "Policy", many: "Policies", about: "A policy says what is allowed, and can be attached to many." },
 };
 
-export async function accessPage(part, id) {
-  if (part === "sessions") return framed(part, await sessionsCard());
-  const path = Object.hasOwn(KINDS, part) ? part : "users";
+export async function accessPage(path, id) {
+  if (path === "sessions") return framed(path, await sessionsCard());
+  if (!Object.hasOwn(KINDS, path)) return framed("", await grantsCard());
   const kind = { ...KINDS[path], path, noun: KINDS[path].one.toLowerCase() };
   if (id) return path === "policies" ? managedPolicyPage(id) : identityPage(kind, id);
   const creator = button(`Create ${kind.noun}`, () => create(kind), { tone: "primary", needs: [`iam:Create${kind.one}`] });

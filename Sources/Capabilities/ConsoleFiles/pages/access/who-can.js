@@ -9,6 +9,8 @@ import { identityLink, principalName } from "./names.js";
 const TYPES = {
   user: "User",
   role: "Role",
+  team: "Team",
+  person: "Person",
   session: "Session",
   account: "Passes the right on to its users and roles",
   external: "In another account",
@@ -16,6 +18,7 @@ const TYPES = {
 
 function nameOf({ principal, type }) {
   if (type === "public") return badge("Every other account", "bad");
+  if (type === "team" || type === "person") return h("strong", principal);
   if (type === "root") return h("strong", "Root of the account");
   return type === "account" ? h("strong", `Account ${accountOf(principal) ?? principal}`) : principalName(principal);
 }

@@ -16,9 +16,9 @@ const USE_PRECISION = 10_000;
 const RENEWAL_PAUSE = 15_000;
 
 /**
- * The current session, with `region` and `arn`. It emits "begin", "idle", "outage" and "end". The detail of "end" has
- * `reason` and `keepsInput` (whether unsaved input is kept). In the tab that ended the session it also has the pending
- * `revocation`, and `revoke` to retry it.
+ * The current session, with `region`, `arn` and `isPerson` (whether it is a company sign-in). It emits "begin", "idle",
+ * "outage" and "end". The detail of "end" has `reason` and `keepsInput` (whether unsaved input is kept). In the tab that
+ * ended the session it also has the pending `revocation`, and `revoke` to retry it.
  */
 export const session = new EventTarget();
 export const emit = (type, detail) => session.dispatchEvent(new CustomEvent(type, { detail }));
@@ -60,7 +60,7 @@ async function update(change = (record) => record, ending = { reason: "Your sess
     emit("end", { ...(lapse ?? ending), revoke, revocation: revoke?.() });
   }
   if (!record || session.arn) return;
-  Object.assign(session, { arn: record.arn, region: record.region });
+  Object.assign(session, { arn: record.arn, region: record.region, isPerson: Boolean(record.proof) });
   emit("begin");
 }
 

@@ -73,7 +73,7 @@ export function trailView(arn, isLimited) {
   async function find(isCurrent) {
     const hides = query.lookups !== "shown";
     const period = isLimited ? {} : periodOf(query);
-    const terms = { principal: query.person, secret: arn ?? query.secret, action: query.action, outcome: query.outcome };
+    const terms = { principal: query.person, secret: arn ?? query.secret, action: query.action, outcome: query.outcome, access_request: query.request };
     const given = Object.fromEntries(Object.entries(terms).filter(([, text]) => text));
     const filters = { ...given, since: timeText(period.since), until: timeText(period.until), hide_console_lookups: hides };
     search = isLimited ? lookUpBy(arn, hides) : searchBy(filters);

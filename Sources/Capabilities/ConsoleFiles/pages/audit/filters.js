@@ -1,7 +1,7 @@
 // The filter form for audit records. A query holds the URL's string parameters: person, secret, action, outcome, since,
-// until and lookups.
+// until, request and lookups.
 
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { checkbox, checkField, field, input, select, submitButton, suggestions } from "../ui/forms.js";
 import { parseTime, PERIODS, zoneOffset } from "./period.js";
 import { timeText } from "./search.js";
@@ -28,7 +28,10 @@ export function filterForm(hasSecret, search) {
   const controls = { Person: person, ...(hasSecret && { Secret: secret }), Action: action, Outcome: outcome, Period: period };
   const fields = Object.entries(controls).map(([label, control]) => field(label, control));
   const terms = h(".audit-terms", fields, times, submitButton("Search"), suggestions(action, Promise.resolve(ACTIONS)));
-  const element = h("form.stack", { role: "search", "aria-label": "Audit trail" }, terms, checkField("Show the console's own look-ups", lookups));
+  // The filter for one access request comes from a link, and can only be removed here.
+  const [request, requestPlace] = [checkbox({ onchange: submit }), h(".stack")];
+  const options = [requestPlace, checkField("Show the console's own look-ups", lookups)];
+  const element = h("form.stack", { role: "search", "aria-label": "Audit trail" }, terms, options);
 
   function showTimes() {
     times.hidden = from.disabled = to.disabled = period.value !== "custom";
@@ -42,13 +45,15 @@ export function filterForm(hasSecret, search) {
     event.preventDefault();
     const time = period.value === "custom" ? { since: fromLocal(from) || "all", until: fromLocal(to) } : { since: period.value, until: "" };
     const texts = { person: person.value.trim(), secret: secret.value.trim(), action: action.value.trim() };
-    search({ ...texts, outcome: outcome.value, ...time, lookups: lookups.checked ? "shown" : "" });
+    search({ ...texts, outcome: outcome.value, ...time, request: request.checked ? request.value : "", lookups: lookups.checked ? "shown" : "" });
   };
 
   function show(query) {
     for (const [name, control] of Object.entries({ person, secret, action, outcome })) control.value = query[name] ?? "";
     period.value = Object.hasOwn(PERIODS, query.since) && !query.until ? query.since : "custom";
     [from.value, to.value] = [toLocal(parseTime(query.since)), toLocal(parseTime(query.until))];
+    Object.assign(request, { checked: Boolean(query.request), value: query.request ?? "" });
+    fill(requestPlace, query.request && checkField(`Only the access request ${query.request}`, request));
     lookups.checked = query.lookups === "shown";
     showTimes();
   }

@@ -2,7 +2,7 @@
 
 import { button, copyable, tell } from "../ui/actions.js";
 import { fill, h } from "../ui/dom.js";
-import { count, facts, quiet, rowActions, table, time } from "../ui/layout.js";
+import { count, facts, link, quiet, rowActions, table, time } from "../ui/layout.js";
 import { explainButton } from "./explain.js";
 import { caller, inWords, isOwn, isRefusal, outcomeBadge, roleOf, subject } from "./records.js";
 
@@ -16,7 +16,8 @@ function who(record) {
   const { accountId, type } = record.userIdentity;
   const account = accountId && type !== "AWSAccount" && !isOwn(accountId) && `account ${accountId}`;
   const more = [roleOf(record) && `as ${roleOf(record)}`, account, record.eventType === "AwsApiCall" && record.sourceIPAddress].filter(Boolean);
-  return [caller(record), more.length > 0 && h("small", more.join(" · "))];
+  const request = record.additionalEventData.accessRequest;
+  return [caller(record), more.length > 0 && h("small", more.join(" · ")), request && h("small", "Request ", link(request, "requests", request))];
 }
 
 function showRecord(record) {

@@ -57,7 +57,7 @@ export function firstSteps() {
   const step = (title, needs, text) => h("li.if-allowed", guarded(title, needs), h("small", text));
   const steps = [
     step(link("Store your first secret", "new"), ["secretsmanager:CreateSecret"], "A name such as prod/shop/database puts it in a folder. You can paste a .env file."),
-    step(link("Give access", "access"), ["iam:ListUsers"], "Create a user or a role for each application, and let it read its folder."),
+    step(link("Give access", "access"), ["conclave:ListAccessGrants", "*"], "Let each team and each application read its folder."),
     step(link("Rotate a password", "rotation"), ["conclave:ListRotations", "*"], "Conclave can change a database's password on a schedule."),
   ];
   const importing = h("small", "To bring secrets from another store, use ", h("code", "conclave import"), ".");

@@ -3,6 +3,7 @@
 import { mayUseAny } from "../api/rights.js";
 import { ssm } from "../api/services.js";
 import { maySeeActivity, subjectTabs } from "../navigation.js";
+import { accessOffer } from "../requests/request-form.js";
 import { tagChips } from "../secrets/list-rows.js";
 import { tagsCard } from "../secrets/tags.js";
 import { ask, button, copy } from "../ui/actions.js";
@@ -44,10 +45,13 @@ export async function parameterPage(parts) {
     if (refusal.code !== "AccessDenied") throw refusal;
     return { Name: path, refusal };
   });
+  const offer = await accessOffer(`ssm:${path}`, needs(parameter, "GetParameter"), needs(parameter, "PutParameter"));
+  if (parameter.refusal && offer.isRequestable) return [heading(path, { above: folderLinks("", folderAddress, "All parameters") }), offer.notice];
   const bar = subjectTabs("Parts of the parameter", TABS, parameter, ["parameters", parameter.Name], current);
-  const actions = [button("Copy name", () => copy(parameter.Name)), button("Copy ARN", () => copy(arnOf(path)))];
+  const actions = [offer.action, button("Copy name", () => copy(parameter.Name)), button("Copy ARN", () => copy(arnOf(path)))];
   return [
     heading(parameter.Name, { above: folderLinks(path.slice(1), folderAddress, "All parameters"), below: parameter.Description, actions }),
+    current === "overview" && offer.notice,
     await Promise.all([bar, attempt(() => TABS[current].draw(parameter))]),
   ];
 }

@@ -5,6 +5,7 @@ import { ifAllowed, secrets } from "../api/services.js";
 import { load } from "../frame.js";
 import { DEFAULT_KEY, keyChooser } from "../keys/keys.js";
 import { maySeeActivity, subjectTabs } from "../navigation.js";
+import { accessOffer } from "../requests/request-form.js";
 import { ask, button, changeButton, copy } from "../ui/actions.js";
 import { h, notice } from "../ui/dom.js";
 import { folderLinks } from "../ui/folders.js";
@@ -66,18 +67,25 @@ export async function secretPage(parts) {
     // Show the page anyway: many policies allow only reading the value, and the account root can always fix a policy
     // that locks everybody out.
     const unseen = { ARN: id, isEditable: true };
+    const offer = await offerFor(unseen, id);
+    const top = heading(id, { above: folders(""), actions: offer.action });
+    if (offer.isRequestable) return [top, offer.notice];
     const permissions = await attempt(() => ifAllowed(TABS.permissions.draw(unseen)));
-    return [heading(id, { above: folders("") }), overview(unseen, card("Details", [], problem(error))), permissions];
+    return [top, offer.notice, overview(unseen, card("Details", [], problem(error))), permissions];
   }
   secret.isEditable = !secret.DeletedDate && !isReplica(secret);
-  const actions = [button("Copy name", () => copy(secret.Name)), button("Copy ARN", () => copy(secret.ARN))];
+  const bar = subjectTabs("Parts of the secret", TABS, secret, ["secrets", id], current);
+  const [offer, ...content] = await Promise.all([offerFor(secret, secret.Name), bar, attempt(() => TABS[current].draw(secret))]);
+  const actions = [offer.action, button("Copy name", () => copy(secret.Name)), button("Copy ARN", () => copy(secret.ARN))];
   return [
     heading(secret.Name, { above: folders(secret.Name), below: secret.Description, actions }),
     standing(secret),
-    await Promise.all([subjectTabs("Parts of the secret", TABS, secret, ["secrets", id], current), attempt(() => TABS[current].draw(secret))]),
+    current === "overview" && offer.notice,
+    content,
   ];
 }
 
+const offerFor = (secret, name) => accessOffer(name, needs(secret, "GetSecretValue"), needs(secret, "PutSecretValue"));
 const folders = (name) => folderLinks(name, (folder) => address("secrets", { folder }), "All secrets");
 
 function standing(secret) {

@@ -30,9 +30,18 @@ function missingRight({ message, action }) {
   return [!action.endsWith("GetSecretValue") && [h("code", "kms:GenerateDataKey"), " and "], h("code", "kms:Decrypt"), " on the secret's key"];
 }
 
+/** Returns a button if the node's refusal says that an approved request would lift it. */
+function requestButton({ message }) {
+  const [, name, write] = message.match(/conclave access request '([^']+)'( --write)?/) ?? [];
+  if (!name) return undefined;
+  const open = async () => (await import("../requests/request-form.js")).requestRefused(name, write && "write");
+  const element = h("button", { type: "button", onclick: () => open().catch((error) => element.replaceWith(problem(error))) }, "Request access");
+  return element;
+}
+
 export function problem(error) {
   if (error.code === "AccessDenied") {
-    const advice = h("p", "If you need it, ask an administrator of your account for ", missingRight(error), ".");
+    const advice = requestButton(error) ?? h("p", "If you need it, ask an administrator of your account for ", missingRight(error), ".");
     return notice("warn", "You are not allowed to do this.", advice, h("small", error.message));
   }
   const [title, advice] = ADVICE[error.code] ?? [error.message];

@@ -1,0 +1,48 @@
+// Grants to teams and people: the terms that only they can have, and the call that stores them.
+
+import { conclave } from "../api/services.js";
+import { h } from "../ui/dom.js";
+import { checkbox, checkField, field, input } from "../ui/forms.js";
+import { DAY, durationSelect, HOUR } from "./terms.js";
+
+/** Creates the fields for a grant's terms. `read` returns them as members of PutAccessGrant. */
+export function termsEditor() {
+  const duration = durationSelect([0, HOUR, 8 * HOUR, DAY, 7 * DAY, 30 * DAY, 90 * DAY], 0);
+  const [secondFactor, onRequest, rotates] = [checkbox(), checkbox({ onchange: draw }), checkbox()];
+  const [approvers, longest] = [input({ required: true }), durationSelect([HOUR / 4, HOUR, 4 * HOUR, 8 * HOUR, DAY, 7 * DAY], HOUR)];
+  const approval = h(
+    "fieldset.stack.approval-terms",
+    h(".columns", field("Team that approves", approvers), field("Longest access", longest)),
+    checkField("Rotate what was read when the access ends", rotates),
+  );
+
+  function draw() {
+    approval.hidden = approval.disabled = !onRequest.checked;
+  }
+
+  function read() {
+    const approvalTerms = { Approvers: approvers.value.trim(), MaxDurationSeconds: Number(longest.value), RotateAfter: rotates.checked };
+    return { DurationSeconds: Number(duration.value) || undefined, RequireMfa: secondFactor.checked, ...(onRequest.checked && approvalTerms) };
+  }
+
+  draw();
+  const fields = [field("The grant lasts", duration), checkField("Require a second factor", secondFactor), checkField("Only on request", onRequest)];
+  return { element: h("fieldset.stack", fields, approval), read };
+}
+
+/** Whether the caller can tell that no name matches. Only the text before the first wildcard is checked. */
+async function matchesNothing(pattern) {
+  const name = pattern.replace(/^ssm:\/?/, "/");
+  const [Prefix] = name.match(/^[^*?$]*/);
+  const found = await conclave(name === pattern ? "SearchSecrets" : "SearchParameters", { Prefix, MaxResults: 1 }).catch(() => undefined);
+  if (!found) return false;
+  const [first] = found.SecretList ?? found.Parameters;
+  return first ? Prefix === name && ![first.Name, `/${first.Name}`].includes(name) : !found.NextToken;
+}
+
+/** Stores a grant, and returns the sentences that the caller should read about it. */
+export async function grantToPeople(members) {
+  const { Replaced, Warnings } = await conclave("PutAccessGrant", members);
+  const isUnused = members.Pattern && (await matchesNothing(members.Pattern));
+  return [Replaced && "This replaces the terms of the earlier grant.", isUnused && `Nothing that you can see matches ${members.Pattern}.`, ...Warnings];
+}

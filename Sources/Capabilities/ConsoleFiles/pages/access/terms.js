@@ -1,0 +1,27 @@
+// The wording and form fields that grants and access requests share.
+
+import { h } from "../ui/dom.js";
+import { select } from "../ui/forms.js";
+import { count } from "../ui/layout.js";
+
+export const RIGHTS = { read: "Read", write: "Read and write", admin: "Administer" };
+export const HOUR = 3_600;
+export const DAY = 86_400;
+export const ADMIN_WARNING = "An administrator can make their access permanent, for example with a new grant or an access key.";
+
+/** Formats seconds exactly, such as "90 minutes" or "2 days". */
+export function durationText(seconds) {
+  const [unit, length] = Object.entries({ day: DAY, hour: HOUR, minute: 60, second: 1 }).find(([, size]) => seconds % size === 0);
+  return count(seconds / length, unit);
+}
+
+/** Creates a list of durations in seconds. The duration 0 means no end. */
+export function durationSelect(durations, value) {
+  return select(Object.fromEntries(durations.map((seconds) => [seconds, seconds ? durationText(seconds) : "Until revoked"])), { value });
+}
+
+/** Renders the secrets or parameters that a grant or a request covers. */
+export const scopeOf = ({ Pattern }) => (Pattern ? h("code", Pattern) : "Everything");
+
+/** Returns a phrase such as "read prod/db". */
+export const accessText = ({ Right, Pattern }) => `${RIGHTS[Right].toLowerCase()} ${Pattern ?? "everything"}`;
