@@ -135,17 +135,13 @@ def test_generated_code_preserves_text_exactly(window, node, sm, name, tmp_path,
 
 
 @LONG
-def test_without_policy_permission_the_form_is_refused_or_the_policy_text_is_kept(window, sm, user, name):
+def test_without_policy_permission_the_field_is_absent_or_the_policy_text_is_kept(window, sm, user, name):
     console = window().load("new", name=name).sign_in(user(document("secretsmanager:CreateSecret", Resource="*")))
-    console.enter("Value of row 1", "x")
-    console.expand("Resource policy")
-    console.enter(
-        "Policy", policy := document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*")
+    expect(console.active_area.locator(".optional > details > summary")).to_have_text(
+        ["Description", "Encryption", "The same as code"]
     )
-    console.press("Store secret")
-    console.assert_text("Storing a resource policy needs secretsmanager:PutResourcePolicy")
-    assert not sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"]
 
+    policy = document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*")
     # A permission that covers only other secrets is found to be insufficient only after this secret is created.
     statements = [
         {"Effect": "Allow", "Action": "secretsmanager:CreateSecret", "Resource": "*"},

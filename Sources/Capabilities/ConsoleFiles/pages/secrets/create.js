@@ -22,7 +22,9 @@ import { valueEditor } from "./value-editor.js";
 
 const NAME_RULE = "letters, digits and / _ + = . @ -";
 
-export function createPage() {
+export async function createPage() {
+  const isAllowed = async (action) => !(await missingRight([`secretsmanager:${action}`]));
+  const [mayTag, mayReplicate, mayPutPolicy] = await Promise.all(["TagResource", "ReplicateSecretToRegions", "PutResourcePolicy"].map(isAllowed));
   const ClientRequestToken = crypto.randomUUID();
   const name = input({ required: true, maxlength: 512, value: asked().name, placeholder: "prod/shop/db" });
   const layout = layoutChooser(false, showLayout);
@@ -70,8 +72,6 @@ export function createPage() {
   async function submit() {
     if (layout.isSeparate()) return submitSeparately();
     const [request, policyText] = [{ ...members(), SecretString: value.read(), ClientRequestToken }, policy.read()];
-    const missing = policyText && (await missingRight(["secretsmanager:PutResourcePolicy"]));
-    if (missing) throw new Error(`Storing a resource policy needs ${missing}. Ask an administrator for that right, or clear the policy.`);
     const permissions = policyText && (await load("secrets/permissions.js"));
     if (policyText) await ifAllowed(policy.send((text) => permissions.validate(text)));
     const { ARN, Name } = await secrets("CreateSecret", request);
@@ -89,10 +89,10 @@ export function createPage() {
   const code = samples(() => [members(), policy.read()]);
   const codeFold = fold("The same as code", code.element);
   const optional = [
-    fold("Description and tags", field("Description", description, "Everybody who may list secrets sees it."), tags.element),
+    fold(mayTag ? "Description and tags" : "Description", field("Description", description, "Everybody who may list secrets sees it."), mayTag && tags.element),
     fold("Encryption", key.element),
-    fold("Replicas in other regions", replicas.element),
-    fold("Resource policy", policy.element),
+    mayReplicate && fold("Replicas in other regions", replicas.element),
+    mayPutPolicy && fold("Resource policy", policy.element),
     codeFold,
   ];
   const content = [
