@@ -187,7 +187,7 @@ def test_user_with_one_secret_can_read_it_and_sees_missing_permissions(window, s
         console.go(*page)
         console.assert_text("You are not allowed", f"for {right}")
     iam.delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
-    console.follow("Secrets")
+    console.go("secrets")
     console.assert_text("its access key was switched off")
 
 
