@@ -16,9 +16,9 @@ const TYPES = {
   external: "In another account",
 };
 
-function nameOf({ principal, type }) {
+function nameOf({ principal, type, grantee }) {
   if (type === "public") return badge("Every other account", "bad");
-  if (type === "team" || type === "person") return h("strong", principal);
+  if (grantee) return h("strong", principal);
   if (type === "root") return h("strong", "Root of the account");
   return type === "account" ? h("strong", `Account ${accountOf(principal) ?? principal}`) : principalName(principal);
 }
@@ -74,7 +74,7 @@ function assumers({ assumed_by: trusted, assumed_by_is_truncated: isCut }) {
 }
 
 const COLUMNS = {
-  Who: (entry) => [nameOf(entry), TYPES[entry.type] && h("small", TYPES[entry.type])],
+  Who: (entry) => [nameOf(entry), TYPES[entry.grantee ?? entry.type] && h("small", TYPES[entry.grantee ?? entry.type])],
   Read: ({ read }) => CERTAINTIES[read](),
   Change: ({ change }) => CERTAINTIES[change](),
   Why: why,
