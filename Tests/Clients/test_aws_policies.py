@@ -103,7 +103,7 @@ def test_only_the_client_policy_can_read_values(node, sm):
 def test_manual_recipe_for_human_users_works(node, sm, tmp_path):
     commands = [
         line
-        for line in manual_section("Rights for people").replace("\\\n", " ").splitlines()
+        for line in manual_section("People without sign-in").replace("\\\n", " ").splitlines()
         if line.startswith("    ")
     ]
     environment = {
