@@ -295,6 +295,7 @@ COMMANDS: dict[str, Callable[[Client], Any]] = {
     "access approve": lambda c: "Approved" in with_request(c, "approver", "approve", "{id}"),
     "access deny": lambda c: "Denied" in with_request(c, "approver", "deny", "{id}"),
     "access end": lambda c: "Ended" in with_request(c, "person", "end", "{id}"),
+    "access offboard": lambda c: "Ended 1 session" in c("access", "offboard", c.signed_in_person(), statuses=(0, 2)),
     "access revoke": grant_and_revoke("access", "--write", "app/*"),
     "access who-can": lambda c: c.role() in c("access", "who-can", c.secret()),
     "agent credentials": agent_credentials,

@@ -335,6 +335,7 @@ OTHERS = {
         DescribeSecret GetRandomPassword GetResourcePolicy ListResourcePolicies ListSecretVersionIds ListSecrets ValidateResourcePolicy""",
     "conclave": """
         CheckStandby DescribeBackups DescribeRotationSchedule ListRunners ListSeals
+        DescribePerson ListExposedValues
         DeleteAccessGrant ListAccessGrants PutAccessGrant ListRequestableAccess
         ApproveAccessRequest CreateAccessRequest DenyAccessRequest EndAccessRequest ListAccessRequests
         DescribeCluster DescribeRotation ExplainAccess GetAuditCost GetClusterStatus GetFunctionCode GetSecretUsage GetStatus ListRegions

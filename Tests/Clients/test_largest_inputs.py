@@ -75,6 +75,8 @@ CONCLAVE_INPUTS = {
     "CreateAccessRequest": lambda stock: {"Pattern": "*?" * 256, "Reason": text(500)},
     "ListAccessRequests": lambda stock: {"IncludeEnded": True},
     **dict.fromkeys(ANSWERS_TO_REQUESTS, lambda stock: {"RequestId": "a" * 64}),
+    "DescribePerson": lambda stock: {"person": "a" * 300},
+    "ListExposedValues": lambda stock: {"subject": "a" * 255, "session_names": ["*?" * 32] * 19},
     "ListSignInSessions": lambda stock: {"person": "a" * 255},
     "ListSecretAccess": lambda stock: {"secret": stock.secret},
     "GetSecretUsage": lambda stock: {"secret": stock.secret, "days": 36_500},

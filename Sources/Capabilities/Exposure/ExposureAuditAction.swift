@@ -3,13 +3,24 @@ internal import Operator
 
 /// The actions that this capability records, besides API operations.
 enum ExposureAuditAction: String, DocumentedAuditAction {
+    // Operator commands
     case findValue = "FindValue"
+    case removePersonalGrants = "RemovePersonalGrants"
+    case rotateExposedSecret = "RotateExposedSecret"
+
+    // System events
+    case rotateAfterAccess = "RotateAfterAccess"
 
     static let topic = "Exposed values"
 
     var summary: String {
         switch self {
         case .findValue: "An operator searched all secrets and parameters for a value. The value is not recorded."
+        case .removePersonalGrants: "An operator offboarded a person, which removed their grants in an account."
+        case .rotateExposedSecret:
+            "An operator offboarded a person, and started the rotation of a secret that they know."
+        case .rotateAfterAccess:
+            "The cluster started the rotation of a secret, because an approved access to it has ended."
         }
     }
 }

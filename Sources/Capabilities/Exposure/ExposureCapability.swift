@@ -1,27 +1,44 @@
 package import API
 package import ArgumentParser
 package import Operator
+internal import Processes
 package import State
 
 /// Finds the values that have to be changed: those that have leaked, and those that a person still knows.
 package struct ExposureCapability: SimpleCapability {
-    package static var stateDescription: StateDescription { .none }
-    package static var services: [Service] { [] }
+    package static var stateDescription: StateDescription {
+        StateDescription(commands: [UnrotatedValueCommand.self], tables: [.unrotatedValues])
+    }
+    package static var services: [Service] { [.adminQueries(DescribePerson.self, ListExposedValues.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ExposureAuditAction.allCases }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [FindValueCommand.self] }
 
     package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(FindValueRequest.self) { try await $1.answer(on: $0.node) }]
+        [
+            AdminRoute(FindValueRequest.self) { try await $1.answer(on: $0.node) },
+            AdminRoute(OffboardRequest.self) { try await $1.answer(on: $0.node) },
+            .adminQuery(DescribePerson.self), .adminQuery(ListExposedValues.self),
+        ]
     }
 
     private let node: NodeContext
 
     package init(on node: NodeContext) { self.node = node }
 
-    package func makeComponents() -> [any Component] { [] }
-    package func serve(_ services: Services) -> [any LeaderTask] { [] }
+    package func makeComponents() -> [any Component] {
+        let codes: Set = [UnrotatedValue.code, UnrotatedValue.partialCode]
+        return [ResourceFindings<Self>(codes: codes) { [store = node.store] in try store.unrotatedValueFindings($0) }]
+    }
+
+    package func serve(_ services: Services) -> [any LeaderTask] {
+        [RotationAfterAccess(node: node, services: services)]
+    }
     package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { [] }
+
+    package func findings() async throws -> [Finding] {
+        try await runBlocking { [store = node.store] in try store.unrotatedValueFindings(.summary) }
+    }
+
     package func close() async {}
 }

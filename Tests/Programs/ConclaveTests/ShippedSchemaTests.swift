@@ -3,6 +3,7 @@ import Testing
 @testable import Standby
 @testable import AccessRequests
 @testable import Backups
+@testable import Exposure
 @testable import KMS
 @testable import Notifications
 @testable import Operator
@@ -53,6 +54,7 @@ struct ShippedSchemaTests {
                 (SwitchOverCommand.self, [40]),
                 (AccessRequestCommand.self, [43]),
                 (NotificationCommand.self, [45]),
+                (UnrotatedValueCommand.self, [46]),
             ], in: schema.commandDecoders)
     }
 
@@ -94,7 +96,7 @@ struct ShippedSchemaTests {
             "code", "invocations",
             "alarms", "audit", "keys", "keyMaterial", "dated", "signIn", "removals", "parameters", "parameterVersions",
             "parameterCounts",
-            "parameterPolicies", "parameterRemovals", "accessRequests", "notifications", "meta",
+            "parameterPolicies", "parameterRemovals", "accessRequests", "notifications", "unrotatedValues", "meta",
         ]
         #expect(schema.tables.map(\.name) == names)
         #expect(try StoreFixture(schema: schema).store.tables.all.map(\.name) == names)
@@ -107,10 +109,10 @@ struct ShippedSchemaTests {
             "functions", "code",
             "invocations", "audit", "policies", "replication", "rotations", "secrets", "versions", "values", "signIn",
             "removals", "parameters",
-            "parameterVersions", "parameterRemovals", "accessRequests", "notifications",
+            "parameterVersions", "parameterRemovals", "accessRequests", "notifications", "unrotatedValues",
         ]
         #expect(schema.sweeps.map(\.table.name) == names)
-        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...25))
+        #expect(schema.sweeps.map(\.rule.number.rawValue) == Array(0...26))
     }
 
     @Test func everyTableIsSweptOrHasNothingEncrypted() {

@@ -42,9 +42,9 @@ struct ShippedServicesTests {
         #expect(
             adminQueries.map { $0.name }.sorted() == [
                 "CheckStandby",
-                "DescribeBackups", "DescribeSignIn", "ExplainAccess", "GetAuditCost", "GetClusterStatus",
-                "GetSecretUsage", "GetStatus",
-                "ListRegions",
+                "DescribeBackups", "DescribePerson", "DescribeSignIn", "ExplainAccess", "GetAuditCost",
+                "GetClusterStatus", "GetSecretUsage", "GetStatus",
+                "ListExposedValues", "ListRegions",
                 "ListSeals", "ListSecretAccess", "ListSignInSessions", "ListSnapshots", "SearchAuditRecords",
                 "VerifyAuditTrail",
             ])

@@ -26,13 +26,20 @@ package struct SecretUsage: AsyncParsableCommand {
     @Flag(help: "Only the secrets that nobody has read in that time.")
     var unused = false
 
+    @Option(help: "Only the secrets that this person, user, role or access key has read.")
+    var principal: String?
+
     package init() {}
+
+    package func validate() throws {
+        if unused, principal != nil { throw ValidationError("give either --unused or --principal") }
+    }
 
     package func run() async throws {
         let days = try RawSetting(text: days, origin: "--days").parse(
             SettingParser.number(in: 1...GetSecretUsage.daysMax))
         var reader = try await TrailReader(try options.connect(), command: GetSecretUsage.command)
-        var query = GetSecretUsage(secret: secret, days: days)
+        var query = GetSecretUsage(secret: secret, days: days, principal: principal)
         var secrets = [GetSecretUsage.Secret]()
         var since = ""
         // Read totals, keyed by secret ARN and then by [version, reader].
@@ -55,7 +62,8 @@ package struct SecretUsage: AsyncParsableCommand {
         let allSummaries = secrets.map {
             SecretUsageSummary($0, Array((readTotals[$0.arn] ?? [:]).values), since: since)
         }
-        let summaries = allSummaries.filter { !unused || $0.unused }.sorted { $0.arn < $1.arn }
+        let summaries = allSummaries.filter { principal == nil ? !unused || $0.unused : !$0.readings.isEmpty }
+            .sorted { $0.arn < $1.arn }
         if options.format == .json {
             FileHandles.print(JSONText.line(["secrets": summaries]))
         } else if secret.map(TextPattern.hasWildcard) ?? true {

@@ -47,6 +47,8 @@ struct GetSecretUsage: TrailAdminQuery {
     let secret: String?
     /// How many days to look back. Default: 30.
     let days: Int?
+    /// Counts only the reads of this caller.
+    var principal: String?
     var nextToken: String?
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
@@ -60,6 +62,7 @@ struct GetSecretUsage: TrailAdminQuery {
         }
         var query = AuditQuery()
         if let secret { try query.require(secret: secret) }
+        if let principal { try query.require(caller: PrincipalName(principal)) }
         query.require("GetSecretValue", "BatchGetSecretValue", "GetParameter", "GetParameters", in: .action)
         query.require(AuditOutcome.ok.rawValue, in: .outcome)
         let since = WallClock.now.millisecondsSince1970 - Int64(days ?? 30) * 86_400_000
@@ -77,6 +80,10 @@ struct GetSecretUsage: TrailAdminQuery {
         } else {
             let tally = await cursor.nextTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)
             page.reads = tally.readings.compactMap { Reads($0.key, $0.value, for: viewer) }
+            // A filter must not reveal which caller of another account has read a secret.
+            if principal != nil, let account = viewer.onlyAccount {
+                page.reads.removeAll { !$0.reader.contains("::\(account):") }
+            }
         }
         page.nextToken = cursor.nextToken
         return page

@@ -72,7 +72,7 @@ extension AuditQuery {
             ignoringCase: false)
     }
 
-    fileprivate mutating func require(caller: PrincipalName) throws(CommandFailure) {
+    mutating func require(caller: PrincipalName) throws(CommandFailure) {
         switch caller {
         case .arn(let arn):
             // A session's records name its role without the path.

@@ -39,9 +39,8 @@ package struct TrailReader {
 
     /// Prints a page's gaps to standard error, skipping those that were already reported.
     mutating func reportGaps(_ gaps: TrailGaps) {
-        isIncomplete = isIncomplete || !gaps.missing.isEmpty
-        let sentences = gaps.notes + gaps.missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
-        for sentence in sentences where reportedMessages.insert(sentence).inserted {
+        isIncomplete = isIncomplete || gaps.hasMissingRecords
+        for sentence in gaps.sentences where reportedMessages.insert(sentence).inserted {
             FileHandles.printToStandardError(sentence)
         }
     }
@@ -77,6 +76,11 @@ package struct TrailGaps: Codable, Sendable {
     private(set) var missing: [Missing] = []
     /// Notes for the user, as complete sentences.
     var notes: [String] = []
+
+    package var hasMissingRecords: Bool { !missing.isEmpty }
+    package var sentences: [String] {
+        notes + missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
+    }
 
     /// A node's error text may reveal record counts of all accounts, so only viewers of the whole cluster get it.
     mutating func add(failure reason: String, of node: UInt64, for viewer: Viewer) {

@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Audit
 internal import AuditRecords
 internal import CommandLine
+internal import Exposure
 internal import IAM
 internal import Operator
 
@@ -13,7 +14,7 @@ struct AccessCommands: AsyncParsableCommand {
         abstract:
             "Grant and request rights to secrets; find out who may do what, and why; register the keys of identity providers.",
         subcommands: [Grant.self, Revoke.self, List.self] + RequestCommands.all
-            + [Explain.self, WhoCan.self, ProviderKeysCommand.self])
+            + [OffboardCommand.self, Explain.self, WhoCan.self, ProviderKeysCommand.self])
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
 package import API
 package import Access
-internal import Identities
+package import Identities
 internal import Keyring
-internal import State
+package import State
 
 /// Lets the operator list and change the cluster's accounts. AWS's clients cannot do this, since each acts within one
 /// account.
@@ -75,7 +75,7 @@ package struct AccountManager: Sendable {
 
     /// Changes an account with the same optimistic concurrency as IAM's operations: if the account changes
     /// concurrently, the ``ChangeIdentities`` command fails and `changeIdentities` runs again.
-    func changeIdentities(_ id: AccountID, _ change: (inout AccountIdentities) throws(IdentityFailure) -> Void)
+    package func changeIdentities(_ id: AccountID, _ change: (inout AccountIdentities) throws(IdentityFailure) -> Void)
         async throws
     {
         for _ in 0..<Authorizer.attemptsMax {

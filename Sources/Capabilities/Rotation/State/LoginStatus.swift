@@ -32,7 +32,7 @@ package struct LoginStatus: Equatable, Sendable {
     var retryAt: Timestamp?
 
     /// Whether scheduled rotations and retries wait. A login that cannot be checked would hold them forever.
-    var holdsRotation: Bool { verdict != .unsupported }
+    package var holdsRotation: Bool { verdict != .unsupported }
 
     mutating func requestCheck() {
         isCheckPending = true

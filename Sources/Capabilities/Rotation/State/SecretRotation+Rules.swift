@@ -1,4 +1,4 @@
-internal import Secrets
+package import Secrets
 internal import State
 
 /// The state transitions of a rotation. None of them moves AWSCURRENT: only the rotation function does.
@@ -153,7 +153,7 @@ extension RotationRun {
 extension SecretRecord {
     /// The version labelled AWSPENDING, unless it is also AWSCURRENT or AWSPREVIOUS: a password that was rolled back
     /// must not be reinstated.
-    var unfinishedVersion: VersionID? {
+    package var unfinishedVersion: VersionID? {
         version(labelled: .pending).flatMap {
             $0.labels.contains(.current) || $0.labels.contains(.previous) ? nil : $0.id
         }

@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
 internal import JSON
-internal import Operator
+package import Operator
 
 /// `conclave sign-in ...`.
 struct SignInCommands: AsyncParsableCommand {
@@ -39,8 +39,8 @@ struct SignInCommands: AsyncParsableCommand {
             commandName: "end", abstract: "End a person's sessions in this region, and the sessions derived from them.",
             discussion: """
                 The person can sign in again, so disable their account at the provider first. On a node, this ends their sessions in all accounts. \
-                From another machine it needs the right conclave:EndSignInSessions, and ends those in your account. If they have no session, it \
-                warns, and the exit status is 0.
+                From another machine it needs the right conclave:EndSignInSessions, and ends those in your account. If they have no session, the \
+                exit status is 1. Grants and access keys keep working; for somebody who leaves, use 'conclave access offboard'.
 
                 Example:
                   conclave sign-in end alice@example.org
@@ -74,11 +74,15 @@ struct SignInCommands: AsyncParsableCommand {
                     ? "Nobody called '\(name)' has a session \(scopeDescription). \(hint ?? "'conclave sign-in sessions' lists those who have.")\n"
                     : "Ended \(describeCount(sessions: result.endedSessions)) of \(personDescription), and all derived sessions.\n"
             )
-            if result.endedSessions == 0 {
-                FileHandles.printToStandardError(
-                    "Warning: no session was ended. If the person is signed in under another name, they still have access."
-                )
-            } else if case .api = transport {
+            guard result.endedSessions > 0 else {
+                throw CommandFailure(
+                    description:
+                        "no session was ended; if the person is signed in under another name, they still have access")
+            }
+            FileHandles.printToStandardError(
+                "Their grants, and any access keys that they created, keep working. "
+                    + "If they are leaving, run: conclave access offboard \(person.asShellWord)")
+            if case .api = transport {
                 FileHandles.printToStandardError(
                     "Sessions in roles of other accounts remain active. To end those too, run this command on a node.")
             }
@@ -145,5 +149,21 @@ struct SignInCommands: AsyncParsableCommand {
         FileHandles.print(
             "Each region has its own sessions. Repeat this command on a node of: \(result.otherRegions.joined(separator: ", "))\n"
         )
+    }
+}
+
+extension QueryTransport {
+    /// Ends the sessions of the person with this `sub` claim, and returns their number.
+    package func endSessions(ofSubject subject: String) async throws -> Int {
+        switch self {
+        case .adminSocket(let node):
+            let answer = try node.sendRequest(SignInRequest.end(person: subject))
+            return try JSONText.value(SignInRequest.EndSessionsResponse.self, from: answer).endedSessions
+        case .api(let client):
+            let answer = try await client.call(EndSignInSessions.name, of: "Conclave", isIdempotent: true) {
+                $0.member("Subject", subject)
+            }
+            return try answer.successBody()["EndedSessions"]?.integer(in: 0...Int.max) ?? 0
+        }
     }
 }

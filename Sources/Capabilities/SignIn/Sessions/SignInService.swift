@@ -226,6 +226,8 @@ package struct SignInService: Sendable {
         -> AuditFields
     {
         var fields = AuditFields(.write, action, of: "signin", ["secondFactor": "\(person.hasSecondFactor)"])
+        // Offboarding needs to know which of the record's names is a verified address.
+        if let email = person.email { fields.add(.detail, "verifiedEmail=\(email)") }
         fields.add(.callerType, "WebIdentityUser")
         fields.add(.callerName, person.name)
         fields.add(otherNames: person.attributes.names)

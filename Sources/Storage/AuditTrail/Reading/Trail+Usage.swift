@@ -13,7 +13,7 @@ package struct AuditTally: ReadingStep {
         /// The secret's ARN.
         package let secret: String
         package let version: String
-        /// The caller's ARN, or the role's ARN for an assumed-role session.
+        /// The caller's ARN, or the role's ARN for a session that is not a person's own.
         package let reader: String
     }
 
@@ -58,9 +58,12 @@ package struct AuditTally: ReadingStep {
         var secret: UnsafeRawBufferPointer?
         for (field, text) in frame.fields {
             if field == .resource { secret = text }
-            guard field == .versionRead, let secret, let reader = frame.fields[.role] ?? frame.fields[.caller] else {
-                continue
-            }
+            guard field == .versionRead, let secret else { continue }
+            // People who sign in share a role, and their sessions are named after them.
+            let isPerson =
+                frame.fields[.provider] != nil
+                && frame.fields[.sourceIdentity].flatMap { frame.fields[.callerName]?.equals(bytes: $0) } == true
+            guard let reader = (isPerson ? nil : frame.fields[.role]) ?? frame.fields[.caller] else { continue }
             let reading = SecretRead(secret: secret.text, version: text.text, reader: reader.text)
             readings.merge(CollectionOfOne((reading, Sum(count: 1, lastTime: frame.time))), uniquingKeysWith: +)
         }

@@ -1,0 +1,214 @@
+internal import API
+internal import AccessRequests
+internal import AuditRecords
+internal import AuditTrail
+internal import Crypto
+internal import Logging
+internal import Operator
+internal import Processes
+internal import Rotation
+internal import Secrets
+internal import State
+
+/// Rotates what a person saw during an approved access, after it has ended, if the grant asks for that.
+///
+/// A request waits in the state until the result is recorded. Everything else follows from the audit trail and the
+/// secrets' versions, so the next leader starts over without rotating anything again.
+struct RotationAfterAccess: LeaderTask {
+    /// Limits the findings that one request causes.
+    private static let unrotatedPerRequestMax = 1_000
+    private static let partialFindingMilliseconds: Int64 = 7 * 86_400_000
+    /// Lets the calls that were running at the end of the access write their records.
+    private static let settleMilliseconds: Int64 = 2_000
+
+    /// What this leader knows about one request.
+    private struct Work {
+        /// The values that may still need a rotation, by ARN.
+        var open: [String: Sighting] = [:]
+        var isSearchFinished = false
+        var nextSearchAt: Timestamp?
+        var fallbackReason: String?
+        /// The name of each value that cannot be rotated, with the reason.
+        var unrotated: [String: String] = [:]
+        var partlyRotated: Set<String> = []
+    }
+
+    let node: NodeContext
+    let services: Services
+
+    /// How long to wait for an unreachable node's records, and between the two rotations of alternating users.
+    private var graceMilliseconds: Int64 { services.allowsShortSchedules ? 5_000 : 300_000 }
+
+    func run(with state: StateHandle) async {
+        var works: [String: Work] = [:]
+        while !Task.isCancelled {
+            let start = ContinuousClock.now
+            do {
+                let requests = try state.store.accessRequestsAwaitingRotation()
+                works = works.filter { id, _ in requests.contains { $0.id == id } }
+                for request in requests {
+                    do { try await advance(request, &works[request.id, default: Work()], with: state) } catch {
+                        report(error)
+                    }
+                }
+                try await updateUnrotatedValues(with: state)
+            } catch { report(error) }
+            // Comparing values decrypts them, so the task pauses for much longer than it works.
+            await state.sleep(
+                min(max(.seconds(1), (.now - start) * 10), .seconds(services.allowsShortSchedules ? 1 : 60)))
+        }
+    }
+
+    private func report(_ error: any Error) {
+        guard !Task.isCancelled else { return }
+        node.logger.warning("a rotation after an access must be tried again", metadata: ["error": "\(error)"])
+    }
+
+    private func advance(_ request: AccessRequestRecord, _ work: inout Work, with state: StateHandle) async throws {
+        let end = request.endedAt ?? state.now
+        guard state.now >= end.adding(milliseconds: Self.settleMilliseconds) else { return }
+        if !work.isSearchFinished, work.nextSearchAt ?? state.now <= state.now {
+            var seen = try await AccessSightings(
+                of: request, during: min(request.approvedAt ?? end, end)...end, on: node)
+            work.nextSearchAt = state.now.adding(milliseconds: graceMilliseconds / 10)
+            let waitsForRecords = seen.mayRecover && state.now < end.adding(milliseconds: graceMilliseconds)
+            if let doubt = seen.doubt, !waitsForRecords {
+                try await seen.addEverything(coveredBy: request, until: end, in: state.store)
+                work.fallbackReason = doubt
+            }
+            work.open.merge(seen.sightings.byARN) { $1 }
+            work.isSearchFinished = !waitsForRecords
+        }
+        try await state.catchUpUnlessStalled()
+        let overlapping = try state.store.openAccessRequests(in: request.account).filter {
+            $0.approvedAt.map { $0 < end } == true
+        }
+        for (arn, sighting) in work.open {
+            try Task.checkCancellation()
+            let isInUse = overlapping.contains { $0.covers(arn) }
+            if try await settle(arn, sighting, of: request, isInUse: isInUse, &work, with: state) {
+                work.open[arn] = nil
+            }
+        }
+        guard work.isSearchFinished, work.open.isEmpty else { return }
+        let result = AccessRequestCommand.recordRotation(
+            request.id, succeeded: work.unrotated.isEmpty, note: Self.note(on: work))
+        _ = try await state.proposeAndWait(Command(result), in: request.account)
+    }
+
+    /// Takes the next step for one value.
+    ///
+    /// - Parameter isInUse: Whether an approval that overlapped this one still covers the value. Later approvals do
+    ///   not count, or they could postpone the rotation forever.
+    /// - Returns: True if nothing more can be done.
+    private func settle(
+        _ arn: String, _ sighting: Sighting, of request: AccessRequestRecord, isInUse: Bool, _ work: inout Work,
+        with state: StateHandle
+    ) async throws -> Bool {
+        // The rotation is read first: if it ends in between, the value is already the new one.
+        let (rotatability, exposed) = try await runBlocking { [services] in
+            (try Rotatability(of: arn, services), try services.state.store.exposedValue(arn, sighting))
+        }
+        guard let value = exposed else { return true }
+        let reason: String
+        var isRotated = false
+        switch rotatability {
+        case .inProgress, .held: return false
+        case .impossible(let obstacle): reason = obstacle
+        case .ready(let report):
+            let lastRotatedAt = report.rotation.lastRotatedAt ?? Timestamp(millisecondsSince1970: 0)
+            isRotated = lastRotatedAt > sighting.lastSeenAt
+            let token = try nextToken(for: report, after: request)
+            if let token, value.state != .partlyChanged || !isRotated {
+                // Applications get time to read the new login before the previous one ends.
+                let pauseEnd = lastRotatedAt.adding(milliseconds: value.state == .previousLogin ? graceMilliseconds : 0)
+                if !isInUse, state.now >= pauseEnd { try await start(report, token, after: request, with: state) }
+                return false
+            }
+            reason = isRotated ? "its rotation has not replaced it" : "its rotation was abandoned"
+        }
+        let isPartial = value.state == .partlyChanged
+        if isPartial, isRotated { work.partlyRotated.insert(value.name) } else { work.unrotated[value.name] = reason }
+        if work.unrotated.count + work.partlyRotated.count <= Self.unrotatedPerRequestMax {
+            try await record(value, because: reason, after: request, with: state)
+        }
+        return true
+    }
+
+    /// Returns the version ID for the request's first or second rotation of a secret; nil if both have happened, or
+    /// somebody has abandoned one. The IDs are derived from the request, so no leader repeats a rotation.
+    private func nextToken(for report: RotationReport, after request: AccessRequestRecord) throws -> VersionID? {
+        let address = SecretAddress(key: report.record.key)
+        let record = try node.store.record(at: address, withDeprecated: true)
+        for number in 1...2 {
+            let seed = "\(request.id) \(report.record.number) \(number)"
+            let token = VersionID(String(SHA256.hash(seed.utf8.span.bytes).hex.prefix(32)))
+            if report.rotation.events.contains(where: { $0.kind == .abandoned && $0.token == token }) { return nil }
+            if record?.version(token) == nil { return token }
+        }
+        return nil
+    }
+
+    private func start(
+        _ report: RotationReport, _ token: VersionID, after request: AccessRequestRecord, with state: StateHandle
+    )
+        async throws
+    {
+        guard try await state.startRotation(of: report, token: token), let trail = node.trail,
+            trail.recording.isRecordingCalls
+        else { return }
+        var fields = AuditFields(.act, ExposureAuditAction.rotateAfterAccess, ["accessRequest": request.id])
+        fields.add(secret: node.store.arn(of: report.record))
+        trail.recordEvent(fields.with(.ok))
+    }
+
+    private static func note(on work: Work) -> String {
+        var sentences =
+            work.fallbackReason.map { ["\($0) So everything that the request covered counts as read."] } ?? []
+        if !work.unrotated.isEmpty {
+            let list = work.unrotated.sorted(by: <).map { "\($0) (\($1))" }.joined(separator: ", ")
+            sentences.append("\(work.unrotated.count) not rotated: \(list).")
+        }
+        if !work.partlyRotated.isEmpty {
+            sentences.append("Partly rotated: \(work.partlyRotated.sorted().joined(separator: ", ")).")
+        }
+        return sentences.joined(separator: " ")
+    }
+
+    // MARK: Unrotated values
+
+    private func record(
+        _ value: ExposedValue, because reason: String, after request: AccessRequestRecord, with state: StateHandle
+    )
+        async throws
+    {
+        let earlier = try state.store.unrotatedValue(at: UnrotatedValue.key(of: value.arn))
+        let versionIDs = (earlier?.versionIDs ?? []).filter { !value.versionIDs.contains($0) } + value.versionIDs
+        let row = UnrotatedValue(
+            account: value.account, arn: value.arn, versionIDs: versionIDs.suffix(UnrotatedValue.versionCountMax),
+            requestID: request.id, person: request.requester.name, reason: reason,
+            isPartial: value.state == .partlyChanged, since: request.endedAt ?? state.now)
+        let outcome = try await state.proposeAndWait(Command(UnrotatedValueCommand.put(row)))
+        guard outcome == .done else { throw OperatorError("the cluster refused to store a finding (\(outcome))") }
+    }
+
+    /// Ends the findings of values that have been changed.
+    private func updateUnrotatedValues(with state: StateHandle) async throws {
+        let keys = try state.store.withIndex(UnrotatedGroup.self) { index, _ in index.entries.values.joined().map(\.key)
+        }
+        guard !keys.isEmpty else { return }
+        let partialCutoff = state.now.adding(milliseconds: -Self.partialFindingMilliseconds)
+        let commands = try await runBlocking { [store = state.store] in
+            try keys.compactMap { key -> UnrotatedValueCommand? in
+                guard var row = try store.unrotatedValue(at: key) else { return nil }
+                guard let value = try store.exposedValue(row.arn, row.sighting),
+                    value.state != .partlyChanged || row.since > partialCutoff
+                else { return .remove(arn: row.arn) }
+                guard row.isPartial != (value.state == .partlyChanged) else { return nil }
+                row.isPartial.toggle()
+                return .put(row)
+            }
+        }
+        for command in commands { _ = try await state.proposeAndWait(Command(command)) }
+    }
+}

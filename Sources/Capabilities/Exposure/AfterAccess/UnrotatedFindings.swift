@@ -1,0 +1,54 @@
+internal import CommandLine
+internal import LMDB
+internal import Operator
+internal import State
+
+/// Groups the unrotated values as their findings are listed, oldest first.
+struct UnrotatedGroup: RowGroup {
+    let account: AccountID
+    let isPartial: Bool
+
+    static var table: TableDescription { .unrotatedValues }
+
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
+        guard let row = try store.unrotatedValue(at: key, in: txn) else { return [:] }
+        return [Self(account: row.account, isPartial: row.isPartial): row.since]
+    }
+}
+
+extension StateStore {
+    func unrotatedValueFindings(_ scope: FindingScope) throws -> [Finding] {
+        try withIndex(UnrotatedGroup.self) { index, txn in
+            var findings: [Finding] = []
+            for (group, entries) in index.entries where scope.includes(group.account) {
+                for entry in entries.prefix(scope.listedMax) {
+                    if let value = try unrotatedValue(at: entry.key, in: txn) { findings.append(value.finding) }
+                }
+                if entries.count > scope.listedMax, let last = findings.last {
+                    findings.append(last.overflow(entries.count - scope.listedMax))
+                }
+            }
+            return findings
+        }
+    }
+}
+
+extension UnrotatedValue {
+    static let code = "value-not-rotated"
+    static let partialCode = "value-partly-rotated"
+
+    fileprivate var finding: Finding {
+        let knowledge = "\(person.asOneLine) may know this value from the access request \(requestID), which has ended."
+        return Finding(
+            isPartial ? Self.partialCode : Self.code, isPartial ? .advice : .warning, subject: arn,
+            owner: arn.contains(":secretsmanager:") ? .secret(account, arn: arn) : .resource(account, arn: arn),
+            text: knowledge
+                + (isPartial ? " Only a part of it has changed since." : " It is not rotated because \(reason)."),
+            advice: isPartial
+                ? "If the unchanged part is confidential, change it too. This finding ends a week after the access."
+                : "Change the value at its source, and store the new one.",
+            since: since, isConfidential: true)
+    }
+}

@@ -1,0 +1,133 @@
+internal import AuditRecords
+internal import ByteCodec
+internal import Crypto
+internal import Keyring
+internal import LMDB
+internal import State
+
+/// A value that somebody saw during an approved access, and that the cluster could not rotate afterwards. It is a
+/// finding until somebody changes the value.
+///
+/// Its sealed row is `format | account | ARN | version IDs | request ID | person | reason | is partial | since`.
+struct UnrotatedValue: Equatable, Sendable {
+    static let versionCountMax = 100
+    private static let format: UInt8 = 1
+    private static let textByteCountMax = 4_096
+
+    let account: AccountID
+    let arn: String
+    let versionIDs: [String]
+    let requestID: String
+    let person: String
+    /// Completes "It is not rotated because ...".
+    let reason: String
+    /// Whether only a part of the value is still the same, which may be a harmless setting.
+    var isPartial: Bool
+    /// When the access ended.
+    let since: Timestamp
+
+    var sighting: Sighting { Sighting(versionIDs: Set(versionIDs), lastSeenAt: since) }
+
+    /// Hashes the ARN, since keys are short and not encrypted.
+    static func key(of arn: String) -> [UInt8] { SHA256.hash(arn.utf8.span.bytes).withUnsafeBytes { [UInt8]($0) } }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(Self.format)
+        bytes.write(account)
+        bytes.write(arn)
+        bytes.write(list: versionIDs) { $0.write($1) }
+        for text in [requestID, person, reason] { bytes.write(text) }
+        bytes.write(isPartial)
+        bytes.write(since)
+    }
+}
+
+extension UnrotatedValue {
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        try reader.expect(Self.format)
+        self.init(
+            account: try reader.account(), arn: try Self.text(&reader),
+            versionIDs: try reader.list(max: Self.versionCountMax, Self.text), requestID: try Self.text(&reader),
+            person: try Self.text(&reader), reason: try Self.text(&reader), isPartial: try reader.flag(),
+            since: try reader.timestamp())
+    }
+
+    fileprivate static func text(_ reader: inout ByteReader) throws(DecodingFailure) -> String {
+        try reader.text(max: textByteCountMax)
+    }
+}
+
+extension TableDescription {
+    /// Maps ``UnrotatedValue/key(of:)`` to the sealed ``UnrotatedValue``. It is not replicated to other regions.
+    static let unrotatedValues = TableDescription(
+        "unrotatedValues", snapshotOrder: 35, sweep: .sealed(SweptTable(rawValue: 26)), verify: nil)
+}
+
+extension StateStore {
+    func unrotatedValue(at key: [UInt8], in txn: borrowing ReadTransaction) throws -> UnrotatedValue? {
+        let table = tables[.unrotatedValues]
+        guard let row = try open(table, key: key.span.bytes, in: txn) else { return nil }
+        return try decode(table) { try ByteReader.decode(row.span.bytes, UnrotatedValue.init(from:)) }
+    }
+
+    func unrotatedValue(at key: [UInt8]) throws -> UnrotatedValue? {
+        try environment.read { txn in try unrotatedValue(at: key, in: txn) }
+    }
+}
+
+/// Changes the table of unrotated values. Only the leader's ``RotationAfterAccess`` proposes it.
+enum UnrotatedValueCommand: Equatable, Sendable {
+    case put(UnrotatedValue)
+    case remove(arn: String)
+}
+
+extension UnrotatedValueCommand: StateCommand {
+    static let tags = [46]
+
+    /// The byte after the tag. Numbers are never reused.
+    private enum Kind: UInt8 {
+        case put = 1
+        case remove = 2
+    }
+
+    init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        switch try reader.enumCase() as Kind {
+        case .put: self = .put(try UnrotatedValue(from: &reader))
+        case .remove: self = .remove(arn: try UnrotatedValue.text(&reader))
+        }
+    }
+
+    func write(to bytes: inout [UInt8]) {
+        bytes.write(UInt8(Self.tags[0]))
+        switch self {
+        case .put(let value):
+            bytes.write(Kind.put.rawValue)
+            value.write(to: &bytes)
+        case .remove(let arn):
+            bytes.write(Kind.remove.rawValue)
+            bytes.write(arn)
+        }
+    }
+
+    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        let table = transition.tables[.unrotatedValues]
+        switch self {
+        case .put(let value):
+            let key = UnrotatedValue.key(of: value.arn)
+            try transition.seal(table, key: key.span.bytes, in: &txn, value.write)
+        case .remove(let arn):
+            let key = UnrotatedValue.key(of: arn)
+            try transition.delete(table, key: key.span.bytes, in: &txn)
+        }
+        return .done
+    }
+
+    var level: FeatureLevel { .v0_10 }
+    func effects(in schema: Schema) -> CommandEffects { .none }
+    var lowDiskExemption: Revocation? { nil }
+    var requiresConfirmedTime: Bool { true }
+    func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
+    func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
+    func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
+    func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
+}

@@ -1,0 +1,76 @@
+internal import API
+internal import LMDB
+internal import Operator
+internal import Rotation
+internal import Secrets
+internal import State
+
+/// Whether the cluster can rotate an exposed value now.
+enum Rotatability: Sendable {
+    case ready(RotationReport)
+    case inProgress(isFailing: Bool)
+    /// The secret has a rotation, which must wait. The reason completes "It is not rotated because ...".
+    case held(reason: String)
+    case impossible(reason: String)
+
+    /// Applies the holds of scheduled rotations.
+    init(of arn: String, _ services: Services) throws {
+        let store = services.state.store
+        guard let key = store.secretKey(of: arn) else {
+            self = .impossible(reason: "it is a parameter")
+            return
+        }
+        guard let record = try store.record(at: SecretAddress(key: key)), record.deletion == nil else {
+            self = .impossible(reason: "it is scheduled for deletion")
+            return
+        }
+        let report = try store.rotationReport(of: record)
+        if let region = record.primaryRegion {
+            self = .impossible(reason: "it is a replica of \(region)")
+        } else if report.rotation.settings?.isEnabled != true {
+            self = .impossible(reason: "its rotation is off")
+        } else if let reason = try Self.hold(of: report, services) {
+            self = .held(reason: reason)
+        } else if let run = report.rotation.run {
+            self = .inProgress(isFailing: run.failureCount > 0)
+        } else {
+            self = .ready(report)
+        }
+    }
+
+    private static func hold(of report: RotationReport, _ services: Services) throws -> String? {
+        if report.isClusterPaused { return "rotations are paused since a restore" }
+        if report.rotation.login?.holdsRotation == true { return "its login is not known to work" }
+        guard let gate = services.state.components(of: (any RotationGate).self).first else { return nil }
+        let hold = try gate.currentHold()
+        return try services.state.store.environment.read { txn in
+            if try gate.isSwitchingOver(report.record.key, in: txn) { return "a switch-over is moving it" }
+            return try hold?.awaitedRegion(for: report.record.key, in: txn).map {
+                "it waits for the standby region \($0)"
+            }
+        }
+    }
+
+    /// Why the value cannot be rotated now; nil if it can, or is being rotated.
+    var obstacle: String? {
+        switch self {
+        case .held(let reason), .impossible(let reason): reason
+        case .ready, .inProgress: nil
+        }
+    }
+}
+
+extension StateHandle {
+    /// Starts a rotation with the secret's own function. Does nothing if the version `token` exists.
+    ///
+    /// - Returns: False if the state has refused.
+    func startRotation(of report: RotationReport, token: VersionID) async throws -> Bool {
+        guard let function = report.rotation.settings?.function else { return false }
+        // A version that is left with AWSPENDING may be in use, so only a rotation that finishes it is accepted.
+        let unfinished = report.record.unfinishedVersion
+        let command = RotationCommand.rotate(function: function, nil, .now(token: unfinished ?? token))
+        let outcome = try await proposeAndWait(.rotation(report.record.reference, command), in: report.record.account)
+        if case .failed = outcome { return false }
+        return true
+    }
+}

@@ -1,0 +1,123 @@
+internal import API
+internal import Access
+internal import Audit
+internal import AuditRecords
+internal import AuditTrail
+internal import Encodings
+internal import Identities
+internal import Node
+internal import Operator
+internal import Processes
+internal import State
+
+/// Lists the values that a person has read or written and that may still work, and the access keys that they created.
+/// Each page covers a part of the audit trail, so several pages may list the same value.
+///
+/// Over the API it covers the calls made in the caller's account, and that account's resources.
+struct ListExposedValues: AdminQuery {
+    struct Value: Codable, Sendable {
+        let arn: String
+        let account: String
+        let name: String
+        var state: ExposedValue.State
+        var lastSeen: String
+        /// Why the cluster cannot rotate the value now; nil if it can.
+        let obstacle: String?
+    }
+
+    struct Key: Codable, Sendable {
+        let accessKeyId: String
+        /// The user's ARN.
+        let user: String
+        let isActive: Bool
+        let createdAt: String
+    }
+
+    struct Answer: Codable, PagedAnswer, Sendable {
+        var values: [Value] = []
+        var accessKeys: [Key] = []
+        /// How far back the audit trail reaches. Only on the first page, and nil if it has no records.
+        var trailStart: String?
+        /// Sentences about records that are missing.
+        var warnings: [String] = []
+        /// Whether the trail is off, or has records that cannot be read now.
+        var isIncomplete = false
+        var nextToken: String?
+    }
+
+    static let name = "ListExposedValues"
+    static let cost = CostClass.scan
+    static let requiresQuorum = true
+    /// Limits the resources whose versions one page decrypts.
+    private static let resourcesPerPageMax = 500
+    /// Each name is compared with every record.
+    private static let nameCountMax = 20
+
+    let subject: String?
+    let sessionNames: [String]
+    var nextToken: String?
+
+    func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
+
+    func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
+        let names = sessionNames + [subject].compactMap { $0 }
+        guard (1...Self.nameCountMax).contains(names.count), names.allSatisfy({ $0.utf8.count <= 300 }) else {
+            throw OperatorError("give the subject and the session names that DescribePerson returns")
+        }
+        let person = PersonNames(subject: subject, sessionNames: sessionNames)
+        let account = viewer.account?.description
+        var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
+        var sightings = Sightings()
+        var createdKeys: [String: Timestamp] = [:]
+        let start = try nextToken.map { try PageCursor.decode(TrailScanner.Positions.self, $0) }
+        let next = try await scanner.scanPage(person.query, from: start) { entry in
+            let fields = entry.record.fields
+            // The first account of a record is the caller's.
+            guard person.isCaller(in: fields), account == nil || fields[.account] == account else { return true }
+            sightings.add(entry.record)
+            if fields[.action] == "CreateAccessKey", let id = fields.values(.issuedKey).last {
+                createdKeys[id] = Timestamp(millisecondsSince1970: entry.record.time)
+            }
+            return sightings.byARN.count + createdKeys.count < Self.resourcesPerPageMax
+        }
+        try await node.member.stateHandle.catchUpUnlessStalled()
+        let services = try node.services()
+        var page = try await runBlocking { [sightings, createdKeys] in
+            Answer(
+                values: try Self.values(of: sightings, services).filter { account ?? $0.account == $0.account },
+                accessKeys: try Self.keys(createdKeys, services))
+        }
+        if nextToken == nil {
+            page.trailStart = try await scanner.start().map(Self.text)
+            page.warnings = try await scanner.interruptions(since: nil)
+        }
+        page.warnings += scanner.gaps.sentences
+        page.isIncomplete = scanner.isOff || scanner.gaps.hasMissingRecords
+        page.nextToken = next.map(PageCursor.encode)
+        return page
+    }
+
+    private static func values(of sightings: Sightings, _ services: Services) throws -> [Value] {
+        try sightings.byARN.compactMap { arn, sighting in
+            try services.state.store.exposedValue(arn, sighting).map {
+                Value(
+                    arn: $0.arn, account: $0.account.description, name: $0.name, state: $0.state,
+                    lastSeen: text(sighting.lastSeenAt), obstacle: try Rotatability(of: $0.arn, services).obstacle)
+            }
+        }
+    }
+
+    /// Returns those of the keys that still exist.
+    private static func keys(_ creationTimes: [String: Timestamp], _ services: Services) throws -> [Key] {
+        try creationTimes.compactMap { id, createdAt in
+            guard let account = AccessKeyID.account(of: id).flatMap({ AccountID($0) }),
+                let key = try services.identities.account(account)?.identities.signingKey(id)
+            else { return nil }
+            return Key(accessKeyId: id, user: key.user.arn, isActive: key.isActive, createdAt: text(createdAt))
+        }
+    }
+
+    private static func text(_ time: Timestamp) -> String {
+        UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix(19) + "Z"
+    }
+}

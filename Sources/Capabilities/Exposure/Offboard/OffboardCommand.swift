@@ -1,0 +1,143 @@
+package import ArgumentParser
+internal import CommandLine
+internal import Operator
+internal import SignIn
+
+/// `conclave access offboard`
+package struct OffboardCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "offboard",
+        abstract: "End a person's sessions, grants and requests, and list the values that they still know.",
+        discussion: """
+            First disable the person at the provider, or they can sign in again and use their teams' grants. On a node \
+            the command covers all accounts of this region; from another machine, your account.
+
+            The exit status is 1 if a step failed, and 2 if the audit trail is off or a node's records are missing.
+
+            Example:
+              conclave access offboard alice@example.org --dry-run
+            """)
+
+    /// How long to wait while no rotation finishes.
+    private static let rotationTimeout = Duration.seconds(120)
+    /// A pending version that the person knows, and then each of two alternating users.
+    private static let rotationRoundsMax = 3
+
+    @OptionGroup var options: AdminQueryOptions
+
+    @Argument(help: "A verified address, the name of the person's sessions, or the provider's subject.")
+    var person: String
+
+    @Flag(help: "Show what would be ended and what the person knows, and change nothing.")
+    var dryRun = false
+
+    @Flag(
+        help: """
+            Rotate the listed secrets that have a rotation, and wait for it. With alternating users or Valkey that takes \
+            two rotations, after which applications must read the secret again.
+            """)
+    var rotate = false
+
+    package init() {}
+
+    package func run() async throws {
+        let transport = try options.connect()
+        var report = OffboardReport(access: try await transport.findPerson(person), isDryRun: dryRun)
+        if case .api = transport { report.coversAllAccounts = false }
+        // Access ends first, so that the person reads nothing after the trail was searched.
+        if !dryRun { await endAccess(&report, by: transport) }
+        do {
+            report.exposure = try await transport.exposure(of: report.access.names)
+            if rotate, !dryRun { try await rotateValues(&report, by: transport) }
+        } catch {
+            report.failures.append("Cannot list what the person knows: \(error)")
+        }
+        FileHandles.print(options.format == .json ? JSONText.line(report) : report.text(isRotating: rotate))
+        for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
+        for failure in report.failures { FileHandles.printToStandardError("Error: \(failure)") }
+        if !report.failures.isEmpty { throw ExitCode.failure }
+        if report.exposure?.isIncomplete == true { throw ExitCode(2) }
+    }
+
+    /// Leaves in the report's access only what was ended. A step that fails does not stop the others.
+    private func endAccess(_ report: inout OffboardReport, by transport: QueryTransport) async {
+        var failures: [String] = []
+        func attempt(_ action: String, _ step: () async throws -> Void) async -> Bool {
+            do { try await step() } catch {
+                failures.append("Cannot \(action): \(error)")
+                return false
+            }
+            return true
+        }
+        var ended = report.access
+        (ended.sessions, ended.requests, ended.grants) = (0, [], [])
+        if let subject = ended.names.subject {
+            _ = await attempt("end the sessions") {
+                ended.sessions = try await transport.endSessions(ofSubject: subject)
+            }
+        }
+        for request in report.access.requests
+        where await attempt("end the request \(request.id)", { try await transport.end(request) }) {
+            ended.requests.append(request)
+        }
+        for grant in report.access.grants
+        where await attempt("remove the grant of \(grant.text)", { try await transport.remove(grant) }) {
+            ended.grants.append(grant)
+        }
+        report.access = ended
+        report.failures += failures
+    }
+
+    private func rotateValues(_ report: inout OffboardReport, by transport: QueryTransport) async throws {
+        var failedARNs: Set<String> = []
+        for round in 1...Self.rotationRoundsMax {
+            // Another rotation would not change the part that the first one has left.
+            let values = (report.exposure?.values ?? []).filter {
+                $0.obstacle == nil && !failedARNs.contains($0.arn) && (round == 1 || $0.state != .partlyChanged)
+            }
+            guard !values.isEmpty else { return }
+            let failures = await rotateAndWait(values.map(\.arn), by: transport)
+            for value in values {
+                if let failure = failures[value.arn] {
+                    failedARNs.insert(value.arn)
+                    report.failures.append("Cannot rotate \(value.name): \(failure)")
+                } else if !report.rotated.contains(value.arn) {
+                    report.rotated.append(value.arn)
+                    report.rotatedNames.append(value.name)
+                }
+            }
+            report.exposure = try await transport.exposure(of: report.access.names)
+        }
+    }
+
+    /// - Returns: The cause of each rotation that has not succeeded, by the secret's ARN.
+    private func rotateAndWait(_ arns: [String], by transport: QueryTransport) async -> [String: String] {
+        let progress = ProgressLine("Rotating")
+        defer { progress.end() }
+        var failures: [String: String] = [:]
+        for arn in arns {
+            do { try await transport.startRotation(of: arn) } catch { failures[arn] = "\(error)" }
+        }
+        var deadline = ContinuousClock.now + Self.rotationTimeout
+        for (index, arn) in arns.enumerated() where failures[arn] == nil {
+            progress.update("Rotating", done: index, of: arns.count)
+            do {
+                var state = try await transport.rotationProgress(of: arn)
+                while state == .running, .now < deadline {
+                    try await Task.sleep(for: .milliseconds(300))
+                    state = try await transport.rotationProgress(of: arn)
+                }
+                guard state != .finished else {
+                    deadline = .now + Self.rotationTimeout
+                    continue
+                }
+                failures[arn] =
+                    "its rotation \(state == .failing ? "fails" : "has not finished"), and the cluster keeps trying; "
+                    + "see 'conclave rotation show', and run this command again afterwards"
+            } catch {
+                failures[arn] = "its rotation has started, but cannot be watched: \(error)"
+            }
+        }
+        return failures
+    }
+}

@@ -1,0 +1,82 @@
+internal import CommandLine
+
+/// The output of `conclave access offboard`.
+struct OffboardReport: Encodable {
+    /// What was ended or, in a dry run, would be.
+    var access: PersonAccess
+    let isDryRun: Bool
+    var coversAllAccounts = true
+    /// What the person still knows, after any rotations. Nil if the search has failed.
+    var exposure: ListExposedValues.Answer?
+    /// The ARNs of the rotated secrets.
+    var rotated: [String] = []
+    var rotatedNames: [String] = []
+    var failures: [String] = []
+
+    func text(isRotating: Bool) -> String {
+        let rotatedList = rotatedNames.isEmpty ? "" : "Rotated:\n" + rotatedNames.map { "  \($0)\n" }.joined()
+        let sections = [endedText, rotatedList, valuesText(isRotating: isRotating), keysText, remainingText, scopeText]
+        return sections.filter { !$0.isEmpty }.joined(separator: "\n")
+    }
+
+    private var endedText: String {
+        func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
+        let name = (access.addresses.first ?? access.names.sessionNames.first ?? access.names.subject ?? "").asOneLine
+        let subject = access.names.subject.flatMap { $0 == name ? nil : " (subject \($0.asOneLine))" } ?? ""
+        let lines =
+            access.grants.map { "grant of \($0.text)" }
+            + access.requests.map { "request \($0.id) for \($0.right) on \($0.pattern)" }
+        return "\(isDryRun ? "Would end" : "Ended") \(count(access.sessions, "session")), "
+            + "\(count(access.grants.count, "grant")) and \(count(access.requests.count, "request")) of \(name)\(subject).\n"
+            + lines.map { "  \($0.asOneLine)\n" }.joined()
+    }
+
+    private func valuesText(isRotating: Bool) -> String {
+        guard let exposure else { return "" }
+        let reach =
+            exposure.trailStart.map { "The audit trail reaches back to \($0).\n" } ?? "The audit trail is empty.\n"
+        guard !exposure.values.isEmpty else { return "No value that they read or wrote still works. " + reach }
+        let rows = exposure.values.map { value in
+            let obstacle = value.obstacle ?? (rotated.contains(value.arn) ? "its rotation has left this" : nil)
+            let automatic = isRotating && isDryRun ? "would be rotated" : "rotate, or add --rotate"
+            return [
+                value.account, value.name, value.state.rawValue, value.lastSeen,
+                obstacle.map { "change by hand: \($0)" } ?? automatic,
+            ]
+        }
+        return "Values that they read or wrote, and that may still work:\n"
+            + TextTable.text(["ACCOUNT", "NAME", "STATE", "LAST SEEN", "TO DO"], rows) + reach
+    }
+
+    private var keysText: String {
+        guard let keys = exposure?.accessKeys, !keys.isEmpty else { return "" }
+        let rows = keys.map { [$0.accessKeyId, $0.user, $0.isActive ? "active" : "inactive", $0.createdAt] }
+        return
+            "Access keys that they created. Replace these; 'conclave audit search --principal KEY' shows their use:\n"
+            + TextTable.text(["KEY", "USER", "STATUS", "CREATED"], rows)
+    }
+
+    private var remainingText: String {
+        var text = "Until the provider disables them, they can sign in again"
+        if access.teams == nil {
+            text += ", and the grants to their teams apply; 'conclave access list' shows those"
+        }
+        guard !access.remaining.isEmpty else { return text + ".\n" }
+        return text + ". These grants remain:\n" + access.remaining.map { "  \($0.text.asOneLine)\n" }.joined()
+    }
+
+    private var scopeText: String {
+        (coversAllAccounts ? "" : "This covers only your account. For all accounts, run the command on a node.\n")
+            + (access.otherRegions.isEmpty
+                ? ""
+                : "Each region has its own sessions, requests and audit trail. Repeat this command in: "
+                    + "\(access.otherRegions.joined(separator: ", "))\n")
+    }
+}
+
+extension PersonAccess.Grant {
+    var text: String {
+        let target = role.map { " as the role \($0)" } ?? pattern.map { " on \($0)" } ?? ""
+        return "\(right)\(target) to the \(kind) \(name), in account \(account)"
+    }
+}

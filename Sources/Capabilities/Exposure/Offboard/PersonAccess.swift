@@ -1,0 +1,74 @@
+internal import Identities
+internal import SignIn
+internal import State
+
+/// The access that one person has.
+struct PersonAccess: Codable, Sendable {
+    struct Grant: Codable, Sendable {
+        let account: String
+        /// `person`, `team` or `domain`.
+        let kind: String
+        let name: String
+        /// `read`, `write`, `admin`, or `sign-in` for a grant in a role's trust policy.
+        let right: String
+        var pattern: String?
+        var role: String?
+    }
+
+    struct Request: Codable, Sendable {
+        let account: String
+        let id: String
+        let right: String
+        let pattern: String
+    }
+
+    let names: PersonNames
+    let addresses: [String]
+    /// The person's groups at the provider; nil unless they have a session.
+    var teams: [String]?
+    var sessions = 0
+    var requests: [Request] = []
+    /// The grants to this person, which offboarding removes.
+    var grants: [Grant] = []
+    /// The grants that apply again if the person signs in again, and those to a name that may be theirs.
+    var remaining: [Grant] = []
+    let otherRegions: [String]
+
+    init(_ person: PersonCandidates.Candidate, otherRegions: [String]) {
+        names = PersonNames(subject: person.subject, sessionNames: person.sessionNames.sorted())
+        addresses = person.addresses.sorted()
+        self.otherRegions = otherRegions
+    }
+
+    /// - Parameter otherNames: The person's unverified names.
+    mutating func addGrants(of identities: AccountIdentities, in account: AccountID, otherNames: Set<String>) {
+        let own =
+            addresses.map { AccessGrant.Grantee.person(address: $0) }
+            + [names.subject].compactMap { $0.map { .person(subject: $0) } }
+        let possibleAddresses = Set(addresses + otherNames.map { $0.lowercased() }.filter { $0.contains("@") })
+        func mayApply(_ grant: Grant) -> Bool {
+            switch grant.kind {
+            case "team": teams?.contains(grant.name) == true
+            case "domain": possibleAddresses.contains { $0.hasSuffix("@" + grant.name) }
+            default: possibleAddresses.contains(grant.name)
+            }
+        }
+        for stored in identities.allGrants {
+            let grant = Grant(
+                account: account.description, kind: stored.grantee.kind.rawValue, name: stored.grantee.name,
+                right: stored.right.rawValue, pattern: stored.right == .admin ? nil : stored.pattern)
+            if own.contains(where: stored.grantee.isSame) {
+                grants.append(grant)
+            } else if mayApply(grant) {
+                remaining.append(grant)
+            }
+        }
+        for (role, _) in identities.signInRoleNames.compactMap(identities.roleAndTrustPolicy) {
+            remaining += role.signInGrants.map {
+                Grant(
+                    account: account.description, kind: $0.kind, name: $0.name, right: "sign-in",
+                    role: role.identity.name)
+            }.filter(mayApply)
+        }
+    }
+}

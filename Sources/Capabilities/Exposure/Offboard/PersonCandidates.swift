@@ -1,0 +1,107 @@
+internal import API
+internal import AccessRequests
+internal import AuditRecords
+internal import Identities
+internal import SignIn
+
+/// Collects the people whom a name may mean, and chooses one of them.
+struct PersonCandidates: Codable, Sendable {
+    struct Candidate: Codable, Sendable {
+        /// Nil for a person who is known only by an address in a grant.
+        var subject: String?
+        var sessionNames: Set<String> = []
+        /// The addresses that the provider has verified, in lower case.
+        var addresses: Set<String> = []
+        /// Names that the person may have chosen.
+        var otherNames: Set<String> = []
+    }
+
+    /// Bounds the page token.
+    private static let countMax = 10
+    private static let subjectPrefix = "subject:"
+
+    let name: String
+    private let isSubject: Bool
+    private var candidates: [Candidate] = []
+
+    init(for text: String) {
+        isSubject = text.hasPrefix(Self.subjectPrefix)
+        name = String(text.trimmingPrefix(Self.subjectPrefix))
+    }
+
+    mutating func add(_ person: Person) {
+        add(subject: person.subject, sessionName: person.name, address: person.email, person.attributes.names)
+    }
+
+    mutating func add(_ requester: AccessRequestRecord.Person) {
+        add(subject: requester.subject, sessionName: requester.name, address: requester.email, [])
+    }
+
+    /// Adds the person in the audit record of a sign-in, whose caller ID is `ISSUER:CLIENT:SUBJECT`.
+    mutating func add(signIn fields: AuditFields, _ settings: SignInSettings?) {
+        guard let id = fields[.callerID], let sessionName = fields[.sourceIdentity] else { return }
+        let names = fields.values(.callerName)
+        let prefix = settings.map { "\($0.issuer):\($0.clientId):" }
+        let subject =
+            prefix.flatMap { id.hasPrefix($0) ? String(id.trimmingPrefix($0)) : nil }
+            ?? names.last { id.hasSuffix(":" + $0) } ?? String(id.split(separator: ":").last ?? "")
+        let addressPrefix = "verifiedEmail="
+        let address = fields.values(.detail).first { $0.hasPrefix(addressPrefix) }?.dropFirst(addressPrefix.count)
+        add(subject: subject, sessionName: sessionName, address: address.map(String.init), names)
+    }
+
+    private mutating func add(subject: String, sessionName: String, address: String?, _ otherNames: [String]) {
+        var index = candidates.firstIndex { $0.subject == subject }
+        if index == nil {
+            // Unverified matches give way, so that they cannot crowd out the person who is meant.
+            let isVerified = subject == name || [sessionName, address].contains { $0.map(isName) == true }
+            guard isVerified || otherNames.contains(where: isName) else { return }
+            if candidates.count == Self.countMax {
+                guard isVerified else { return }
+                candidates.remove(at: candidates.lastIndex { !hasVerifiedName($0) } ?? candidates.count - 1)
+            }
+            index = candidates.count
+            candidates.append(Candidate(subject: subject))
+        }
+        guard let index else { return }
+        candidates[index].sessionNames.insert(sessionName)
+        if let address { candidates[index].addresses.insert(address) }
+        // Records of release 0.9.0 have an address only as the session name.
+        if isName(sessionName), name.contains("@") { candidates[index].addresses.insert(name.lowercased()) }
+        if candidates[index].otherNames.count < Self.countMax { candidates[index].otherNames.formUnion(otherNames) }
+    }
+
+    /// - Returns: Nil if nobody has the name.
+    /// - Throws: If the name is ambiguous, or nobody's verified name.
+    func choose() throws(OperatorError) -> Candidate? {
+        if let exact = candidates.first(where: { $0.subject == name }) { return exact }
+        guard !isSubject, !candidates.isEmpty else { return nil }
+        let verified = candidates.filter(hasVerifiedName)
+        if verified.count == 1 { return verified[0] }
+        let choices = (verified.isEmpty ? candidates : verified).map { candidate in
+            let otherNames = candidate.sessionNames.union(candidate.addresses).filter { $0 != candidate.subject }
+            return (candidate.subject ?? "")
+                + (otherNames.isEmpty ? "" : " (\(otherNames.sorted().joined(separator: ", ")))")
+        }
+        throw OperatorError(
+            (verified.isEmpty ? "'\(name)' is not a verified name" : "\(verified.count) people are called '\(name)'")
+                + "; look the person up at the provider, and give their subject: \(choices.joined(separator: " or "))")
+    }
+
+    private func isName(_ text: String) -> Bool { text.lowercased() == name.lowercased() }
+
+    private func hasVerifiedName(_ candidate: Candidate) -> Bool {
+        candidate.subject == name || candidate.sessionNames.union(candidate.addresses).contains(where: isName)
+    }
+}
+
+extension PersonCandidates.Candidate {
+    /// A person who has never signed in, as far as the cluster knows.
+    init(grantee text: String) {
+        if text.contains("@"), !text.hasPrefix("subject:") {
+            self.init(sessionNames: [text.lowercased()], addresses: [text.lowercased()])
+        } else {
+            self.init(subject: String(text.trimmingPrefix("subject:")))
+        }
+    }
+}

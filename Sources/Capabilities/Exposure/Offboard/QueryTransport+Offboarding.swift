@@ -1,0 +1,97 @@
+internal import AWSClient
+internal import AccessRequestClient
+internal import CommandLine
+internal import JSON
+internal import Operator
+internal import Secrets
+internal import State
+
+/// The steps of an offboarding. Over the API, each is an ordinary call that the caller's own rights decide.
+extension QueryTransport {
+    func findPerson(_ name: String) async throws -> PersonAccess {
+        var query = DescribePerson(person: name)
+        while true {
+            let page = try await send(query)
+            if let access = page.access { return access }
+            query.nextToken = page.nextToken
+        }
+    }
+
+    /// Merges all pages.
+    func exposure(of person: PersonNames) async throws -> ListExposedValues.Answer {
+        var query = ListExposedValues(subject: person.subject, sessionNames: person.sessionNames)
+        var total = ListExposedValues.Answer()
+        var values: [String: ListExposedValues.Value] = [:]
+        repeat {
+            let page = try await send(query)
+            for var value in page.values {
+                if let earlier = values[value.arn] {
+                    value.state = min(value.state, earlier.state)
+                    value.lastSeen = max(value.lastSeen, earlier.lastSeen)
+                }
+                values[value.arn] = value
+            }
+            total.accessKeys += page.accessKeys.filter { key in
+                !total.accessKeys.contains { $0.accessKeyId == key.accessKeyId }
+            }
+            total.trailStart = total.trailStart ?? page.trailStart
+            for warning in page.warnings where !total.warnings.contains(warning) { total.warnings.append(warning) }
+            total.isIncomplete = total.isIncomplete || page.isIncomplete
+            query.nextToken = page.nextToken
+        } while query.nextToken != nil
+        total.values = values.values.sorted { ($0.account, $0.name) < ($1.account, $1.name) }
+        total.accessKeys.sort { ($0.createdAt, $0.accessKeyId) < ($1.createdAt, $1.accessKeyId) }
+        return total
+    }
+
+    func end(_ request: PersonAccess.Request) async throws {
+        switch self {
+        case .adminSocket(let node):
+            _ = try node.sendRequest(OffboardRequest.endRequest(account: request.account, id: request.id))
+        case .api(let client):
+            _ = try await client.callAccessAPI("EndAccessRequest") { $0.member("RequestId", request.id) }
+        }
+    }
+
+    func remove(_ grant: PersonAccess.Grant) async throws {
+        switch self {
+        case .adminSocket(let node):
+            _ = try node.sendRequest(OffboardRequest.removeGrants(account: grant.account, person: grant.name))
+        case .api(let client):
+            _ = try await client.callAccessAPI("DeleteAccessGrant") { json in
+                json.member("Person", grant.name)
+                json.member("Right", grant.right)
+                json.member("Pattern", ifPresent: grant.pattern)
+            }
+        }
+    }
+
+    /// Succeeds if a rotation is in progress already, such as the one that follows an ended request.
+    func startRotation(of arn: String) async throws {
+        do {
+            switch self {
+            case .adminSocket(let node): _ = try node.sendRequest(OffboardRequest.rotate(arn: arn))
+            case .api(let client):
+                let token = VersionID.random().rawValue
+                _ = try await client.call("RotateSecret", isIdempotent: true) { json in
+                    json.member("SecretId", arn)
+                    json.member("ClientRequestToken", token)
+                }.successBody()
+            }
+        } catch {
+            guard (try? await rotationProgress(of: arn)) ?? .finished != .finished else { throw error }
+        }
+    }
+
+    func rotationProgress(of arn: String) async throws -> OffboardRequest.RotationProgress {
+        switch self {
+        case .adminSocket(let node):
+            let answer = try node.sendRequest(OffboardRequest.rotationProgress(arn: arn))
+            return try JSONText.value(OffboardRequest.RotationProgress.self, from: answer)
+        case .api(let client):
+            let rotation = try await client.callConclave("DescribeRotation", ["SecretId": arn])
+            guard rotation["VersionId"] != nil else { return .finished }
+            return rotation["Failures"]?.integer(in: 1...Int.max) == nil ? .running : .failing
+        }
+    }
+}

@@ -1,0 +1,319 @@
+"""`conclave access offboard` ends a person's access, and lists what they still know."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+from __future__ import annotations
+
+import base64
+import json
+import subprocess
+
+import pytest
+
+from support.admin import admin_json
+from support.cluster import Cluster
+from support.exposure import (
+    current_value,
+    derived_session,
+    enable_rotation,
+    store_login,
+    version_count,
+)  # noqa: F401
+from support.functions import policy
+from support.grants import OnRequest, Person, access, call, new_folder, put_grant
+from support.identities import client_with_credentials
+from support.keys import allow_statement, make_key, new_account_root, outcome, user
+from support.marks import LONG
+from support.node import ACCOUNT, Node, executable, new_name, plain_environment
+from support.operator import conclave, refusal
+from support.sign_in import enable
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("exposure", "signin")
+
+REVOKED = "UnrecognizedClientException"
+BOTH_PLACES = pytest.mark.parametrize("place", ["laptop", pytest.param("node", marks=LONG)])
+
+
+def offboard(node: Node, *arguments: str, place: str = "laptop", **variables: str) -> subprocess.CompletedProcess:
+    if place == "node":
+        arguments, environment = (*arguments, "--data-dir", str(node.data)), plain_environment()
+    else:
+        environment = {**node.client_environment(), **variables}
+    words = [executable(), "access", "offboard", *arguments]
+    return subprocess.run(words, env=environment, capture_output=True, text=True, timeout=300)
+
+
+def report(node: Node, *arguments: str, place: str = "laptop") -> dict:
+    done = offboard(node, *arguments, "--format", "json", place=place)
+    assert done.returncode == 0, done
+    return json.loads(done.stdout)
+
+
+def known(node: Node, name: str, place: str = "laptop") -> dict[str, str]:
+    """Returns the state of each value that the person knows, by the last part of its name."""
+    values = report(node, name, "--dry-run", place=place)["exposure"]["values"]
+    return {value["name"].rsplit("/", 1)[-1]: value["state"] for value in values}
+
+
+def administrator(node: Node, provider, **claims) -> Person:
+    team = new_name("team")
+    put_grant(node, Team=team, Right="admin")
+    return Person(node, provider, team, **claims)
+
+
+@BOTH_PLACES
+def test_ends_sessions_grants_and_requests_and_lists_what_to_change(server, provider, place):
+    scene = OnRequest(server, provider)
+    person, colleague = scene.person, Person(server, provider, scene.team)
+    for grantee in (person.email, person.subject):
+        put_grant(server, Person=grantee, Pattern=scene.db)
+    put_grant(server, Person=colleague.email, Pattern=scene.api)
+    request = scene.approved(scene.api)
+    assert (person.read(scene.db), colleague.read(scene.api)) == ("ok", "ok")
+
+    plan = offboard(server, person.email.upper(), "--dry-run", "--rotate", place=place)
+    assert "Would end 1 session, 2 grants and 1 request" in plan.stdout, plan
+    assert person.read(scene.db) == "ok"
+
+    done = offboard(server, person.email, place=place)
+    assert done.returncode == 0 and "Ended 1 session, 2 grants and 1 request" in done.stdout, done
+    listed, remaining = done.stdout.split("Values that")[1].split("Until the provider disables them")
+    assert scene.db in listed and scene.api not in listed and "The audit trail reaches back to 20" in listed
+    assert f"read on {scene.pattern} to the team {scene.team}" in remaining
+    assert (person.read(scene.db), colleague.read(scene.api)) == (REVOKED, "ok")
+    assert scene.approver.see(request)["State"] == "ended"
+    assert person.subject not in access(server, "list").stdout
+    assert known(server, person.email, place) == {"db": "current"}
+
+
+def test_lists_every_way_to_learn_a_value(server, provider):
+    person = administrator(server, provider)
+    names = ["get", "batch", "reference", "derived", "put", "relabelled", "described", "changed", "back", "partly"]
+    folder = new_folder(server, *names)
+    root, ssm, own_ssm = server.client(), server.client(service="ssm"), person.login.client("ssm")
+    for name in ("path/one", "history", "ciphertext", "undecrypted"):
+        ssm.put_parameter(Name=f"/{folder}/{name}", Type="SecureString", Value="value", KeyId=make_key(server))
+    root.put_secret_value(SecretId=f"{folder}/partly", SecretString='{"token": "first", "key": "constant"}')
+
+    seen = {
+        name: person.sm.get_secret_value(SecretId=f"{folder}/{name}") for name in ("get", "changed", "back", "partly")
+    }
+    person.sm.batch_get_secret_value(SecretIdList=[f"{folder}/batch", f"{folder}/absent"])
+    own_ssm.get_parameter(Name=f"/aws/reference/secretsmanager/{folder}/reference", WithDecryption=True)
+    own_ssm.get_parameters_by_path(Path=f"/{folder}/path", WithDecryption=True)
+    own_ssm.get_parameter_history(Name=f"/{folder}/history", WithDecryption=True)
+    own_ssm.get_parameter(Name=f"/{folder}/undecrypted")
+    encrypted = own_ssm.get_parameter(Name=f"/{folder}/ciphertext")["Parameter"]
+    person.login.client("kms").decrypt(
+        CiphertextBlob=base64.b64decode(encrypted["Value"]), EncryptionContext={"PARAMETER_ARN": encrypted["ARN"]}
+    )
+    own_ssm.put_parameter(Name=f"/{folder}/written", Type="SecureString", Value="value", KeyId=make_key(server))
+    person.sm.create_secret(Name=f"{folder}/created", SecretString="value", KmsKeyId=make_key(server))
+    person.sm.put_secret_value(SecretId=f"{folder}/put", SecretString="value")
+    (version,) = person.sm.describe_secret(SecretId=f"{folder}/relabelled")["VersionIdsToStages"]
+    person.sm.update_secret_version_stage(SecretId=f"{folder}/relabelled", VersionStage="blue", MoveToVersionId=version)
+    person.sm.describe_secret(SecretId=f"{folder}/described")
+    derived = derived_session(server, person)
+    client_with_credentials(server, derived).get_secret_value(SecretId=f"{folder}/derived")
+    iam = server.client(service="iam")
+    owner = user(server).arn.rsplit("/", 1)[1]
+    iam.delete_access_key(
+        UserName=owner, AccessKeyId=iam.list_access_keys(UserName=owner)["AccessKeyMetadata"][0]["AccessKeyId"]
+    )
+    kept, deleted = (person.login.client("iam").create_access_key(UserName=owner)["AccessKey"] for _ in range(2))
+    iam.delete_access_key(UserName=owner, AccessKeyId=deleted["AccessKeyId"])
+
+    for name in ("changed", "back"):
+        root.put_secret_value(SecretId=f"{folder}/{name}", SecretString="another")
+    root.put_secret_value(SecretId=f"{folder}/back", SecretString=seen["back"]["SecretString"])
+    root.put_secret_value(SecretId=f"{folder}/partly", SecretString='{"token": "second", "key": "constant"}')
+
+    current = [
+        "get",
+        "batch",
+        "reference",
+        "derived",
+        "put",
+        "created",
+        "back",
+        "one",
+        "history",
+        "ciphertext",
+        "written",
+    ]
+    assert known(server, person.email) == {**dict.fromkeys(current, "current"), "partly": "partly-changed"}
+    (key,) = report(server, person.subject)["exposure"]["access_keys"]
+    assert (key["access_key_id"], key["user"].rsplit("/", 1)[1]) == (kept["AccessKeyId"], owner)
+    assert outcome(client_with_credentials(server, derived).list_secrets) == REVOKED
+
+
+def test_takes_only_a_verified_name_of_one_person(server, provider):
+    folder = new_folder(server, "own", "foreign")
+    person = administrator(server, provider)
+    impostor = administrator(server, provider, email=person.email, email_verified=False, name=person.email)
+    person.read(f"{folder}/own"), impostor.read(f"{folder}/foreign")
+    assert known(server, person.email) == {"own": "current"}
+    assert known(server, impostor.subject) == {"foreign": "current"}
+
+    unverified = administrator(server, provider, email="eve@example.org", email_verified=False)
+    message = refusal(offboard(server, "eve@example.org"))
+    assert "not a verified name" in message and unverified.subject in message
+    assert "did you mean" in refusal(offboard(server, person.email.replace("example", "exmple")))
+
+    successor = administrator(server, provider, email=person.email)
+    message = refusal(offboard(server, person.email))
+    assert "2 people" in message and person.subject in message and successor.subject in message
+    assert report(server, person.subject)["access"]["sessions"] == 1
+    assert [one.read(f"{folder}/own") for one in (person, successor, impostor, unverified)] == [
+        REVOKED,
+        "ok",
+        "ok",
+        "ok",
+    ]
+    assert known(server, person.subject) == {"own": "current"}
+
+
+@LONG
+def test_lists_what_was_read_under_an_earlier_address(server, provider):
+    folder = new_folder(server, "before", "after")
+    person = administrator(server, provider)
+    person.read(f"{folder}/before")
+    put_grant(server, Person=person.subject, Pattern=f"{folder}/after")
+    provider.add_person(person.subject, email="married@example.org", email_verified=True)
+    person.sign_in().read(f"{folder}/after")
+    for name in ("married@example.org", person.subject):
+        assert known(server, name) == {"before": "current", "after": "current"}
+    assert report(server, "married@example.org")["access"]["sessions"] == 2
+
+
+@LONG
+def test_finds_the_grants_of_a_person_without_a_session(server, provider):
+    put_grant(server, Person="newcomer@example.org", Pattern="new/*")
+    assert "1 grant" in offboard(server, "newcomer@example.org").stdout
+    assert "nobody called" in refusal(offboard(server, "newcomer@example.org"))
+    person = administrator(server, provider, email="o'neil@example.org")
+    put_grant(server, Person=person.email, Pattern="new/*")
+    granted = conclave("sign-in", "grant", "--email", person.email, "--role", "own", **server.client_environment())
+    assert granted.returncode == 0, granted.stderr
+    person.login.sign_out()
+    done = offboard(server, person.subject)
+    assert "0 sessions, 1 grant" in done.stdout and "sign-in as the role own to the person o'neil@" in done.stdout, done
+
+
+@LONG
+def test_each_step_needs_its_own_right_and_a_failure_stops_no_other(server, provider):
+    secret = f"{new_folder(server, 'token')}/token"
+    enable_rotation(server, secret)
+    person = administrator(server, provider)
+    put_grant(server, Person=person.email, Pattern=secret)
+    person.read(secret)
+
+    def offboard_with(*actions: str) -> subprocess.CompletedProcess:
+        key = user(server, *actions).credentials
+        variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+        return offboard(server, person.email, "--rotate", **variables)
+
+    assert "conclave:DescribePerson" in refusal(offboard_with())
+    done = offboard_with("conclave:DescribePerson", "conclave:ListExposedValues", "conclave:EndSignInSessions")
+    assert done.returncode == 1 and "Ended 1 session, 0 grants" in done.stdout and secret in done.stdout, done
+    assert "conclave:DeleteAccessGrant" in done.stderr and "secretsmanager:RotateSecret" in done.stderr
+    assert (person.read(secret), version_count(server, secret)) == (REVOKED, 1)
+
+
+@LONG
+def test_a_laptop_covers_its_own_account_and_a_node_covers_all(server, provider):
+    other = new_account_root(server)
+    person = administrator(server, provider)
+    person.read(f"{new_folder(server, 'near')}/near")
+    key = other.kms.create_key(Policy=policy(*(allow_statement(who, "kms:*") for who in (other.arn, ACCOUNT))))
+    far = other.sm.create_secret(Name="far", SecretString="value", KmsKeyId=key["KeyMetadata"]["Arn"])["ARN"]
+    other.sm.put_resource_policy(SecretId=far, ResourcePolicy=policy(allow_statement(ACCOUNT, "secretsmanager:*")))
+    assert person.read(far) == "ok"
+    assert known(server, person.email) == {"near": "current"}
+    assert known(server, person.email, "node") == {"near": "current", "far": "current"}
+    assert "nobody called" in json.dumps(call(server, other.credentials, "DescribePerson", person=person.email))
+    hidden = call(server, other.credentials, "ListExposedValues", subject=person.subject, session_names=[person.email])
+    assert hidden["values"] == []
+
+    assert "Grant" in call(server, other.credentials, "PutAccessGrant", Person=person.email, Right="read", Pattern="*")
+    assert "only your account" in offboard(server, person.email).stdout
+    (grant,) = report(server, person.email, place="node")["access"]["grants"]
+    assert grant["account"] in other.arn and call(server, other.credentials, "ListAccessGrants")["Grants"] == []
+
+
+@LONG
+def test_merges_the_pages_of_a_long_trail(server, provider):
+    person, folder = administrator(server, provider), new_name("many")
+    ssm = person.login.client("ssm")
+    for number in range(520):
+        ssm.put_parameter(Name=f"/{folder}/{number}", Type="String", Value="value")
+    ssm.get_parameter(Name=f"/{folder}/0")
+    assert len(report(server, person.email)["exposure"]["values"]) == 520
+
+
+@LONG
+@pytest.mark.parametrize("place", ["laptop", "node"])
+def test_rotates_until_no_known_password_logs_in(server, provider, database, place):
+    folder = new_folder(server, "token", "manual", "unread")
+    logins = [
+        store_login(server, database, f"{folder}/{users}", users) for users in ("single-user", "alternating-users")
+    ]
+    for name in ("token", "unread"):
+        enable_rotation(server, f"{folder}/{name}")
+    person = administrator(server, provider)
+    names = ("token", "single-user", "alternating-users", "manual")
+    assert {person.read(f"{folder}/{name}") for name in names} == {"ok"} and all(map(database.accepts, logins))
+
+    done = offboard(server, person.email, "--rotate", place=place)
+    assert done.returncode == 0, done
+    assert not any(map(database.accepts, logins))
+    assert database.accepts(json.loads(current_value(server, f"{folder}/alternating-users")))
+    assert [version_count(server, f"{folder}/{name}") for name in (*names, "unread")] == [2, 2, 3, 1, 1]
+    assert "change by hand: its rotation is off" in done.stdout and known(server, person.email) == {"manual": "current"}
+
+
+@LONG
+def test_reports_a_rotation_that_fails(server, provider, database):
+    secret = new_name("broken")
+    login = store_login(server, database, secret, "single-user")
+    database.set_password(login.with_changes(password="changed behind its back"))
+    person = administrator(server, provider)
+    person.read(secret)
+    for place in ("laptop", "node"):
+        done = offboard(server, person.email, "--rotate", place=place)
+        assert done.returncode == 1 and f"Cannot rotate {secret}: its rotation fails" in done.stderr, done
+        assert secret in done.stdout and "Rotated" not in done.stdout
+
+
+@LONG
+def test_says_when_the_trail_was_off_or_a_node_is_missing(tmp_path, provider):
+    cluster = Cluster(tmp_path)
+    try:
+        cluster.start()
+        node, (lost, _) = cluster.leader_and_others()
+        enable(node, provider)
+        person = administrator(node, provider)
+        admin_json(node, "audit", "enable")
+        admin_json(node, "audit", "disable")
+        wait_for(lambda: "The audit trail is off" in offboard(node, person.email, "--dry-run").stderr, 60, "the switch")
+        assert offboard(node, person.email, "--dry-run").returncode == 2
+        admin_json(node, "audit", "enable")
+        done = offboard(node, person.email, "--dry-run")
+        assert done.returncode == 0 and "The audit trail was off from" in done.stderr, done
+        lost.kill()
+        done = offboard(node, person.email)
+        assert done.returncode == 2 and f"Records of node {cluster.number(lost)} may be missing" in done.stderr, done
+        assert "Ended 1 session" in done.stdout
+    finally:
+        cluster.end()
+
+
+def test_usage_tells_people_apart_and_filters_by_one(server, provider):
+    folder = new_folder(server, "shared", "private")
+    first, second = (administrator(server, provider) for _ in range(2))
+    first.read(f"{folder}/shared"), second.read(f"{folder}/shared"), second.read(f"{folder}/private")
+    (secret,) = admin_json(server, "secret", "usage", f"{folder}/shared")[0]["secrets"]
+    assert secret["readers"] == sorted([first.login.arn, second.login.arn])
+    (secret,) = admin_json(server, "secret", "usage", "--principal", first.email)[0]["secrets"]
+    assert (secret["name"], secret["readers"]) == (f"{folder}/shared", [first.login.arn])
