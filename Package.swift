@@ -300,7 +300,7 @@ let package = Package(
             tests("NotificationsTests", on: ["Notifications", "StateSupport"]),
             tests("AccessRequestsTests", on: ["AccessRequests", "StateSupport"]),
             tests("ExplainTests", on: ["Explain", "SecretsManagerSupport"]),
-            tests("ExposureTests", on: ["Exposure"]),
+            tests("ExposureTests", on: ["Exposure", "SecretsSupport"]),
             tests("KubernetesTests", on: ["Kubernetes", "StateSupport"]),
         ]),
 

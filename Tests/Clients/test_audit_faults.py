@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
@@ -12,7 +11,15 @@ import pytest
 
 from harness.program import read_status
 from support.admin import admin_json, run_admin
-from support.audit import AUDITED, records, verification_results, wait_for_records, wait_until_anchored
+from support.audit import (
+    AUDITED,
+    block_audit_writes,
+    force_new_file,
+    records,
+    verification_results,
+    wait_for_records,
+    wait_until_anchored,
+)
 from support.audit_sink import running_sink
 from support.certificates import Authority
 from support.cluster import Cluster
@@ -189,19 +196,6 @@ def test_killed_follower_clears_pending_records_without_duplicates(tmp_path):
         assert [verdict["state"] for verdict in verification_results(leader)] == ["intact"] * 3
     finally:
         cluster.end()
-
-
-def force_new_file(node):
-    """Changes the current audit file's length, which makes the node abandon it and start a new one."""
-    os.truncate(max((node.data / "audit").glob("*.records")), 5 << 20)
-
-
-def block_audit_writes(node):
-    """Makes audit writes fail until the returned directory is deleted."""
-    obstacle = node.data / "audit" / "next"
-    obstacle.mkdir()
-    force_new_file(node)
-    return obstacle
 
 
 def all_agree_on_leader(node):

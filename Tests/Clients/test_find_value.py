@@ -111,7 +111,7 @@ def test_exit_statuses_are_those_of_grep(server, tmp_path):
     assert (absent.returncode, absent.stderr) == (1, b"") and b"was not found" in absent.stdout
     for text, cause in (("\n", b"is empty"), ("x" * 65_537, b"at most 65536 bytes")):
         refused = find(server, text)
-        assert refused.returncode == 2 and cause in refused.stderr
+        assert refused.returncode == 2 and cause in refused.stderr and b"stored" not in refused.stderr
     assert conclave("operator", "find-value", "--data-dir", tmp_path).returncode == 2
     as_argument = conclave("operator", "find-value", "hunter2", "--data-dir", server.data)
     assert as_argument.returncode == 64 and "standard input" in as_argument.stderr

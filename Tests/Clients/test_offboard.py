@@ -11,19 +11,24 @@ import subprocess
 import pytest
 
 from support.admin import admin_json
+from support.audit import AUDITED, block_audit_writes, wait_for_records
 from support.cluster import Cluster
-from support.exposure import (
+from support.exposure import (  # noqa: F401
     current_value,
+    database,
     derived_session,
     enable_rotation,
+    provider,
+    server,
     store_login,
     version_count,
-)  # noqa: F401
+)
 from support.functions import policy
 from support.grants import OnRequest, Person, access, call, new_folder, put_grant
 from support.identities import client_with_credentials
 from support.keys import allow_statement, make_key, new_account_root, outcome, user
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import ACCOUNT, Node, executable, new_name, plain_environment
 from support.operator import conclave, refusal
 from support.sign_in import enable
@@ -148,30 +153,75 @@ def test_lists_every_way_to_learn_a_value(server, provider):
     assert outcome(client_with_credentials(server, derived).list_secrets) == REVOKED
 
 
-def test_takes_only_a_verified_name_of_one_person(server, provider):
+@BOTH_PLACES
+def test_takes_only_a_verified_name_of_one_person(server, provider, place):
     folder = new_folder(server, "own", "foreign")
     person = administrator(server, provider)
     impostor = administrator(server, provider, email=person.email, email_verified=False, name=person.email)
     person.read(f"{folder}/own"), impostor.read(f"{folder}/foreign")
-    assert known(server, person.email) == {"own": "current"}
-    assert known(server, impostor.subject) == {"foreign": "current"}
+    assert known(server, person.email, place) == {"own": "current"}
+    assert known(server, impostor.subject, place) == {"foreign": "current"}
 
-    unverified = administrator(server, provider, email="eve@example.org", email_verified=False)
-    message = refusal(offboard(server, "eve@example.org"))
+    unverified = administrator(server, provider, email=f"eve-{place}@example.org", email_verified=False)
+    message = refusal(offboard(server, unverified.email, place=place))
     assert "not a verified name" in message and unverified.subject in message
-    assert "did you mean" in refusal(offboard(server, person.email.replace("example", "exmple")))
+    assert "did you mean" in refusal(offboard(server, person.email.replace("example", "exmple"), place=place))
 
     successor = administrator(server, provider, email=person.email)
-    message = refusal(offboard(server, person.email))
+    message = refusal(offboard(server, person.email, place=place))
     assert "2 people" in message and person.subject in message and successor.subject in message
-    assert report(server, person.subject)["access"]["sessions"] == 1
-    assert [one.read(f"{folder}/own") for one in (person, successor, impostor, unverified)] == [
-        REVOKED,
-        "ok",
-        "ok",
-        "ok",
-    ]
-    assert known(server, person.subject) == {"own": "current"}
+    namesake = administrator(server, provider, name=person.subject)
+    assert report(server, person.subject, place=place)["access"]["sessions"] == 1
+    assert outcome(namesake.sm.list_secrets) == "ok"
+    assert person.read(f"{folder}/own") == REVOKED
+    assert [one.read(f"{folder}/own") for one in (successor, impostor, unverified)] == ["ok"] * 3
+    assert known(server, person.subject, place) == {"own": "current"}
+
+
+@pytest.mark.parametrize("has_session", [False, pytest.param(True, marks=LONG)])
+def test_keeps_the_grants_to_an_address_that_a_successor_has(server, provider, has_session):
+    person = administrator(server, provider)
+    successor = administrator(server, provider, email=person.email)
+    if not has_session:
+        successor.login.sign_out()
+    put_grant(server, Person=person.email, Pattern="successor/*")
+    put_grant(server, Person=person.subject, Pattern="leaver/*")
+    ended = report(server, person.subject)["access"]
+    assert [grant["pattern"] for grant in ended["grants"]] == ["leaver/*"]
+    assert [grant["pattern"] for grant in ended["remaining"] if grant["kind"] == "person"] == ["successor/*"]
+    assert ended["shared_addresses"] == [person.email] and person.email in access(server, "list").stdout
+
+
+@pytest.mark.parametrize(
+    "read_actions, compared",
+    [
+        ((), set()),
+        pytest.param(("secretsmanager:GetSecretValue", "ssm:GetParameter"), {"plain"}, marks=LONG),
+        pytest.param(("secretsmanager:GetSecretValue", "ssm:GetParameter", "kms:*"), {"plain", "keyed"}, marks=LONG),
+    ],
+)
+def test_compares_only_the_values_that_the_caller_may_read(server, provider, read_actions, compared):
+    person, folder, key = administrator(server, provider), new_name("guesses"), make_key(server)
+    sm, ssm, own_ssm = server.client(), server.client(service="ssm"), person.login.client("ssm")
+    expected = {}
+    for kind, secret_key, parameter_key in (("plain", {}, {}), ("keyed", {"KmsKeyId": key}, {"KeyId": key})):
+        for guess in ("right", "wrong"):
+            name = f"{folder}/{kind}-{guess}"
+            sm.create_secret(Name=name, SecretString="right", **secret_key)
+            person.sm.put_secret_value(SecretId=name, SecretString=guess, VersionStages=["guess"])
+            parameter = {"Name": f"/{name}", "Type": "SecureString", "Overwrite": True, **parameter_key}
+            own_ssm.put_parameter(Value=guess, **parameter)
+            ssm.put_parameter(Value="right", **parameter)
+            if kind not in compared:
+                expected |= {name: "labelled", f"ssm:/{name}": "not-compared"}
+            elif guess == "right":
+                expected |= {name: "current", f"ssm:/{name}": "current"}
+            else:
+                expected[name] = "labelled"
+    caller = user(server, "conclave:ListExposedValues", *read_actions).credentials
+    values = call(server, caller, "ListExposedValues", subject=person.subject, session_names=[person.email])["values"]
+    assert {value["name"]: value["state"] for value in values} == expected
+    assert {value["not_rotatable_reason"] for value in values} == {"its rotation is off", "it is a parameter"}
 
 
 @LONG
@@ -300,13 +350,35 @@ def test_says_when_the_trail_was_off_or_a_node_is_missing(tmp_path, provider):
         assert offboard(node, person.email, "--dry-run").returncode == 2
         admin_json(node, "audit", "enable")
         done = offboard(node, person.email, "--dry-run")
-        assert done.returncode == 0 and "The audit trail was off from" in done.stderr, done
+        assert done.returncode == 2 and "The audit trail was off from" in done.stderr, done
         lost.kill()
         done = offboard(node, person.email)
         assert done.returncode == 2 and f"Records of node {cluster.number(lost)} may be missing" in done.stderr, done
         assert "Ended 1 session" in done.stdout
     finally:
         cluster.end()
+
+
+@LONG
+@pytest.mark.parametrize("on_failure, status", [("refuse", 0), ("continue", 2)])
+def test_an_audit_gap_counts_only_if_calls_were_answered(tmp_path, provider, on_failure, status):
+    node = Node(tmp_path, options=(*AUDITED, "--audit-on-failure", on_failure))
+    try:
+        node.init()
+        enable(node.start(), provider)
+        person = administrator(node, provider)
+        blocker = block_audit_writes(node)
+        wait_for(
+            lambda: node.call("ListSecrets", {}).status and metrics(node)["conclave_audit_failing"], 60, "the failure"
+        )
+        node.call("ListSecrets", {})
+        blocker.rmdir()
+        wait_for(lambda: not metrics(node)["conclave_audit_failing"], 60, "the recovery")
+        wait_for_records(node, "AuditGap")
+        done = offboard(node, person.email, "--dry-run", place="node")
+        assert (done.returncode, "lacks records" in done.stderr) == (status, status == 2), done
+    finally:
+        node.end()
 
 
 def test_usage_tells_people_apart_and_filters_by_one(server, provider):

@@ -11,13 +11,16 @@ import pytest
 from support import audit
 from support.admin import admin_json
 from support.cluster import Cluster
-from support.exposure import (
+from support.exposure import (  # noqa: F401
     current_value,
+    database,
     derived_session,
     enable_rotation,
+    provider,
+    server,
     store_login,
     version_count,
-)  # noqa: F401
+)
 from support.findings import findings_with_code, wait_for_finding
 from support.functions import rotation
 from support.grants import DENIED, OnRequest, Person, call, put_grant

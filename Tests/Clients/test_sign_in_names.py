@@ -125,14 +125,14 @@ def test_explain_asks_for_a_subject_if_two_people_have_the_name(first_node, prov
     assert json.loads(explain(first_node, subs[0], secret_name).stdout)["decision"] == "allowed"
 
 
-def test_remote_end_revokes_sessions_and_fails_if_none_match(first_node, provider, role):
+def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, provider, role):
     address = "gus@example.org"
     laptop = first_node.client_environment()
     login = sign_in(first_node, provider, add_person(provider, email=address), role)
     missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
     assert (
-        missed.returncode == 1
-        and "no session was ended" in missed.stderr
+        missed.returncode == 0
+        and "Warning: no session was ended" in missed.stderr
         and f"Did you mean {address}?" in missed.stdout
     ), missed
     assert outcome(login.client().list_secrets) == "ok"
@@ -141,15 +141,16 @@ def test_remote_end_revokes_sessions_and_fails_if_none_match(first_node, provide
         done.returncode == 0
         and "Ended 1 session" in done.stdout
         and "other accounts" in done.stderr
+        and "Warning" not in done.stderr
         and "access keys that they created, keep working" in done.stderr
         and f"conclave access offboard {address}" in done.stderr
     ), done
     assert (outcome(login.client().list_secrets), error_of(login.renew)) == (REVOKED, (401, "TOKEN_EXPIRED"))
     again = conclave("sign-in", "end", address, "--data-dir", first_node.data, "--format", "json")
     assert (again.returncode, json.loads(again.stdout)["ended_sessions"]) == (
-        1,
         0,
-    ) and "no session was ended" in again.stderr
+        0,
+    ) and "Warning: no session was ended" in again.stderr
 
 
 @LONG
@@ -177,7 +178,7 @@ def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first_nod
 def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first_node, provider, role):
     browser = Browser(first_node, provider)
     page = browser.role_page(Login(first_node).url(), add_person(provider, email="hal@example.org"))
-    run_admin(first_node, "sign-in", "end", "hal@example.org")
+    admin_json(first_node, "sign-in", "end", "hal@example.org")
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page, role)
 

@@ -221,13 +221,9 @@ def test_mistyped_issuer_or_name_ends_no_session(first_node, provider):
             enable(first_node, provider, "--issuer", issuer)
     assert [one["issuer"] for one in admin_json(first_node, "provider", "list")[0]["providers"]] == [provider.url]
     typo = email.replace("example", "exmple")
-    missed = conclave("sign-in", "end", typo, "--data-dir", first_node.data, "--format", "json")
-    assert json.loads(missed.stdout) == {
-        "ended_sessions": 0,
-        "other_regions": [],
-        "people": [],
-        "similar_names": [email],
-    }
+    assert admin_json(first_node, "sign-in", "end", typo) == [
+        {"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}
+    ]
     assert f"Did you mean {email}?" in conclave("sign-in", "end", typo, "--data-dir", first_node.data).stdout
     assert try_renew(login) == "ok"
 

@@ -7,7 +7,12 @@ package import State
 /// Finds the values that have to be changed: those that have leaked, and those that a person still knows.
 package struct ExposureCapability: SimpleCapability {
     package static var stateDescription: StateDescription {
-        StateDescription(commands: [UnrotatedValueCommand.self], tables: [.unrotatedValues])
+        StateDescription(
+            commands: [UnrotatedValueCommand.self], tables: [.unrotatedValues],
+            salvage: {
+                $0.reportLostRows(
+                    of: $0.store.tables[.unrotatedValues], content: "findings of values that were not rotated")
+            })
     }
     package static var services: [Service] { [.adminQueries(DescribePerson.self, ListExposedValues.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ExposureAuditAction.allCases }

@@ -50,12 +50,11 @@ package enum HiddenPrompt {
             while true {
                 switch nextByte() {
                 case UInt8(ascii: "\r")?, UInt8(ascii: "\n")?, Key.endOfInput?: return
-                case Key.interrupt?, nil: throw CommandFailure(description: "cancelled; nothing was stored")
+                case Key.interrupt?, nil: throw CommandFailure(description: "the input was cancelled")
                 case Key.eraseLine?: count = 0
                 case Key.backspace?, Key.delete?: count = buffer[..<count].lastIndex { !UTF8.isContinuation($0) } ?? 0
                 case let byte? where byte < 0x20 && byte != UInt8(ascii: "\t"):
-                    throw CommandFailure(
-                        description: "the prompt takes no arrow or control keys; nothing was stored, so try again")
+                    throw CommandFailure(description: "the prompt takes no arrow or control keys; try again")
                 case let byte?:
                     guard count < buffer.count else { throw ValueInput.tooLongError }
                     buffer[count] = byte

@@ -30,7 +30,7 @@ package enum ValueInput {
     }
 
     package static var tooLongError: CommandFailure {
-        CommandFailure(description: "a secret holds at most \(byteCountMax) bytes; nothing was stored")
+        CommandFailure(description: "the value is too long; it may have at most \(byteCountMax) bytes")
     }
 }
 

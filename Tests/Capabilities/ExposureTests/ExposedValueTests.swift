@@ -8,7 +8,9 @@ struct ExposedValueTests {
     /// Judges a secret with one version for each value. The last is AWSCURRENT, and the one before it AWSPREVIOUS.
     ///
     /// - Parameter seen: Indexes of the values. One that is out of range stands for a version that is gone.
-    private func state(of values: [String?], seen: [Int] = [0], labels: [Int: String] = [:]) -> ExposedValue.State? {
+    private func state(
+        of values: [String?], seen: [Int] = [0], labels: [Int: String] = [:], comparesValues: Bool = true
+    ) -> ExposedValue.State? {
         let versions = values.enumerated().map { index, value in
             let label = labels[index] ?? (index == values.count - 2 ? "AWSPREVIOUS" : nil)
             return ValueHistory.Version(
@@ -16,13 +18,15 @@ struct ExposedValueTests {
                 labels: [label].compactMap { $0 }, isCurrent: index == values.count - 1,
                 value: value.map { SecretBytes(utf8: $0) })
         }
-        let sighting = Sighting(versionIDs: Set(seen.map(String.init)), lastSeenAt: Timestamp(millisecondsSince1970: 0))
-        return ExposedValue(sighting, of: ValueHistory(arn: "arn", account: .nobody, name: "name", versions: versions))?
-            .state
+        let accessed = AccessedVersions(
+            versionIDs: Set(seen.map(String.init)), lastAccessedAt: Timestamp(millisecondsSince1970: 0))
+        let history = ValueHistory(arn: "arn", account: .nobody, name: "name", versions: versions)
+        return ExposedValue(accessed, of: history, comparesValues: comparesValues)?.state
     }
 
     private func login(_ user: String, _ password: String, engine: String = "postgres", host: String = "db") -> String {
-        #"{"engine": "\#(engine)", "host": "\#(host)", "port": 5432, "username": "\#(user)", "password": "\#(password)"}"#
+        #"{"engine": "\#(engine)", "host": "\#(host)", "port": 5432, "#
+            + #""username": "\#(user)", "password": "\#(password)"}"#
     }
 
     @Test func valueIsExposedUntilItChangesAndWhenItReturns() {
@@ -41,6 +45,15 @@ struct ExposedValueTests {
         (#"{"token": "first", "key": "constant"}"#, #"{"token": "second", "key": "constant"}"#, "partly-changed"),
         (#"{"token": "first", "debug": 1}"#, #"{"token": "second", "debug": 1}"#, nil),
         (#"{"a": "first"}"#, #"{"renamed": {"a": "first"}}"#, "current"),
+        (
+            #"{"servers": [{"host": "db-1", "password": "first"}]}"#,
+            #"{"servers": [{"host": "db-2", "password": "first"}]}"#, "current"
+        ),
+        (
+            #"{"servers": [{"host": "db-1", "password": "first"}]}"#,
+            #"{"servers": [{"host": "db-1", "password": "second"}]}"#, nil
+        ),
+        (#"{"ssl": "{\"key\": \"first\"}", "port": 1}"#, #"{"ssl": "{\"key\": \"first\"}", "port": 2}"#, "current"),
         ("TOKEN=first\nKEY=constant", "TOKEN=second\nKEY=constant", "partly-changed"),
         ("-----BEGIN KEY-----\nfirst\n-----END KEY-----", "-----BEGIN KEY-----\nsecond\n-----END KEY-----", nil),
         ("postgres://app:first@db-1/shop", "postgres://app:first@db-2/shop", "current"),
@@ -49,6 +62,14 @@ struct ExposedValueTests {
     ])
     func comparesConfidentialParts(known: String, current: String, expected: String?) {
         #expect(state(of: [known, current])?.rawValue == expected)
+    }
+
+    @Test(arguments: ["right", "wrong"])
+    func stateWithoutComparisonDoesNotDependOnTheValues(guess: String) {
+        #expect(state(of: [guess, "right"], labels: [0: "guess"], comparesValues: false) == .labelled)
+        #expect(state(of: [guess, "right"], comparesValues: false) == .notCompared)
+        #expect(state(of: [guess, "other", "right"], comparesValues: false) == .notCompared)
+        #expect(state(of: ["right", guess], seen: [1], comparesValues: false) == .current)
     }
 
     @Test func singleUserNeedsOneNewPassword() {
@@ -70,7 +91,7 @@ struct ExposedValueTests {
         #expect(state(of: logins) == nil)
     }
 
-    @Test func nearestVersionStandsInForOneThatIsGone() {
+    @Test func nearestVersionSubstitutesForOneThatIsGone() {
         #expect(state(of: ["recreated"], seen: [7]) == .unknown)
         #expect(state(of: ["recreated", "changed"], seen: [7]) == nil)
         #expect(state(of: [nil, "under a new key"]) == .unknown)

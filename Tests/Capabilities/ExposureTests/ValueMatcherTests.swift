@@ -16,6 +16,10 @@ struct ValueMatcherTests {
         ("line one\r\nline two\r\n", "line one\nline two", " equal"),
         ("p@ss/word", "postgres://app:p%40ss%2fword@db/shop", " contains"),
         ("p%40ss%2Fword", "p@ss/word", " equal"),
+        (#"a\u0026b\"c\\"#, #"a&b"c\"#, " equal"),
+        (#"line one\r\nline two\n"#, "line one\nline two", " equal"),
+        (#"{"msg": "login with hunter\u0026hunter"}"#, "hunter&hunter", " within-input"),
+        (#"C:\path"#, #"C:\path"#, " equal"),
         ("100%41", "x100%41x", " contains"),
         ("aHVudGVyMmh1bnRlcjI=", "hunter2hunter2", " equal"),
         ("hunter2hunter2", #"{"data": "aHVudGVyMmh1bnRlcjI="}"#, "data equal"),
@@ -35,6 +39,7 @@ struct ValueMatcherTests {
 
     @Test(arguments: [
         ("hunter2", "hunter"), ("hunter2", "Hunter2"), ("aab", "aaaa"), ("hunter2", ""), ("x", "{}"), ("ab", "%"),
+        (#"\n"#, "text"),
         ("a longer text", #"{"short": "text", "empty": ""}"#),
     ])
     func ignoresOtherValues(input: String, stored: String) throws {

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+from pathlib import Path
 
 from support.admin import admin_json, run_admin
 from support.metrics import metrics
@@ -33,3 +35,16 @@ def assert_not_stored(node, *texts):
     stored = b"".join(file.read_bytes() for file in (node.data / "audit").glob("*.records"))
     assert not any((node.data / "audit").glob("*.packed")), "these would have to be unpacked"
     assert stored and not any(text.encode() in stored for text in texts)
+
+
+def force_new_file(node: Node) -> None:
+    """Changes the current audit file's length, which makes the node abandon it and start a new one."""
+    os.truncate(max((node.data / "audit").glob("*.records")), 5 << 20)
+
+
+def block_audit_writes(node: Node) -> Path:
+    """Makes audit writes fail until the returned directory is deleted."""
+    obstacle = node.data / "audit" / "next"
+    obstacle.mkdir()
+    force_new_file(node)
+    return obstacle

@@ -99,7 +99,12 @@ package struct TrailScanner {
                 guard let offTime = switchedOffAt.removeValue(forKey: entry.node), time >= since else { return }
                 sentences.insert("The audit trail was off from \(minute(offTime)) to \(minute(time)).")
             default:
-                if time >= since { sentences.insert("Node \(entry.node) lacks records from before \(minute(time)).") }
+                // An `AuditGap` hides no answered call if the node refused calls meanwhile, or missed no record.
+                let details = entry.record.fields.values(.detail)
+                guard time >= since, !details.contains("onFailure=\(Trail.FailureMode.refuse.rawValue)"),
+                    !details.contains("count=0")
+                else { return }
+                sentences.insert("Node \(entry.node) lacks records from before \(minute(time)).")
             }
         }
         return sentences.sorted()

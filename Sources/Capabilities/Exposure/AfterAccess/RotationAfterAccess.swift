@@ -10,50 +10,57 @@ internal import Rotation
 internal import Secrets
 internal import State
 
-/// Rotates what a person saw during an approved access, after it has ended, if the grant asks for that.
+/// Rotates the values that a person read or wrote during an approved access once it ends, if the grant asks for it.
 ///
 /// A request waits in the state until the result is recorded. Everything else follows from the audit trail and the
 /// secrets' versions, so the next leader starts over without rotating anything again.
 struct RotationAfterAccess: LeaderTask {
     /// Limits the findings that one request causes.
     private static let unrotatedPerRequestMax = 1_000
+    /// Completes "It is not rotated because ...".
+    private static let unreadableReason = "the leader cannot read it"
     private static let partialFindingMilliseconds: Int64 = 7 * 86_400_000
     /// Lets the calls that were running at the end of the access write their records.
-    private static let settleMilliseconds: Int64 = 2_000
+    private static let recordDelayMilliseconds: Int64 = 2_000
 
-    /// What this leader knows about one request.
-    private struct Work {
+    /// The leader's in-memory progress on one request.
+    private struct RequestProgress {
         /// The values that may still need a rotation, by ARN.
-        var open: [String: Sighting] = [:]
+        var pending: [String: AccessedVersions] = [:]
         var isSearchFinished = false
         var nextSearchAt: Timestamp?
         var fallbackReason: String?
         /// The name of each value that cannot be rotated, with the reason.
         var unrotated: [String: String] = [:]
         var partlyRotated: Set<String> = []
+
+        var hasRoomForFinding: Bool { unrotated.count + partlyRotated.count <= unrotatedPerRequestMax }
     }
 
     let node: NodeContext
     let services: Services
 
-    /// How long to wait for an unreachable node's records, and between the two rotations of alternating users.
+    /// How long to wait for an unreachable node's records or an unreadable value, and between the two rotations of
+    /// alternating users.
     private var graceMilliseconds: Int64 { services.allowsShortSchedules ? 5_000 : 300_000 }
 
     func run(with state: StateHandle) async {
-        var works: [String: Work] = [:]
+        var progress: [String: RequestProgress] = [:]
         while !Task.isCancelled {
             let start = ContinuousClock.now
             do {
                 let requests = try state.store.accessRequestsAwaitingRotation()
-                works = works.filter { id, _ in requests.contains { $0.id == id } }
+                progress = progress.filter { id, _ in requests.contains { $0.id == id } }
                 for request in requests {
-                    do { try await advance(request, &works[request.id, default: Work()], with: state) } catch {
+                    do {
+                        try await advance(request, &progress[request.id, default: RequestProgress()], with: state)
+                    } catch {
                         report(error)
                     }
                 }
                 try await updateUnrotatedValues(with: state)
             } catch { report(error) }
-            // Comparing values decrypts them, so the task pauses for much longer than it works.
+            // Comparing values decrypts them, so the task sleeps ten times as long as it has run.
             await state.sleep(
                 min(max(.seconds(1), (.now - start) * 10), .seconds(services.allowsShortSchedules ? 1 : 60)))
         }
@@ -64,35 +71,38 @@ struct RotationAfterAccess: LeaderTask {
         node.logger.warning("a rotation after an access must be tried again", metadata: ["error": "\(error)"])
     }
 
-    private func advance(_ request: AccessRequestRecord, _ work: inout Work, with state: StateHandle) async throws {
+    private func advance(_ request: AccessRequestRecord, _ progress: inout RequestProgress, with state: StateHandle)
+        async throws
+    {
         let end = request.endedAt ?? state.now
-        guard state.now >= end.adding(milliseconds: Self.settleMilliseconds) else { return }
-        if !work.isSearchFinished, work.nextSearchAt ?? state.now <= state.now {
-            var seen = try await AccessSightings(
+        guard state.now >= end.adding(milliseconds: Self.recordDelayMilliseconds) else { return }
+        if !progress.isSearchFinished, progress.nextSearchAt ?? state.now <= state.now {
+            var activity = try await RequestActivity(
                 of: request, during: min(request.approvedAt ?? end, end)...end, on: node)
-            work.nextSearchAt = state.now.adding(milliseconds: graceMilliseconds / 10)
-            let waitsForRecords = seen.mayRecover && state.now < end.adding(milliseconds: graceMilliseconds)
-            if let doubt = seen.doubt, !waitsForRecords {
-                try await seen.addEverything(coveredBy: request, until: end, in: state.store)
-                work.fallbackReason = doubt
+            progress.nextSearchAt = state.now.adding(milliseconds: graceMilliseconds / 10)
+            let waitsForRecords = activity.isRetryable && state.now < end.adding(milliseconds: graceMilliseconds)
+            if let incompleteReason = activity.incompleteReason, !waitsForRecords {
+                try await activity.addEverything(coveredBy: request, until: end, in: state.store)
+                progress.fallbackReason = incompleteReason
+                for name in activity.unreadableResources { progress.unrotated[name] = Self.unreadableReason }
             }
-            work.open.merge(seen.sightings.byARN) { $1 }
-            work.isSearchFinished = !waitsForRecords
+            progress.pending.merge(activity.accessedValues.byARN) { $1 }
+            progress.isSearchFinished = !waitsForRecords
         }
         try await state.catchUpUnlessStalled()
         let overlapping = try state.store.openAccessRequests(in: request.account).filter {
             $0.approvedAt.map { $0 < end } == true
         }
-        for (arn, sighting) in work.open {
+        for (arn, accessed) in progress.pending {
             try Task.checkCancellation()
             let isInUse = overlapping.contains { $0.covers(arn) }
-            if try await settle(arn, sighting, of: request, isInUse: isInUse, &work, with: state) {
-                work.open[arn] = nil
+            if try await rotateOrRecord(arn, accessed, of: request, isInUse: isInUse, &progress, with: state) {
+                progress.pending[arn] = nil
             }
         }
-        guard work.isSearchFinished, work.open.isEmpty else { return }
+        guard progress.isSearchFinished, progress.pending.isEmpty else { return }
         let result = AccessRequestCommand.recordRotation(
-            request.id, succeeded: work.unrotated.isEmpty, note: Self.note(on: work))
+            request.id, succeeded: progress.unrotated.isEmpty, note: Self.note(on: progress))
         _ = try await state.proposeAndWait(Command(result), in: request.account)
     }
 
@@ -100,24 +110,45 @@ struct RotationAfterAccess: LeaderTask {
     ///
     /// - Parameter isInUse: Whether an approval that overlapped this one still covers the value. Later approvals do
     ///   not count, or they could postpone the rotation forever.
-    /// - Returns: True if nothing more can be done.
-    private func settle(
-        _ arn: String, _ sighting: Sighting, of request: AccessRequestRecord, isInUse: Bool, _ work: inout Work,
+    /// - Returns: True if the value needs no further step.
+    private func rotateOrRecord(
+        _ arn: String, _ accessed: AccessedVersions, of request: AccessRequestRecord, isInUse: Bool,
+        _ progress: inout RequestProgress,
         with state: StateHandle
     ) async throws -> Bool {
-        // The rotation is read first: if it ends in between, the value is already the new one.
-        let (rotatability, exposed) = try await runBlocking { [services] in
-            (try Rotatability(of: arn, services), try services.state.store.exposedValue(arn, sighting))
+        let rotatability: Rotatability
+        let exposed: ExposedValue?
+        do {
+            // The rotation is read first: if it ends in between, the value is already the new one.
+            (rotatability, exposed) = try await runBlocking { [services] in
+                (try Rotatability(of: arn, services), try services.state.store.exposedValue(arn, accessed))
+            }
+        } catch {
+            try Task.checkCancellation()
+            // A repair of the node may make the value readable again.
+            guard state.now >= (request.endedAt ?? state.now).adding(milliseconds: graceMilliseconds) else {
+                return false
+            }
+            node.logger.warning(
+                "a value cannot be read, so it is not rotated after an access",
+                metadata: ["arn": "\(arn)", "error": "\(error)"])
+            progress.unrotated[arn] = Self.unreadableReason
+            guard progress.hasRoomForFinding else { return true }
+            let value = ExposedValue(
+                arn: arn, account: request.account, name: arn, state: .unknown,
+                versionIDs: accessed.versionIDs.sorted())
+            try await record(value, because: Self.unreadableReason, after: request, with: state)
+            return true
         }
         guard let value = exposed else { return true }
         let reason: String
         var isRotated = false
         switch rotatability {
         case .inProgress, .held: return false
-        case .impossible(let obstacle): reason = obstacle
+        case .impossible(let notRotatableReason): reason = notRotatableReason
         case .ready(let report):
             let lastRotatedAt = report.rotation.lastRotatedAt ?? Timestamp(millisecondsSince1970: 0)
-            isRotated = lastRotatedAt > sighting.lastSeenAt
+            isRotated = lastRotatedAt > accessed.lastAccessedAt
             let token = try nextToken(for: report, after: request)
             if let token, value.state != .partlyChanged || !isRotated {
                 // Applications get time to read the new login before the previous one ends.
@@ -128,8 +159,12 @@ struct RotationAfterAccess: LeaderTask {
             reason = isRotated ? "its rotation has not replaced it" : "its rotation was abandoned"
         }
         let isPartial = value.state == .partlyChanged
-        if isPartial, isRotated { work.partlyRotated.insert(value.name) } else { work.unrotated[value.name] = reason }
-        if work.unrotated.count + work.partlyRotated.count <= Self.unrotatedPerRequestMax {
+        if isPartial, isRotated {
+            progress.partlyRotated.insert(value.name)
+        } else {
+            progress.unrotated[value.name] = reason
+        }
+        if progress.hasRoomForFinding {
             try await record(value, because: reason, after: request, with: state)
         }
         return true
@@ -162,15 +197,15 @@ struct RotationAfterAccess: LeaderTask {
         trail.recordEvent(fields.with(.ok))
     }
 
-    private static func note(on work: Work) -> String {
+    private static func note(on progress: RequestProgress) -> String {
         var sentences =
-            work.fallbackReason.map { ["\($0) So everything that the request covered counts as read."] } ?? []
-        if !work.unrotated.isEmpty {
-            let list = work.unrotated.sorted(by: <).map { "\($0) (\($1))" }.joined(separator: ", ")
-            sentences.append("\(work.unrotated.count) not rotated: \(list).")
+            progress.fallbackReason.map { ["\($0) So everything that the request covered counts as read."] } ?? []
+        if !progress.unrotated.isEmpty {
+            let list = progress.unrotated.sorted(by: <).map { "\($0) (\($1))" }.joined(separator: ", ")
+            sentences.append("\(progress.unrotated.count) not rotated: \(list).")
         }
-        if !work.partlyRotated.isEmpty {
-            sentences.append("Partly rotated: \(work.partlyRotated.sorted().joined(separator: ", ")).")
+        if !progress.partlyRotated.isEmpty {
+            sentences.append("Partly rotated: \(progress.partlyRotated.sorted().joined(separator: ", ")).")
         }
         return sentences.joined(separator: " ")
     }
@@ -199,16 +234,22 @@ struct RotationAfterAccess: LeaderTask {
         guard !keys.isEmpty else { return }
         let partialCutoff = state.now.adding(milliseconds: -Self.partialFindingMilliseconds)
         let commands = try await runBlocking { [store = state.store] in
-            try keys.compactMap { key -> UnrotatedValueCommand? in
-                guard var row = try store.unrotatedValue(at: key) else { return nil }
-                guard let value = try store.exposedValue(row.arn, row.sighting),
-                    value.state != .partlyChanged || row.since > partialCutoff
-                else { return .remove(arn: row.arn) }
-                guard row.isPartial != (value.state == .partlyChanged) else { return nil }
-                row.isPartial.toggle()
-                return .put(row)
-            }
+            // A row or a value that cannot be read keeps its finding.
+            keys.compactMap { try? Self.update(ofRowAt: $0, partialCutoff: partialCutoff, in: store) }
         }
         for command in commands { _ = try await state.proposeAndWait(Command(command)) }
+    }
+
+    /// - Returns: Nil if the row is up to date.
+    private static func update(ofRowAt key: [UInt8], partialCutoff: Timestamp, in store: StateStore) throws
+        -> UnrotatedValueCommand?
+    {
+        guard var row = try store.unrotatedValue(at: key) else { return nil }
+        guard let value = try store.exposedValue(row.arn, row.accessed),
+            value.state != .partlyChanged || row.since > partialCutoff
+        else { return .remove(arn: row.arn) }
+        guard row.isPartial != (value.state == .partlyChanged) else { return nil }
+        row.isPartial.toggle()
+        return .put(row)
     }
 }

@@ -40,11 +40,11 @@ extension UnrotatedValue {
     static let partialCode = "value-partly-rotated"
 
     fileprivate var finding: Finding {
-        let knowledge = "\(person.asOneLine) may know this value from the access request \(requestID), which has ended."
+        let exposure = "\(person.asOneLine) may know this value from the access request \(requestID), which has ended."
         return Finding(
             isPartial ? Self.partialCode : Self.code, isPartial ? .advice : .warning, subject: arn,
             owner: arn.contains(":secretsmanager:") ? .secret(account, arn: arn) : .resource(account, arn: arn),
-            text: knowledge
+            text: exposure
                 + (isPartial ? " Only a part of it has changed since." : " It is not rotated because \(reason)."),
             advice: isPartial
                 ? "If the unchanged part is confidential, change it too. This finding ends a week after the access."

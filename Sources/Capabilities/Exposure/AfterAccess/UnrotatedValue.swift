@@ -5,7 +5,7 @@ internal import Keyring
 internal import LMDB
 internal import State
 
-/// A value that somebody saw during an approved access, and that the cluster could not rotate afterwards. It is a
+/// A value that was accessed under an approved request, and that the cluster could not rotate afterwards. It is a
 /// finding until somebody changes the value.
 ///
 /// Its sealed row is `format | account | ARN | version IDs | request ID | person | reason | is partial | since`.
@@ -26,7 +26,7 @@ struct UnrotatedValue: Equatable, Sendable {
     /// When the access ended.
     let since: Timestamp
 
-    var sighting: Sighting { Sighting(versionIDs: Set(versionIDs), lastSeenAt: since) }
+    var accessed: AccessedVersions { AccessedVersions(versionIDs: Set(versionIDs), lastAccessedAt: since) }
 
     /// Hashes the ARN, since keys are short and not encrypted.
     static func key(of arn: String) -> [UInt8] { SHA256.hash(arn.utf8.span.bytes).withUnsafeBytes { [UInt8]($0) } }

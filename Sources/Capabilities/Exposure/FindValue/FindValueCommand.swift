@@ -16,8 +16,8 @@ struct FindValueCommand: ParsableCommand {
             accounts of this region, including JSON members and longer texts such as connection URLs. The search does \
             not count as a read, and its audit record does not contain the value.
 
-            The exit status is 0 if the value was found, 1 if it was not, and 2 if the search failed, or found nothing \
-            and was incomplete.
+            The exit status is 0 if the value was found, 1 if it was not, and 2 if the search failed, could not \
+            read a secret or parameter, or found nothing and was incomplete.
 
             Example:
               conclave operator find-value < leaked.txt
@@ -53,6 +53,7 @@ struct FindValueCommand: ParsableCommand {
         for omission in result.notSearched {
             FileHandles.printToStandardError("Warning: did not search \(omission.subject): \(omission.reason).")
         }
+        if result.hasFailures { throw Self.failed }
         if result.matches.isEmpty { throw result.notSearched.isEmpty ? Self.notFound : Self.failed }
     }
 

@@ -9,7 +9,7 @@ internal import State
 /// Asks a node to search for a value. This is not an `AdminQuery`, so that the API offers no way to test guesses.
 ///
 /// The response has one ``ValueSearchResult`` on each line. Sending parts keeps a long search from timing out, and ends
-/// it when the command has gone.
+/// it when the command disconnects.
 struct FindValueRequest: AdminRequest {
     let value: Data
 

@@ -23,6 +23,9 @@ struct ValueMatcher: Sendable {
         let text = input.trimmed
         guard text.count > 0 else { return nil }
         var forms = [text] + [text.unescaped].compactMap { $0 }
+        if let decoded = text.jsonUnescaped?.trimmed, decoded.count > 0 {
+            forms += [decoded] + [decoded.unescaped].compactMap { $0 }
+        }
         if case let converted = TextEncoding.ascii(input).trimmed, converted.count > 0, converted.count != text.count {
             forms.append(converted)
         }

@@ -26,6 +26,8 @@ struct ValueSearchResult: Codable {
     struct Omission: Codable {
         let subject: String
         let reason: String
+        /// Whether the cause is an error in reading the state.
+        var isFailure = false
     }
 
     var matches: [Match] = []
@@ -33,6 +35,8 @@ struct ValueSearchResult: Codable {
     var searchedVersions = 0
     /// The paired regions, which hold values of their own. Set only in the last part.
     var otherRegions: [String]?
+
+    var hasFailures: Bool { notSearched.contains(where: \.isFailure) }
 }
 
 /// Decrypts every version of every secret and parameter, and looks for a value in it. Blocks its thread.
@@ -44,11 +48,12 @@ struct ValueScan {
     /// Bounds the output for an input that is part of nearly every value.
     private static let listedCountMax = 10_000
 
+    /// Ends the scan at the limit of results, or when the command has disconnected.
     private struct Stopped: Error {}
 
     private let store: StateStore
     private let matcher: ValueMatcher
-    /// Takes each part of the result. Returns false if nobody waits for the rest.
+    /// Takes each part of the result. Returns false if the command has disconnected.
     private let send: (ValueSearchResult) -> Bool
     private var part = ValueSearchResult()
     private var resourceCount = 0
@@ -62,71 +67,79 @@ struct ValueScan {
 
     mutating func run() throws {
         do {
-            try scanSecrets()
-            try scanParameters()
-            try scanReplaced()
-        } catch is Stopped {
+            try scan("the remaining secrets") { try $0.scanSecrets() }
+            try scan("the remaining parameters") { try $0.scanParameters() }
+            try scan("replaced secrets") { try $0.scanReplacedSecrets() }
+            try scan("replaced parameters") { try $0.scanReplacedParameters() }
+        } catch {
             part.notSearched.append(
                 .init(subject: "the rest", reason: "\(Self.listedCountMax) results are the limit; give a longer value"))
-        } catch {
-            part.notSearched.append(.init(subject: "the rest", reason: "the state cannot be read (\(error))"))
         }
         part.otherRegions = try store.pairedClusters().map(\.name)
         _ = send(part)
     }
 
+    /// Runs `body`, and reports its error as an omission of `subject`.
+    ///
+    /// - Throws: Only ``Stopped``.
+    private mutating func scan(_ subject: String, _ body: (inout Self) throws -> Void) throws {
+        do { try body(&self) } catch let error where !(error is Stopped) {
+            part.notSearched.append(.init(subject: subject, reason: "reading failed (\(error))", isFailure: true))
+            try countResult()
+        }
+    }
+
     private mutating func scanSecrets() throws {
-        var start: Start<[UInt8]> = .edge
-        while true {
-            var rows: [[UInt8]] = []
-            try store.environment.read { txn in
-                try store.tables.secrets.raw.forEach(prefix: RawSpan(), from: start, in: txn) { key, _ in
-                    rows.append(key.withUnsafeBytes { [UInt8]($0) })
-                    return rows.count < Self.resourcesPerPart ? .continue : .stop
-                }
-            }
-            guard let lastRow = rows.last else { return }
-            for row in rows {
-                try search(
+        let store = store
+        try store.forEachRowKey(of: store.tables.secrets) { key in
+            try scan("the secret \(StateKeys.describe(key))") {
+                try $0.search(
                     try store.environment.read { txn in
-                        guard let record = try store.record(row: row, in: txn) else { return nil }
+                        guard let record = try store.record(row: key, in: txn) else { return nil }
                         return try ValueHistory(record, in: store, txn)
                     })
             }
-            start = .after(lastRow)
         }
     }
 
     private mutating func scanParameters() throws {
-        var lastRow: [UInt8]?
-        repeat {
-            let rows = try store.environment.read { txn in
-                try store.parameters(after: lastRow, limit: Self.resourcesPerPart, in: txn)
+        let store = store
+        try store.forEachRowKey(of: store.tables[.parameters]) { key in
+            try scan("the parameter \(StateKeys.describe(key))") {
+                let parameter: DecryptedParameter? = try store.environment.read { txn in
+                    guard let id = try store.parameterID(at: key, in: txn) else { return nil }
+                    return try store.decryptedParameter(id, in: txn)
+                }
+                try $0.search(parameter.map { ValueHistory($0, in: store.scope) })
             }
-            for row in rows {
-                let parameter = try store.environment.read { txn in try store.decryptedParameter(row.id, in: txn) }
-                try search(parameter.map { ValueHistory($0, in: store.scope) })
-            }
-            lastRow = rows.last?.key
-        } while lastRow != nil
+        }
     }
 
-    /// Scans what another region has overwritten or removed, and an operator can still restore.
-    private mutating func scanReplaced() throws {
+    /// Scans the secrets that another region has overwritten or removed, and that an operator can still restore.
+    private mutating func scanReplacedSecrets() throws {
+        let store = store
         for replaced in try store.replacedSecrets() {
-            let history = try store.environment.read { txn in try ValueHistory(replaced.record, in: store, txn) }
-            try search(history, replacedBy: replaced.region)
+            try scan("the replaced secret \(store.arn(of: replaced.record))") {
+                let history = try store.environment.read { txn in try ValueHistory(replaced.record, in: store, txn) }
+                try $0.search(history, replacedBy: replaced.region)
+            }
         }
+    }
+
+    private mutating func scanReplacedParameters() throws {
+        let store = store
         var parameters: [ReplacedParameter] = []
         try store.forEachReplacedParameter {
             parameters.append($0)
             return .continue
         }
         for replaced in parameters {
-            let parameter = try store.environment.read { txn in
-                try store.decryptedParameter(replaced.parameter, in: txn)
+            try scan("the replaced parameter \(replaced.parameter.id.arn(in: store.scope))") {
+                let parameter = try store.environment.read { txn in
+                    try store.decryptedParameter(replaced.parameter, in: txn)
+                }
+                try $0.search(ValueHistory(parameter, in: store.scope), replacedBy: replaced.region)
             }
-            try search(ValueHistory(parameter, in: store.scope), replacedBy: replaced.region)
         }
     }
 

@@ -14,7 +14,8 @@ internal import SignIn
 internal import State
 
 /// Identifies a person by a verified name or the subject, and lists the access that they have. It searches sessions,
-/// access requests and the sign-ins in the audit trail. Only the last page has the result.
+/// access requests and the sign-ins in the audit trail: first for the name, and then for other people with one of the
+/// person's addresses. Only the last page has the result.
 ///
 /// Over the API it covers the caller's account, since the caller can end access only there.
 struct DescribePerson: AdminQuery {
@@ -25,6 +26,9 @@ struct DescribePerson: AdminQuery {
 
     private struct Cursor: Codable {
         var candidates: PersonCandidates
+        /// The result of the first search, once the second has begun.
+        var found: PersonCandidates.Candidate?
+        var sharedAddresses: Set<String> = []
         var positions: TrailScanner.Positions?
     }
 
@@ -44,37 +48,70 @@ struct DescribePerson: AdminQuery {
         try await node.member.stateHandle.catchUpUnlessStalled()
         var cursor =
             try nextToken.map { try PageCursor.decode(Cursor.self, $0) } ?? Cursor(candidates: .init(for: person))
-        let settings = try node.store.signInSettings()
-        var query = AuditQuery()
-        query.require(cursor.candidates.name, cursor.candidates.name.lowercased(), in: .callerName)
+        let services = try node.services()
+        let (store, account) = (node.store, viewer.account)
+        let settings = try store.signInSettings()
+        let (sessions, requests, endedRequests) = try await runBlocking {
+            (
+                try store.signIns(at: services.now()) { account ?? $0.role.account == $0.role.account },
+                try store.openAccessRequests(in: account), try store.endedAccessRequests(in: account)
+            )
+        }
+        let storedIdentities =
+            sessions.map { SignInIdentity($0.person) } + (requests + endedRequests).map { SignInIdentity($0.requester) }
+        var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
+        if cursor.found == nil {
+            let name = cursor.candidates.name
+            let query = Self.signIns(by: [name, name.lowercased()], in: account)
+            cursor.positions = try await scanner.scanPage(query, from: cursor.positions) {
+                if let identity = SignInIdentity(signIn: $0.record.fields, settings) { cursor.candidates.add(identity) }
+                return true
+            }
+            guard cursor.positions == nil else { return Answer(nextToken: PageCursor.encode(cursor)) }
+            for identity in storedIdentities { cursor.candidates.add(identity) }
+            cursor.found = try cursor.candidates.choose()
+            // Keeps the page token small.
+            cursor.candidates = PersonCandidates(for: person)
+        }
+        if let found = cursor.found, !found.addresses.isEmpty {
+            let query = Self.signIns(by: found.addresses.sorted(), in: account)
+            cursor.positions = try await scanner.scanPage(query, from: cursor.positions) {
+                if let address = SignInIdentity(signIn: $0.record.fields, settings).flatMap(found.addressShared) {
+                    cursor.sharedAddresses.insert(address)
+                }
+                return true
+            }
+            guard cursor.positions == nil else { return Answer(nextToken: PageCursor.encode(cursor)) }
+            cursor.sharedAddresses.formUnion(storedIdentities.compactMap(found.addressShared))
+        }
+        let isTrailComplete = !scanner.isOff && !scanner.gaps.hasMissingRecords
+        return try await runBlocking { [cursor] in
+            Answer(
+                access: try access(
+                    cursor, sessions: sessions, requests: requests, in: account, isTrailComplete: isTrailComplete,
+                    services))
+        }
+    }
+
+    /// Selects the successful sign-ins under any of the names.
+    private static func signIns(by names: [String], in account: AccountID?) -> AuditQuery {
+        var query = PersonNames(sessionNames: names).query
         query.require("SignIn", in: .action)
         query.require(AuditOutcome.ok.rawValue, in: .outcome)
-        if let account = viewer.account { query.require(account.description, in: .account) }
-        var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
-        cursor.positions = try await scanner.scanPage(query, from: cursor.positions) {
-            cursor.candidates.add(signIn: $0.record.fields, settings)
-            return true
-        }
-        guard cursor.positions == nil else { return Answer(nextToken: PageCursor.encode(cursor)) }
-        let services = try node.services()
-        let isTrailComplete = !scanner.isOff && !scanner.gaps.hasMissingRecords
-        return try await runBlocking { [candidates = cursor.candidates] in
-            Answer(access: try access(candidates, in: viewer.account, isTrailComplete: isTrailComplete, services))
-        }
+        if let account { query.require(account.description, in: .account) }
+        return query
     }
 
     /// - Parameter account: Nil for all accounts.
     private func access(
-        _ recorded: PersonCandidates, in account: AccountID?, isTrailComplete: Bool, _ services: Services
+        _ cursor: Cursor, sessions: [SignInSession], requests: [AccessRequestRecord], in account: AccountID?,
+        isTrailComplete: Bool, _ services: Services
     ) throws -> PersonAccess {
         let store = services.state.store
-        var candidates = recorded
-        let sessions = try store.signIns(at: services.now()) { account ?? $0.role.account == $0.role.account }
-        let requests = try store.openAccessRequests(in: account)
-        for session in sessions { candidates.add(session.person) }
-        for request in try requests + store.endedAccessRequests(in: account) { candidates.add(request.requester) }
-        let found = try candidates.choose()
-        var access = PersonAccess(found ?? .init(grantee: person), otherRegions: try store.pairedClusters().map(\.name))
+        let found = cursor.found
+        var access = PersonAccess(
+            found ?? .init(grantee: person), sharedAddresses: cursor.sharedAddresses,
+            otherRegions: try store.pairedClusters().map(\.name))
         let ownSessions = sessions.filter { $0.person.subject == found?.subject }
         access.sessions = ownSessions.count
         access.requests = requests.filter { $0.requester.subject == found?.subject }.map {

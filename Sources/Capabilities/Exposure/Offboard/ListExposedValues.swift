@@ -7,13 +7,16 @@ internal import Encodings
 internal import Identities
 internal import Node
 internal import Operator
+internal import ParameterStore
 internal import Processes
+internal import Secrets
 internal import State
 
 /// Lists the values that a person has read or written and that may still work, and the access keys that they created.
 /// Each page covers a part of the audit trail, so several pages may list the same value.
 ///
-/// Over the API it covers the calls made in the caller's account, and that account's resources.
+/// Over the API it covers the calls made in the caller's account, and that account's resources. It compares only the
+/// values that the caller may read; otherwise a caller who may write could store guesses and have them tested.
 struct ListExposedValues: AdminQuery {
     struct Value: Codable, Sendable {
         let arn: String
@@ -22,7 +25,7 @@ struct ListExposedValues: AdminQuery {
         var state: ExposedValue.State
         var lastSeen: String
         /// Why the cluster cannot rotate the value now; nil if it can.
-        let obstacle: String?
+        let notRotatableReason: String?
     }
 
     struct Key: Codable, Sendable {
@@ -38,9 +41,9 @@ struct ListExposedValues: AdminQuery {
         var accessKeys: [Key] = []
         /// How far back the audit trail reaches. Only on the first page, and nil if it has no records.
         var trailStart: String?
-        /// Sentences about records that are missing.
+        /// Sentences about missing audit records and unreadable resources.
         var warnings: [String] = []
-        /// Whether the trail is off, or has records that cannot be read now.
+        /// Whether values may be missing from the list; `warnings` has the causes.
         var isIncomplete = false
         var nextToken: String?
     }
@@ -67,44 +70,57 @@ struct ListExposedValues: AdminQuery {
         let person = PersonNames(subject: subject, sessionNames: sessionNames)
         let account = viewer.account?.description
         var scanner = try await TrailScanner(on: node, for: viewer, isLaterPage: nextToken != nil)
-        var sightings = Sightings()
+        var accessedValues = AccessedValues()
         var createdKeys: [String: Timestamp] = [:]
         let start = try nextToken.map { try PageCursor.decode(TrailScanner.Positions.self, $0) }
         let next = try await scanner.scanPage(person.query, from: start) { entry in
             let fields = entry.record.fields
             // The first account of a record is the caller's.
             guard person.isCaller(in: fields), account == nil || fields[.account] == account else { return true }
-            sightings.add(entry.record)
+            accessedValues.add(entry.record)
             if fields[.action] == "CreateAccessKey", let id = fields.values(.issuedKey).last {
                 createdKeys[id] = Timestamp(millisecondsSince1970: entry.record.time)
             }
-            return sightings.byARN.count + createdKeys.count < Self.resourcesPerPageMax
+            return accessedValues.byARN.count + createdKeys.count < Self.resourcesPerPageMax
         }
         try await node.member.stateHandle.catchUpUnlessStalled()
         let services = try node.services()
-        var page = try await runBlocking { [sightings, createdKeys] in
-            Answer(
-                values: try Self.values(of: sightings, services).filter { account ?? $0.account == $0.account },
-                accessKeys: try Self.keys(createdKeys, services))
+        var page = try await runBlocking { [accessedValues, createdKeys] in
+            var page = Self.page(of: accessedValues, for: viewer, services)
+            page.accessKeys = try Self.keys(createdKeys, services)
+            return page
         }
         if nextToken == nil {
             page.trailStart = try await scanner.start().map(Self.text)
-            page.warnings = try await scanner.interruptions(since: nil)
+            page.warnings += try await scanner.interruptions(since: nil)
         }
         page.warnings += scanner.gaps.sentences
-        page.isIncomplete = scanner.isOff || scanner.gaps.hasMissingRecords
+        page.isIncomplete = scanner.isOff || !page.warnings.isEmpty
         page.nextToken = next.map(PageCursor.encode)
         return page
     }
 
-    private static func values(of sightings: Sightings, _ services: Services) throws -> [Value] {
-        try sightings.byARN.compactMap { arn, sighting in
-            try services.state.store.exposedValue(arn, sighting).map {
-                Value(
-                    arn: $0.arn, account: $0.account.description, name: $0.name, state: $0.state,
-                    lastSeen: text(sighting.lastSeenAt), obstacle: try Rotatability(of: $0.arn, services).obstacle)
-            }
+    private static func page(of accessedValues: AccessedValues, for viewer: Viewer, _ services: Services) -> Answer {
+        let store = services.state.store
+        let accessed = accessedValues.byARN.filter { arn, _ in
+            viewer.account == nil
+                || viewer.account == store.secretKey(of: arn)?.account ?? store.parameterID(of: arn)?.account
         }
+        var (values, unreadableARNs) = store.exposedValues(accessed) { viewer.mayReadValues(of: $0, in: store) }
+        var page = Answer()
+        for (arn, versions) in accessed {
+            guard let value = values.removeValue(forKey: arn) else { continue }
+            guard let rotatability = try? Rotatability(of: value.arn, services) else {
+                unreadableARNs.append(arn)
+                continue
+            }
+            page.values.append(
+                Value(
+                    arn: value.arn, account: value.account.description, name: value.name, state: value.state,
+                    lastSeen: text(versions.lastAccessedAt), notRotatableReason: rotatability.notRotatableReason))
+        }
+        page.warnings = unreadableARNs.map { "The person may know \($0), which this node cannot read." }
+        return page
     }
 
     /// Returns those of the keys that still exist.

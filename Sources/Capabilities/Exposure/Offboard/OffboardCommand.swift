@@ -12,15 +12,16 @@ package struct OffboardCommand: AsyncParsableCommand {
             First disable the person at the provider, or they can sign in again and use their teams' grants. On a node \
             the command covers all accounts of this region; from another machine, your account.
 
-            The exit status is 1 if a step failed, and 2 if the audit trail is off or a node's records are missing.
+            The exit status is 1 if a step failed, and 2 if the list may be incomplete: audit records are missing, \
+            or a secret or parameter cannot be read.
 
             Example:
               conclave access offboard alice@example.org --dry-run
             """)
 
-    /// How long to wait while no rotation finishes.
+    /// The longest wait for the next rotation to finish.
     private static let rotationTimeout = Duration.seconds(120)
-    /// A pending version that the person knows, and then each of two alternating users.
+    /// One round for a pending version that the person knows, and one for each of two alternating users.
     private static let rotationRoundsMax = 3
 
     @OptionGroup var options: AdminQueryOptions
@@ -33,8 +34,8 @@ package struct OffboardCommand: AsyncParsableCommand {
 
     @Flag(
         help: """
-            Rotate the listed secrets that have a rotation, and wait for it. With alternating users or Valkey that takes \
-            two rotations, after which applications must read the secret again.
+            Rotate the listed secrets that have a rotation, and wait for it. With alternating users or Valkey that \
+            takes two rotations, after which applications must read the secret again.
             """)
     var rotate = false
 
@@ -59,7 +60,7 @@ package struct OffboardCommand: AsyncParsableCommand {
         if report.exposure?.isIncomplete == true { throw ExitCode(2) }
     }
 
-    /// Leaves in the report's access only what was ended. A step that fails does not stop the others.
+    /// Reduces `report.access` to what was ended. A step that fails does not stop the others.
     private func endAccess(_ report: inout OffboardReport, by transport: QueryTransport) async {
         var failures: [String] = []
         func attempt(_ action: String, _ step: () async throws -> Void) async -> Bool {
@@ -93,7 +94,8 @@ package struct OffboardCommand: AsyncParsableCommand {
         for round in 1...Self.rotationRoundsMax {
             // Another rotation would not change the part that the first one has left.
             let values = (report.exposure?.values ?? []).filter {
-                $0.obstacle == nil && !failedARNs.contains($0.arn) && (round == 1 || $0.state != .partlyChanged)
+                $0.notRotatableReason == nil && $0.state != .notCompared && !failedARNs.contains($0.arn)
+                    && (round == 1 || $0.state != .partlyChanged)
             }
             guard !values.isEmpty else { return }
             let failures = await rotateAndWait(values.map(\.arn), by: transport)

@@ -27,7 +27,8 @@ struct OffboardReport: Encodable {
             access.grants.map { "grant of \($0.text)" }
             + access.requests.map { "request \($0.id) for \($0.right) on \($0.pattern)" }
         return "\(isDryRun ? "Would end" : "Ended") \(count(access.sessions, "session")), "
-            + "\(count(access.grants.count, "grant")) and \(count(access.requests.count, "request")) of \(name)\(subject).\n"
+            + "\(count(access.grants.count, "grant")) and \(count(access.requests.count, "request")) "
+            + "of \(name)\(subject).\n"
             + lines.map { "  \($0.asOneLine)\n" }.joined()
     }
 
@@ -37,15 +38,20 @@ struct OffboardReport: Encodable {
             exposure.trailStart.map { "The audit trail reaches back to \($0).\n" } ?? "The audit trail is empty.\n"
         guard !exposure.values.isEmpty else { return "No value that they read or wrote still works. " + reach }
         let rows = exposure.values.map { value in
-            let obstacle = value.obstacle ?? (rotated.contains(value.arn) ? "its rotation has left this" : nil)
-            let automatic = isRotating && isDryRun ? "would be rotated" : "rotate, or add --rotate"
-            return [
+            [
                 value.account, value.name, value.state.rawValue, value.lastSeen,
-                obstacle.map { "change by hand: \($0)" } ?? automatic,
+                advice(on: value, isRotating: isRotating),
             ]
         }
         return "Values that they read or wrote, and that may still work:\n"
             + TextTable.text(["ACCOUNT", "NAME", "STATE", "LAST SEEN", "TO DO"], rows) + reach
+    }
+
+    private func advice(on value: ListExposedValues.Value, isRotating: Bool) -> String {
+        if value.state == .notCompared { return "check on a node: you may not read it" }
+        if let reason = value.notRotatableReason { return "change by hand: \(reason)" }
+        if rotated.contains(value.arn) { return "change by hand: its rotation has not replaced it" }
+        return isRotating && isDryRun ? "would be rotated" : "rotate, or add --rotate"
     }
 
     private var keysText: String {
@@ -63,6 +69,10 @@ struct OffboardReport: Encodable {
         }
         guard !access.remaining.isEmpty else { return text + ".\n" }
         return text + ". These grants remain:\n" + access.remaining.map { "  \($0.text.asOneLine)\n" }.joined()
+            + access.sharedAddresses.map {
+                "Somebody else has also signed in as \($0.asOneLine), so its grants are kept.\n"
+            }
+            .joined()
     }
 
     private var scopeText: String {

@@ -58,7 +58,7 @@ enum OffboardRequest: AdminRequest {
                 AuditRecordBuilder.current?.add { $0.add(secret: secret) }
             }
             let rotatability = try Rotatability(of: arn, services)
-            if let obstacle = rotatability.obstacle { throw OperatorError(obstacle) }
+            if let notRotatableReason = rotatability.notRotatableReason { throw OperatorError(notRotatableReason) }
             if case .ready(let report) = rotatability, try await !state.startRotation(of: report, token: .random()) {
                 throw OperatorError("the secret has just changed; run the command again")
             }

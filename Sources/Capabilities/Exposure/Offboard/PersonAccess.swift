@@ -24,6 +24,8 @@ struct PersonAccess: Codable, Sendable {
 
     let names: PersonNames
     let addresses: [String]
+    /// Those of `addresses` that the provider has also verified for another subject. Their grants are not removed.
+    let sharedAddresses: [String]
     /// The person's groups at the provider; nil unless they have a session.
     var teams: [String]?
     var sessions = 0
@@ -34,16 +36,17 @@ struct PersonAccess: Codable, Sendable {
     var remaining: [Grant] = []
     let otherRegions: [String]
 
-    init(_ person: PersonCandidates.Candidate, otherRegions: [String]) {
+    init(_ person: PersonCandidates.Candidate, sharedAddresses: Set<String>, otherRegions: [String]) {
         names = PersonNames(subject: person.subject, sessionNames: person.sessionNames.sorted())
         addresses = person.addresses.sorted()
+        self.sharedAddresses = sharedAddresses.sorted()
         self.otherRegions = otherRegions
     }
 
     /// - Parameter otherNames: The person's unverified names.
     mutating func addGrants(of identities: AccountIdentities, in account: AccountID, otherNames: Set<String>) {
         let own =
-            addresses.map { AccessGrant.Grantee.person(address: $0) }
+            addresses.filter { !sharedAddresses.contains($0) }.map { AccessGrant.Grantee.person(address: $0) }
             + [names.subject].compactMap { $0.map { .person(subject: $0) } }
         let possibleAddresses = Set(addresses + otherNames.map { $0.lowercased() }.filter { $0.contains("@") })
         func mayApply(_ grant: Grant) -> Bool {

@@ -4,6 +4,40 @@ internal import AuditRecords
 internal import Identities
 internal import SignIn
 
+/// A person's names in one session, access request or recorded sign-in.
+struct SignInIdentity {
+    let subject: String
+    let sessionName: String
+    /// The verified address, in lower case.
+    let address: String?
+    var otherNames: [String] = []
+}
+
+extension SignInIdentity {
+    init(_ person: Person) {
+        self.init(
+            subject: person.subject, sessionName: person.name, address: person.email,
+            otherNames: person.attributes.names)
+    }
+
+    init(_ requester: AccessRequestRecord.Person) {
+        self.init(subject: requester.subject, sessionName: requester.name, address: requester.email)
+    }
+
+    /// Reads the audit record of a sign-in, whose caller ID is `ISSUER:CLIENT:SUBJECT`.
+    init?(signIn fields: AuditFields, _ settings: SignInSettings?) {
+        guard let id = fields[.callerID], let sessionName = fields[.sourceIdentity] else { return nil }
+        let names = fields.values(.callerName)
+        let prefix = settings.map { "\($0.issuer):\($0.clientId):" }
+        let subject =
+            prefix.flatMap { id.hasPrefix($0) ? String(id.trimmingPrefix($0)) : nil }
+            ?? names.last { id.hasSuffix(":" + $0) } ?? String(id.split(separator: ":").last ?? "")
+        let addressPrefix = "verifiedEmail="
+        let address = fields.values(.detail).first { $0.hasPrefix(addressPrefix) }?.dropFirst(addressPrefix.count)
+        self.init(subject: subject, sessionName: sessionName, address: address.map(String.init), otherNames: names)
+    }
+}
+
 /// Collects the people whom a name may mean, and chooses one of them.
 struct PersonCandidates: Codable, Sendable {
     struct Candidate: Codable, Sendable {
@@ -29,31 +63,12 @@ struct PersonCandidates: Codable, Sendable {
         name = String(text.trimmingPrefix(Self.subjectPrefix))
     }
 
-    mutating func add(_ person: Person) {
-        add(subject: person.subject, sessionName: person.name, address: person.email, person.attributes.names)
-    }
-
-    mutating func add(_ requester: AccessRequestRecord.Person) {
-        add(subject: requester.subject, sessionName: requester.name, address: requester.email, [])
-    }
-
-    /// Adds the person in the audit record of a sign-in, whose caller ID is `ISSUER:CLIENT:SUBJECT`.
-    mutating func add(signIn fields: AuditFields, _ settings: SignInSettings?) {
-        guard let id = fields[.callerID], let sessionName = fields[.sourceIdentity] else { return }
-        let names = fields.values(.callerName)
-        let prefix = settings.map { "\($0.issuer):\($0.clientId):" }
-        let subject =
-            prefix.flatMap { id.hasPrefix($0) ? String(id.trimmingPrefix($0)) : nil }
-            ?? names.last { id.hasSuffix(":" + $0) } ?? String(id.split(separator: ":").last ?? "")
-        let addressPrefix = "verifiedEmail="
-        let address = fields.values(.detail).first { $0.hasPrefix(addressPrefix) }?.dropFirst(addressPrefix.count)
-        add(subject: subject, sessionName: sessionName, address: address.map(String.init), names)
-    }
-
-    private mutating func add(subject: String, sessionName: String, address: String?, _ otherNames: [String]) {
+    mutating func add(_ identity: SignInIdentity) {
+        let (subject, sessionName) = (identity.subject, identity.sessionName)
+        let (address, otherNames) = (identity.address, identity.otherNames)
         var index = candidates.firstIndex { $0.subject == subject }
         if index == nil {
-            // Unverified matches give way, so that they cannot crowd out the person who is meant.
+            // Unverified matches are evicted first, so that they cannot displace a verified one.
             let isVerified = subject == name || [sessionName, address].contains { $0.map(isName) == true }
             guard isVerified || otherNames.contains(where: isName) else { return }
             if candidates.count == Self.countMax {
@@ -96,6 +111,13 @@ struct PersonCandidates: Codable, Sendable {
 }
 
 extension PersonCandidates.Candidate {
+    /// Returns the address of `other` if it is one of this person's, and `other` has a different subject.
+    func addressShared(with other: SignInIdentity) -> String? {
+        // Records of release 0.9.0 have an address only as the session name.
+        let address = other.address ?? other.sessionName.lowercased()
+        return other.subject != subject && addresses.contains(address) ? address : nil
+    }
+
     /// A person who has never signed in, as far as the cluster knows.
     init(grantee text: String) {
         if text.contains("@"), !text.hasPrefix("subject:") {

@@ -1,6 +1,7 @@
 internal import Crypto
 internal import Encodings
 internal import Glibc
+internal import JSON
 
 /// Compares and decodes values without copying them into memory that is not wiped. The comparisons do not take constant
 /// time.
@@ -39,6 +40,33 @@ extension SecretBytes {
             }
         }
         return length == count ? nil : buffer.withUnsafeBytes { SecretBytes($0.prefix(length)) }
+    }
+
+    /// The bytes with JSON's backslash escapes decoded; nil if they have none, or an invalid one.
+    var jsonUnescaped: SecretBytes? {
+        let (backslash, quote) = (UInt8(ascii: "\\"), UInt8(ascii: "\""))
+        guard contains(byte: backslash) else { return nil }
+        var length = 0
+        // Builds a JSON string. Bare quotes are escaped, since the text may be a whole line of a log.
+        let buffer = SecretBytes(count: 2 * count + 2) { output in
+            func append(_ byte: UInt8) {
+                output[length] = byte
+                length += 1
+            }
+            append(quote)
+            withUnsafeBytes { input in
+                var isEscaped = false
+                for byte in input {
+                    if byte == quote, !isEscaped { append(backslash) }
+                    append(byte)
+                    isEscaped = byte == backslash && !isEscaped
+                }
+            }
+            append(quote)
+        }
+        let literal = buffer.withUnsafeBytes { SecretBytes($0.prefix(length)) }
+        guard case .secret(let text)? = try? JSONReader.readSecret(literal.bytes) else { return nil }
+        return text
     }
 
     func hasSameBytes(as other: SecretBytes) -> Bool { count == other.count && contains(other) }

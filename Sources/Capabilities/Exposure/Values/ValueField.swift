@@ -12,7 +12,7 @@ struct ValueField {
     /// Like `db.password` or `keys[2]`; empty for a whole value.
     let path: String
     let text: SecretBytes
-    /// Whether this is a database secret's host, user name or the like.
+    /// Whether this is a scalar member with a name such as `host` or `username`. Nested values do not inherit this.
     var isConnectionDetail = false
 
     static func all(in value: SecretBytes, isStringList: Bool = false) -> [ValueField] {
@@ -20,32 +20,38 @@ struct ValueField {
         return value.split { $0 == UInt8(ascii: ",") }.enumerated().map { ValueField(path: "[\($0)]", text: $1) }
     }
 
-    private static func fields(in text: SecretBytes, at path: String, embeddingDepth: Int) -> [ValueField] {
+    private static func fields(
+        in text: SecretBytes, at path: String, isConnectionDetail: Bool = false, embeddingDepth: Int
+    ) -> [ValueField] {
         var limits = JSONLimits()
         limits.values = text.count
         let trimmed = text.trimmed
         guard embeddingDepth < embeddingDepthMax,
             trimmed.withUnsafeBytes({ $0.first == UInt8(ascii: "{") || $0.first == UInt8(ascii: "[") }),
             let json = try? JSONReader.readSecret(trimmed.bytes, limits: limits)
-        else { return [ValueField(path: path, text: text)] }
+        else { return [ValueField(path: path, text: text, isConnectionDetail: isConnectionDetail)] }
         return fields(in: json, at: path, embeddingDepth: embeddingDepth + 1)
     }
 
-    private static func fields(in json: JSONValue, at path: String, embeddingDepth: Int) -> [ValueField] {
+    private static func fields(
+        in json: JSONValue, at path: String, isConnectionDetail: Bool = false, embeddingDepth: Int
+    ) -> [ValueField] {
         switch json {
-        case .secret(let text): return fields(in: text, at: path, embeddingDepth: embeddingDepth)
-        case .number(let number): return [ValueField(path: path, text: SecretBytes(utf8: number.text))]
+        case .secret(let text):
+            return fields(in: text, at: path, isConnectionDetail: isConnectionDetail, embeddingDepth: embeddingDepth)
+        case .number(let number):
+            let text = SecretBytes(utf8: number.text)
+            return [ValueField(path: path, text: text, isConnectionDetail: isConnectionDetail)]
         case .array(let items):
             return items.enumerated().flatMap { fields(in: $1, at: "\(path)[\($0)]", embeddingDepth: embeddingDepth) }
         case .object(let members):
             return members.flatMap { member in
                 let fullPath = path.isEmpty ? member.name : "\(path).\(member.name)"
                 let memberPath = String(fullPath.unicodeScalars.prefix(pathLengthMax))
-                var found = fields(in: member.value, at: memberPath, embeddingDepth: embeddingDepth)
-                if DatabaseSecret.connectionMembers.contains(member.name) {
-                    for index in found.indices { found[index].isConnectionDetail = true }
-                }
-                return found
+                return fields(
+                    in: member.value, at: memberPath,
+                    isConnectionDetail: DatabaseSecret.connectionMembers.contains(member.name),
+                    embeddingDepth: embeddingDepth)
             }
         case .null, .bool, .string: return []
         }

@@ -24,6 +24,10 @@ package struct DecryptedParameter {
 }
 
 extension StateStore {
+    package func parameterID(at key: [UInt8], in txn: borrowing ReadTransaction) throws -> ParameterID? {
+        try parameter(at: key.span.bytes, in: txn)?.id
+    }
+
     package func decryptedParameter(_ id: ParameterID, in txn: borrowing ReadTransaction) throws -> DecryptedParameter?
     {
         guard let record = try parameter(id, in: txn) else { return nil }

@@ -38,9 +38,10 @@ struct SignInCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "end", abstract: "End a person's sessions in this region, and the sessions derived from them.",
             discussion: """
-                The person can sign in again, so disable their account at the provider first. On a node, this ends their sessions in all accounts. \
-                From another machine it needs the right conclave:EndSignInSessions, and ends those in your account. If they have no session, the \
-                exit status is 1. Grants and access keys keep working; for somebody who leaves, use 'conclave access offboard'.
+                The person can sign in again, so disable their account at the provider first. On a node, this ends \
+                their sessions in all accounts. From another machine it needs the right conclave:EndSignInSessions, \
+                and ends those in your account. If they have no session, it warns, and the exit status is 0. Grants \
+                and access keys keep working; for somebody who leaves, use 'conclave access offboard'.
 
                 Example:
                   conclave sign-in end alice@example.org
@@ -75,9 +76,9 @@ struct SignInCommands: AsyncParsableCommand {
                     : "Ended \(describeCount(sessions: result.endedSessions)) of \(personDescription), and all derived sessions.\n"
             )
             guard result.endedSessions > 0 else {
-                throw CommandFailure(
-                    description:
-                        "no session was ended; if the person is signed in under another name, they still have access")
+                return FileHandles.printToStandardError(
+                    "Warning: no session was ended. "
+                        + "If the person is signed in under another name, they still have access.")
             }
             FileHandles.printToStandardError(
                 "Their grants, and any access keys that they created, keep working. "
@@ -157,7 +158,7 @@ extension QueryTransport {
     package func endSessions(ofSubject subject: String) async throws -> Int {
         switch self {
         case .adminSocket(let node):
-            let answer = try node.sendRequest(SignInRequest.end(person: subject))
+            let answer = try node.sendRequest(SignInRequest.endBySubject(subject: subject))
             return try JSONText.value(SignInRequest.EndSessionsResponse.self, from: answer).endedSessions
         case .api(let client):
             let answer = try await client.call(EndSignInSessions.name, of: "Conclave", isIdempotent: true) {

@@ -15,8 +15,10 @@ enum SignInRequest: AdminRequest {
     case enable(SignInSettings, clientSecret: String?, ProviderConnectionSettings, isForced: Bool)
     /// Disables sign-in and ends all sessions. The response is an ``EndSessionsResponse``.
     case disable
-    /// Ends one person's sessions. The response is an ``EndSessionsResponse``.
+    /// Ends the sessions of everybody with this name, verified or not. The response is an ``EndSessionsResponse``.
     case end(person: String)
+    /// Ends the sessions of the one person with this `sub` claim. The response is an ``EndSessionsResponse``.
+    case endBySubject(subject: String)
 
     struct EnableResponse: Codable {
         let redirectUrl: String
@@ -49,6 +51,8 @@ enum SignInRequest: AdminRequest {
             return fields
         case .disable: return AuditFields(.write, SignInAuditAction.disableSignIn)
         case .end(let person): return AuditFields(.write, operation: EndSignInSessions.name, ["person": person])
+        case .endBySubject(let subject):
+            return AuditFields(.write, operation: EndSignInSessions.name, ["subject": subject])
         }
     }
 
@@ -73,6 +77,14 @@ enum SignInRequest: AdminRequest {
         case .end(let name):
             return AdminHandler.Response(
                 json: try await endSessions(of: name, among: sessions.map(\.person), otherRegions: regions, on: node))
+        case .endBySubject(let subject):
+            let digest = Person.subjectDigest(ofSubject: subject)
+            // Covers accounts without a session too, since the person may be on the role selection page.
+            if try store.signInSettings() != nil {
+                try await proposeAndPropagate(.endInAccount(digest), in: try store.accounts(), on: node)
+            }
+            let count = sessions.count { $0.person.subjectDigest == digest }
+            return AdminHandler.Response(json: EndSessionsResponse(endedSessions: count, otherRegions: regions))
         }
     }
 
@@ -158,9 +170,18 @@ enum SignInRequest: AdminRequest {
     }
 
     /// Returns once every reachable node has applied the command, so that even stale reads see the change.
-    private func proposeAndPropagate(_ command: SignInCommand, on node: NodeContext) async throws {
-        let outcome = try await node.member.proposeAndWait(Command(command))
-        guard outcome == .done else { throw OperatorError("nothing was changed (\(outcome)); run the command again") }
+    ///
+    /// - Parameter accounts: The command is proposed once in each.
+    private func proposeAndPropagate(
+        _ command: SignInCommand, in accounts: [AccountID] = [.nobody], on node: NodeContext
+    ) async throws {
+        for (index, account) in accounts.enumerated() {
+            let outcome = try await node.member.stateHandle.proposeAndWait(Command(command), in: account)
+            guard outcome == .done else {
+                let result = index == 0 ? "nothing was changed" : "only some accounts were changed"
+                throw OperatorError("\(result) (\(outcome)); run the command again")
+            }
+        }
         if let problem = try await node.waitForPropagation() { throw OperatorError(problem) }
     }
 }

@@ -4,7 +4,7 @@ internal import ParameterStore
 internal import Secrets
 internal import State
 
-/// A secret or a parameter of which somebody knows a value that may still work. In doubt, a value counts as working.
+/// A secret or a parameter with a value that a person knows and that may still work. Uncertain cases are included.
 struct ExposedValue: Sendable {
     /// Ordered from the most certain to the least.
     enum State: String, Codable, CaseIterable, Comparable, Sendable {
@@ -18,6 +18,8 @@ struct ExposedValue: Sendable {
         case unknown
         /// The current version shares some confidential parts with a known one.
         case partlyChanged = "partly-changed"
+        /// The known version is neither current nor labelled, and the viewer may not have values compared.
+        case notCompared = "not-compared"
 
         static func < (left: Self, right: Self) -> Bool { allCases.prefix { $0 != right }.contains(left) }
     }
@@ -31,25 +33,32 @@ struct ExposedValue: Sendable {
 }
 
 extension ExposedValue {
-    /// - Returns: Nil if nothing that was seen still works.
-    init?(_ sighting: Sighting, of history: ValueHistory) {
+    /// - Parameter comparesValues: If false, only version IDs and labels decide, so the result reveals nothing about
+    ///   the values.
+    /// - Returns: Nil if none of the accessed values still works.
+    init?(_ accessed: AccessedVersions, of history: ValueHistory, comparesValues: Bool = true) {
         let readable = history.versions.filter { $0.value != nil }
         var known = readable.filter { version in
-            sighting.versionIDs.contains(version.id) || sighting.anyVersionUntil.map { version.createdAt <= $0 } == true
-        }.map { (version: $0, isStandIn: false) }
-        // The nearest version stands in for one that is gone: what has changed since then is not known either.
-        if known.isEmpty || !sighting.versionIDs.isSubset(of: readable.map(\.id)),
-            let standIn = readable.last(where: { $0.createdAt <= sighting.lastSeenAt }) ?? readable.first
+            accessed.versionIDs.contains(version.id) || accessed.anyVersionUntil.map { version.createdAt <= $0 } == true
+        }.map { (version: $0, isSubstitute: false) }
+        // The nearest version substitutes for a deleted one, since the person knows no later change either.
+        if known.isEmpty || !accessed.versionIDs.isSubset(of: readable.map(\.id)),
+            let substitute = readable.last(where: { $0.createdAt <= accessed.lastAccessedAt }) ?? readable.first
         {
-            known.append((standIn, true))
+            known.append((substitute, true))
         }
-        let working = WorkingValues(of: history)
-        let states = known.compactMap { version, isStandIn in
-            working.state(of: version).map { (id: version.id, state: isStandIn && $0 == .current ? .unknown : $0) }
+        let stateOf = comparesValues ? WorkingValues(of: history).state(of:) : Self.stateByLabels(of:)
+        let states = known.compactMap { version, isSubstitute in
+            stateOf(version).map { (id: version.id, state: isSubstitute && $0 == .current ? .unknown : $0) }
         }
         guard let state = states.map(\.state).min() else { return nil }
         self.init(
             arn: history.arn, account: history.account, name: history.name, state: state, versionIDs: states.map(\.id))
+    }
+
+    private static func stateByLabels(of version: ValueHistory.Version) -> State? {
+        if version.isCurrent { return .current }
+        return version.labels.contains { $0 != StagingLabel.previous.rawValue } ? .labelled : .notCompared
     }
 }
 
@@ -90,11 +99,12 @@ private struct WorkingValues {
 }
 
 extension StateStore {
-    /// Compares what was seen with what the resource holds now. A secret is found by its name, since one that was
-    /// created again may have the old value.
+    /// Compares the accessed versions with the resource's current ones. A secret is found by its name, since a
+    /// recreated one may have the old value.
     ///
-    /// - Returns: Nil if nothing that was seen still works, or the resource does not exist in this region.
-    func exposedValue(_ arn: String, _ sighting: Sighting) throws -> ExposedValue? {
+    /// - Returns: Nil if none of the accessed values still works, or the resource does not exist in this region.
+    func exposedValue(_ arn: String, _ accessed: AccessedVersions, comparesValues: Bool = true) throws -> ExposedValue?
+    {
         let history: ValueHistory? = try environment.read { txn in
             if let key = secretKey(of: arn) {
                 guard let record = try record(key, in: txn) else { return nil }
@@ -103,14 +113,28 @@ extension StateStore {
             guard let id = parameterID(of: arn), let parameter = try decryptedParameter(id, in: txn) else { return nil }
             return ValueHistory(parameter, in: scope)
         }
-        return history.flatMap { ExposedValue(sighting, of: $0) }
+        return history.flatMap { ExposedValue(accessed, of: $0, comparesValues: comparesValues) }
+    }
+
+    /// Calls ``exposedValue(_:_:comparesValues:)`` for each ARN. One that cannot be read does not stop the others.
+    func exposedValues(_ accessed: [String: AccessedVersions], comparesValues: (String) -> Bool) -> (
+        values: [String: ExposedValue], unreadableARNs: [String]
+    ) {
+        var values: [String: ExposedValue] = [:]
+        var unreadableARNs: [String] = []
+        for (arn, versions) in accessed {
+            do { values[arn] = try exposedValue(arn, versions, comparesValues: comparesValues(arn)) } catch {
+                unreadableARNs.append(arn)
+            }
+        }
+        return (values, unreadableARNs.sorted())
     }
 
     func secretKey(of arn: String) -> SecretKey? {
         if case .arn(let secret) = SecretIdentifier(arn, in: scope) { secret.secretKey } else { nil }
     }
 
-    private func parameterID(of arn: String) -> ParameterID? {
+    func parameterID(of arn: String) -> ParameterID? {
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         guard fields.count == 6, fields[2] == "ssm", let account = AccountID(String(fields[4])),
             let name = try? ParameterName(String(fields[5].trimmingPrefix("parameter")))

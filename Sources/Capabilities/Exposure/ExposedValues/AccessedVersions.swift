@@ -4,27 +4,27 @@ internal import JSON
 internal import State
 
 /// The versions of one secret or parameter that somebody has read or written.
-struct Sighting: Equatable, Sendable {
+struct AccessedVersions: Equatable, Sendable {
     var versionIDs: Set<String> = []
     /// If set, any version that existed at that time may have been read too.
     var anyVersionUntil: Timestamp?
-    var lastSeenAt: Timestamp
+    var lastAccessedAt: Timestamp
 
-    mutating func merge(_ other: Sighting) {
+    mutating func merge(_ other: AccessedVersions) {
         versionIDs.formUnion(other.versionIDs)
         anyVersionUntil = [anyVersionUntil, other.anyVersionUntil].compactMap { $0 }.max()
-        lastSeenAt = max(lastSeenAt, other.lastSeenAt)
+        lastAccessedAt = max(lastAccessedAt, other.lastAccessedAt)
     }
 }
 
-/// Collects what audit records say was read or written.
-struct Sightings: Sendable {
+/// Collects the versions that were read or written, from audit records.
+struct AccessedValues: Sendable {
     /// Other calls also record a written version, but only move its labels.
     private static let valueWrites: Set<String> = ["CreateSecret", "PutSecretValue", "UpdateSecret", "PutParameter"]
 
-    private(set) var byARN: [String: Sighting] = [:]
+    private(set) var byARN: [String: AccessedVersions] = [:]
 
-    mutating func add(_ sighting: Sighting, of arn: String) { byARN[arn, default: sighting].merge(sighting) }
+    mutating func add(_ accessed: AccessedVersions, of arn: String) { byARN[arn, default: accessed].merge(accessed) }
 
     /// Every call that returns a value records its version, whichever operation it is, and even if it then fails.
     mutating func add(_ record: AuditRecord) {
@@ -36,11 +36,11 @@ struct Sightings: Sendable {
             for (field, text) in FieldReader(remainingBytes: bytes) {
                 if field == .resource, !text.text.contains(":kms:") { arn = text.text }
                 guard field == .versionRead || field == .versionWritten && writesValue, let arn else { continue }
-                add(Sighting(versionIDs: [text.text], lastSeenAt: time), of: arn)
+                add(AccessedVersions(versionIDs: [text.text], lastAccessedAt: time), of: arn)
             }
         }
         if let arn = Self.parameterDecryptedByKMS(in: fields) {
-            add(Sighting(anyVersionUntil: time, lastSeenAt: time), of: arn)
+            add(AccessedVersions(anyVersionUntil: time, lastAccessedAt: time), of: arn)
         }
     }
 
@@ -68,7 +68,7 @@ struct PersonNames: Codable, Equatable, Sendable {
         if names.count <= 2 {
             query.require(names.first ?? "", names.last ?? "", in: .callerName)
         } else {
-            // A person who was renamed is rare, and worth a search that no index helps.
+            // No index supports this query, but it is needed only for a person who was renamed.
             query.require(anyOf: names.map { (.callerName, TextPattern($0)) })
         }
         return query

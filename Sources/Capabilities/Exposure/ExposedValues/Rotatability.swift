@@ -52,7 +52,7 @@ enum Rotatability: Sendable {
     }
 
     /// Why the value cannot be rotated now; nil if it can, or is being rotated.
-    var obstacle: String? {
+    var notRotatableReason: String? {
         switch self {
         case .held(let reason), .impossible(let reason): reason
         case .ready, .inProgress: nil
@@ -63,7 +63,7 @@ enum Rotatability: Sendable {
 extension StateHandle {
     /// Starts a rotation with the secret's own function. Does nothing if the version `token` exists.
     ///
-    /// - Returns: False if the state has refused.
+    /// - Returns: False if the state machine rejected the command.
     func startRotation(of report: RotationReport, token: VersionID) async throws -> Bool {
         guard let function = report.rotation.settings?.function else { return false }
         // A version that is left with AWSPENDING may be in use, so only a rotation that finishes it is accepted.

@@ -1,0 +1,84 @@
+internal import AccessRequests
+internal import Audit
+internal import AuditRecords
+internal import AuditTrail
+internal import Identities
+internal import Operator
+internal import Processes
+internal import Secrets
+internal import State
+
+/// The versions that the requester read or wrote during one approved access, according to the audit trail.
+struct RequestActivity {
+    /// Covers the difference between the clocks of nodes.
+    private static let clockMarginMilliseconds: Int64 = 60_000
+
+    var accessedValues = AccessedValues()
+    /// Describes each secret or parameter that the request may have covered, and that cannot be read.
+    var unreadableResources: [String] = []
+    /// A sentence that says why the trail may lack some of the requester's calls; nil if it has them all.
+    var incompleteReason: String?
+    /// Whether the missing records may become readable again, as when a node restarts.
+    var isRetryable = false
+
+    init(of request: AccessRequestRecord, during access: ClosedRange<Timestamp>, on node: NodeContext) async throws {
+        let person = PersonNames(subject: request.requester.subject, sessionNames: [request.requester.name])
+        var query = person.query
+        query.since = access.lowerBound.millisecondsSince1970 - Self.clockMarginMilliseconds
+        query.until = access.upperBound.millisecondsSince1970 + Self.clockMarginMilliseconds
+        var scanner = try await TrailScanner(on: node, for: .operator)
+        var candidates = AccessedValues()
+        try await scanner.scanAll(query) { entry in
+            if Self.isRecord(entry.record, of: request, by: person, during: access) { candidates.add(entry.record) }
+        }
+        // A batch may also have returned values that the person may read without an approval.
+        for (arn, accessed) in candidates.byARN where request.covers(arn) { accessedValues.add(accessed, of: arn) }
+        let gaps = scanner.gaps
+        let beginsInTime = try await scanner.start().map { $0 <= access.lowerBound } ?? false
+        let interruption = try await scanner.interruptions(since: access.lowerBound).first
+        let permanentReason = interruption ?? (beginsInTime ? nil : "The audit trail does not reach back far enough.")
+        incompleteReason = permanentReason ?? gaps.sentences.first
+        isRetryable = permanentReason == nil && gaps.hasMissingRecords
+    }
+
+    /// Whether the call may have used the request's approval.
+    private static func isRecord(
+        _ record: AuditRecord, of request: AccessRequestRecord, by person: PersonNames,
+        during access: ClosedRange<Timestamp>
+    ) -> Bool {
+        let details = record.fields.values(.detail)
+        if details.contains(ApprovedAccess.auditDetail(request.id)) { return true }
+        guard person.isCaller(in: record.fields) else { return false }
+        // An administrator can assume a role or grant themselves rights, and those calls name no request.
+        if request.right == .admin { return true }
+        // If two approvals allow a call, its record names only one.
+        return details.contains { $0.hasPrefix(ApprovedAccess.auditDetail("")) }
+            && access.contains(Timestamp(millisecondsSince1970: record.time))
+    }
+
+    /// Assumes that the requester read every version of everything that the request covered.
+    mutating func addEverything(coveredBy request: AccessRequestRecord, until end: Timestamp, in store: StateStore)
+        async throws
+    {
+        // Among the grants that can ask for a rotation, only an administrator's covers parameters.
+        let resources = try await runBlocking {
+            try store.resourceARNs(of: request.account, createdUntil: end, includesParameters: request.right == .admin)
+        }
+        for arn in resources.arns where request.covers(arn) {
+            accessedValues.add(AccessedVersions(anyVersionUntil: end, lastAccessedAt: end), of: arn)
+        }
+        unreadableResources = resources.unreadable
+    }
+}
+
+extension AccessRequestRecord {
+    /// Whether the request gave access to the secret or parameter with this ARN.
+    func covers(_ arn: String) -> Bool {
+        let fields = arn.split(separator: ":", maxSplits: 6, omittingEmptySubsequences: false)
+        guard fields.count >= 6, fields[4] == account.description else { return false }
+        if right == .admin { return true }
+        // The other grants that can ask for a rotation name only secrets.
+        guard fields.count == 7, fields[5] == "secret" else { return false }
+        return (try? SecretPattern(pattern))?.matches(String(fields[6].dropLast(1 + ARNSuffix.characterCount))) ?? true
+    }
+}
