@@ -118,12 +118,18 @@ def test_a_read_under_two_approvals_counts_for_the_one_that_rotates(server, prov
 def test_rotates_what_a_temporary_administrator_read_in_another_role(server, provider):
     scene = rotating_scene(server, provider)
     put_grant(server, Team=scene.team, Right="admin", Approvers=scene.approvers, RotateAfter=True)
-    request = scene.person.call("CreateAccessRequest", Right="admin", Reason="incident")["Request"]["RequestId"]
+    created = scene.person.call("CreateAccessRequest", Right="admin", Reason="incident", DurationSeconds=40)
+    request = created["Request"]["RequestId"]
     scene.approver.approve(request)
-    client_with_credentials(server, derived_session(server, scene.person)).get_secret_value(SecretId=scene.db)
+    derived = client_with_credentials(server, derived_session(server, scene.person))
+    derived.get_secret_value(SecretId=scene.db)
     end(server, request)
+    wait_for(lambda: version_count(server, scene.db) == 2, 30, "the rotation of the first secret")
+    assert version_count(server, scene.api) == 1
+    # The derived session outlasts the early end.
+    derived.get_secret_value(SecretId=scene.api)
     assert wait_for_result(server, request) == ("done", None)
-    assert [version_count(server, secret) for secret in (scene.db, scene.api)] == [2, 1]
+    assert [version_count(server, secret) for secret in (scene.db, scene.api)] == [2, 2]
 
 
 @LONG

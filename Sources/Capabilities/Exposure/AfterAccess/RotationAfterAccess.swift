@@ -3,6 +3,7 @@ internal import AccessRequests
 internal import AuditRecords
 internal import AuditTrail
 internal import Crypto
+internal import Identities
 internal import Logging
 internal import Operator
 internal import Processes
@@ -22,6 +23,8 @@ struct RotationAfterAccess: LeaderTask {
     private static let partialFindingMilliseconds: Int64 = 7 * 86_400_000
     /// Lets the calls that were running at the end of the access write their records.
     private static let recordDelayMilliseconds: Int64 = 2_000
+    /// How long a session from AssumeRole can outlast the early end of an administrator's access.
+    private static let derivedSessionMilliseconds: Int64 = 3_600_000
 
     /// The leader's in-memory progress on one request.
     private struct RequestProgress {
@@ -33,6 +36,8 @@ struct RotationAfterAccess: LeaderTask {
         /// The name of each value that cannot be rotated, with the reason.
         var unrotated: [String: String] = [:]
         var partlyRotated: Set<String> = []
+        /// When each value first failed to be read, by ARN.
+        var unreadableSince: [String: Timestamp] = [:]
 
         var hasRoomForFinding: Bool { unrotated.count + partlyRotated.count <= unrotatedPerRequestMax }
     }
@@ -77,17 +82,20 @@ struct RotationAfterAccess: LeaderTask {
         let end = request.endedAt ?? state.now
         guard state.now >= end.adding(milliseconds: Self.recordDelayMilliseconds) else { return }
         if !progress.isSearchFinished, progress.nextSearchAt ?? state.now <= state.now {
+            let derivedSessionsEnd = min(request.expiresAt, end.adding(milliseconds: Self.derivedSessionMilliseconds))
+            let searchEnd = request.right == .admin ? max(end, derivedSessionsEnd) : end
+            let searchedUntil = max(end, min(searchEnd, state.now.adding(milliseconds: -Self.recordDelayMilliseconds)))
             var activity = try await RequestActivity(
-                of: request, during: min(request.approvedAt ?? end, end)...end, on: node)
+                of: request, during: min(request.approvedAt ?? end, end)...searchedUntil, on: node)
             progress.nextSearchAt = state.now.adding(milliseconds: graceMilliseconds / 10)
-            let waitsForRecords = activity.isRetryable && state.now < end.adding(milliseconds: graceMilliseconds)
+            let waitsForRecords = activity.isRetryable && state.now < searchEnd.adding(milliseconds: graceMilliseconds)
             if let incompleteReason = activity.incompleteReason, !waitsForRecords {
-                try await activity.addEverything(coveredBy: request, until: end, in: state.store)
+                try await activity.addEverything(coveredBy: request, until: searchedUntil, in: state.store)
                 progress.fallbackReason = incompleteReason
                 for name in activity.unreadableResources { progress.unrotated[name] = Self.unreadableReason }
             }
             progress.pending.merge(activity.accessedValues.byARN) { $1 }
-            progress.isSearchFinished = !waitsForRecords
+            progress.isSearchFinished = !waitsForRecords && searchedUntil == searchEnd
         }
         try await state.catchUpUnlessStalled()
         let overlapping = try state.store.openAccessRequests(in: request.account).filter {
@@ -126,9 +134,9 @@ struct RotationAfterAccess: LeaderTask {
         } catch {
             try Task.checkCancellation()
             // A repair of the node may make the value readable again.
-            guard state.now >= (request.endedAt ?? state.now).adding(milliseconds: graceMilliseconds) else {
-                return false
-            }
+            let since = progress.unreadableSince[arn] ?? state.now
+            progress.unreadableSince[arn] = since
+            guard state.now >= since.adding(milliseconds: graceMilliseconds) else { return false }
             node.logger.warning(
                 "a value cannot be read, so it is not rotated after an access",
                 metadata: ["arn": "\(arn)", "error": "\(error)"])
@@ -140,6 +148,7 @@ struct RotationAfterAccess: LeaderTask {
             try await record(value, because: Self.unreadableReason, after: request, with: state)
             return true
         }
+        progress.unreadableSince[arn] = nil
         guard let value = exposed else { return true }
         let reason: String
         var isRotated = false

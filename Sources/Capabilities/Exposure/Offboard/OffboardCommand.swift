@@ -57,7 +57,8 @@ package struct OffboardCommand: AsyncParsableCommand {
         for warning in report.exposure?.warnings ?? [] { FileHandles.printToStandardError("Warning: \(warning)") }
         for failure in report.failures { FileHandles.printToStandardError("Error: \(failure)") }
         if !report.failures.isEmpty { throw ExitCode.failure }
-        if report.exposure?.isIncomplete == true { throw ExitCode(2) }
+        guard let exposure = report.exposure else { return }
+        if exposure.isIncomplete || exposure.values.contains(where: { $0.state == .notCompared }) { throw ExitCode(2) }
     }
 
     /// Reduces `report.access` to what was ended. A step that fails does not stop the others.

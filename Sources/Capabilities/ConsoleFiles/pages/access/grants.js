@@ -41,6 +41,7 @@ function revokeButton(grant) {
   }
   const content = [
     h("p", `The right to ${accessText(grant)} ends at once${grant.Approvers ? ", with its open requests" : ""}.`),
+    grant.OtherIssuer && h("p", "This also revokes the same grant for the current provider, if there is one."),
     quiet("Values that were read stay known until you change them."),
   ];
   const needs = grant.PolicyName ? [[`iam:ListAttached${kind}Policies`], [`iam:Delete${kind}Policy`]] : ["conclave:DeleteAccessGrant", "*"];

@@ -56,7 +56,9 @@ function actions(request) {
   }
   if (!CanEnd) return undefined;
   if (State === "pending") return offer(IsOwn ? "Withdraw" : "Close", "EndAccessRequest", "The request is closed.", "bad", h("p", "Nobody can approve it afterwards."));
-  return offer("End now", "EndAccessRequest", "The access has ended.", "bad", h("p", "The access ends at once.", request.RotateAfter && " What was read is rotated."));
+  const effect = h("p", "The access ends at once.", request.RotateAfter && " What was read is rotated.");
+  const warning = request.Right === "admin" && notice("warn", "Their sessions from AssumeRole last up to an hour longer. End their sign-in sessions too.");
+  return offer("End now", "EndAccessRequest", "The access has ended.", "bad", effect, warning);
 }
 
 function timing({ State, CreatedAt, ExpiresAt, EndedAt }) {
