@@ -63,9 +63,11 @@ def make_user(iam: Any, count: int) -> tuple[str, str]:
     return key["AccessKeyId"], key["SecretAccessKey"]
 
 
-def measure_costs(node: Node, requests: dict, place: Path, loops: int, rounds: int, seconds: int) -> dict:
+def measure_costs(
+    node: Node, requests: dict[Any, Any], place: Path, loops: int, rounds: int, seconds: int
+) -> dict[Any, list[float]]:
     """Returns the processor seconds of each request in each round. `requests` holds functions that sign them."""
-    costs: dict = {key: [] for key in requests}
+    costs: dict[Any, list[float]] = {key: [] for key in requests}
     for number in range(rounds):
         keys = list(requests)
         for key in keys[number % len(keys) :] + keys[: number % len(keys)]:
