@@ -104,6 +104,15 @@ def test_diff_compares_secrets_and_members(cli, sm, value):
     assert diff(cli, left, left)[0] == 0
     assert f"write {left}" in cli.refusal("diff", left[:-1], right[:-1], status=2)
     assert "found no secret" in cli.refusal("diff", "none/a/", "none/b/", status=2)
+    assert b"none/b/ holds no secret" in cli.attempt("diff", left, "none/b/").stderr
+
+
+def test_a_secret_named_like_a_folder_is_reported_by_its_full_name(cli, name):
+    folder = name + "/"
+    done = cli.attempt("set", folder, typed=b"x")
+    assert done.returncode == 0 and b"looks like a folder" in done.stderr
+    assert diff(cli, folder, folder) == (0, {folder: "equal"})
+    assert f"'{folder}' is not a variable's name" in cli.refusal("export", folder)
 
 
 def test_what_the_caller_may_not_read_is_never_missing_equal_or_left_out(node, cli, sm, tmp_path):
@@ -199,6 +208,7 @@ def test_merge_never_removes_a_member_of_the_target(cli, sm):
     assert results(copy(cli, source, target, "--merge", "--overwrite")) == (2, plan)
     stored = [json.loads(current_value(sm, target + name)) for name in ("empty", "broken", "nested")]
     assert stored == [old, old, {"own": "1", "tls": {"ca": "new", "key": "k", "crl": "c"}}]
+    assert copy(cli, source, target)[1]["broken"]["reason"] == "--overwrite removes own, tls"
 
 
 def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(node, cli, sm):
@@ -213,6 +223,7 @@ def test_copy_leaves_rotating_and_deleted_secrets_alone_and_names_what_it_skips(
     status, entries = copy(cli, source, target, "--overwrite")
     assert results((status, entries)) == (2, {"rotating": "refused", "deleted": "refused", "guarded": "created"})
     assert entries["guarded"]["skipped"] == [f"its KMS key {key}", "its resource policy", "its tags"]
+    assert b": without its KMS key" in cli("copy", source + "guarded", target + "again", "--dry-run")
     assert "is rotating" in copy(cli, source, target, "--overwrite", "--merge")[1]["rotating"]["reason"]
     assert current_value(sm, target + "rotating") == '{"a": "old"}'
 

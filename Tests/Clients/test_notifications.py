@@ -106,7 +106,7 @@ def test_bad_input_is_refused_without_quoting_the_url(own_node, receiver, tmp_pa
     for done, expected in [
         (add(""), "must hold one URL"),
         (add(f"{url}\n{url}\n"), "must hold one URL"),
-        (add(url.replace("https", "http")), "must hold one URL"),
+        (add(url.replace("https", "http")), "HTTPS is required"),
         (add(url + "a" * 5000), "at most 4096"),
         (add(url.replace("127.0.0.1", "localhost")), "leads to a loopback"),
         (add(url, path=url), "the URL is a secret"),

@@ -86,6 +86,7 @@ def test_ends_sessions_grants_and_requests_and_lists_what_to_change(server, prov
     listed, remaining = done.stdout.split("Values that")[1].split("Until the provider disables them")
     assert scene.db in listed and scene.api not in listed and "The audit trail reaches back to 20" in listed
     assert f"read on {scene.pattern} to the team {scene.team}" in remaining
+    assert "only with approval" in remaining and "conclave operator find-value" in listed
     assert (person.read(scene.db), colleague.read(scene.api)) == (REVOKED, "ok")
     assert scene.approver.see(request)["State"] == "ended"
     assert person.subject not in access(server, "list").stdout

@@ -81,6 +81,9 @@ def test_a_line_break_from_echo_is_stored_with_a_warning(cli, sm, name, value, t
         warning == f"The file '{tmp_path}/value' ends with a line break, which is stored too.\n"
         and current_value(sm, name) == value + "\r\n"
     )
+    sm.put_secret_value(SecretId=name, SecretString='{"port": 1}')
+    assert cli.attempt("set", name + "#port", typed=b"5433\n").stderr == b""
+    assert current_value(sm, name) == '{"port": 5433}'
 
 
 def test_rejected_set_creates_nothing(cli, sm, name, value, tmp_path):

@@ -78,11 +78,14 @@ struct SecretSet: AsyncParsableCommand {
             throw CommandFailure(description: "the value is empty, and a secret needs at least one byte")
         }
         let rotationWarning = try await client.rotationWarning()
-        let outcome =
+        let (outcome, isVerbatim) =
             if let member = reference.member {
                 try await Self.store(bytes, as: member, in: &client)
             } else {
-                try await Self.store(FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client)
+                (
+                    try await Self.store(
+                        FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &client), true
+                )
             }
         let subject = name?.maskedName ?? outcome.name + (reference.member.map { "#" + $0.asOneLine } ?? "")
         guard outcome.changed != false else { return options.printResult(outcome, "\(subject) is unchanged.\n") }
@@ -91,7 +94,8 @@ struct SecretSet: AsyncParsableCommand {
             "\(outcome.created == true ? "Created" : "Updated") \(subject), version \(outcome.versionId ?? "").\n")
         if let rotationWarning { FileHandles.printToStandardError(rotationWarning) }
         if bytes.count == 0 { FileHandles.printToStandardError("The value is empty, and is stored that way.") }
-        guard !binary else { return }
+        if outcome.created == true { SecretImporter.warnIfNamedLikeFolder(name?.maskedName ?? outcome.name) }
+        guard !binary, isVerbatim else { return }
         for warning in ValueWarning.all(for: bytes) {
             FileHandles.printToStandardError(warning.message(file: file == "-" ? nil : file))
         }
@@ -110,8 +114,10 @@ struct SecretSet: AsyncParsableCommand {
     }
 
     /// Sets one member, and creates the secret if there is none.
+    ///
+    /// - Returns: `isVerbatim` is false if the bytes were parsed as JSON, which drops the white space around them.
     private static func store(_ bytes: SecretBytes, as member: String, in secret: inout SingleSecretClient)
-        async throws -> SecretOutcome
+        async throws -> (outcome: SecretOutcome, isVerbatim: Bool)
     {
         guard bytes.isUTF8 else {
             throw CommandFailure(description: "the value is not UTF-8, which a member must be; store it as Base64")
@@ -135,14 +141,18 @@ struct SecretSet: AsyncParsableCommand {
             if creation.code != "ResourceExistsException" {
                 var outcome = SecretOutcome(try await secret.checkResponse(creation))
                 (outcome.created, outcome.changed) = (true, true)
-                return outcome
+                return (outcome, true)
             }
         }
         let base = if let current { current } else { try await secret.read(reference) }
-        return try await secret.update(from: base) { version in
+        var isVerbatim = true
+        let outcome = try await secret.update(from: base) { version in
             let document = try SecretDocument(version)
-            return try document.setting(path: member, to: document.typedValue(bytes, at: member))
+            let value = document.typedValue(bytes, at: member)
+            isVerbatim = value.kind == .secret
+            return try document.setting(path: member, to: value)
         }
+        return (outcome, isVerbatim)
     }
 
     private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws

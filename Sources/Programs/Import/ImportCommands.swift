@@ -259,6 +259,12 @@ package struct ImportCommands: AsyncParsableCommand {
         func run() async throws {
             let entries = try file.readEnvironment(dialect: dialect, secret: secret)
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
+            if secret == nil, let last = file.prefix.last, last.isLetter || last.isNumber {
+                let prefix = file.prefix.asOneLine
+                FileHandles.printToStandardError(
+                    "Warning: the prefix is joined to each name as it is, like \(prefix)NAME. "
+                        + "For a folder, give --prefix \(prefix)/.")
+            }
             let secretName = secret.map { file.prefix + $0 }
             let items =
                 secretName.map {

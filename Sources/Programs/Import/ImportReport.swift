@@ -56,11 +56,14 @@ package struct ImportReport: Encodable {
 
     var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }
 
-    var text: String { entries.map(line).joined() + summary + (runAdvice?.text ?? "") }
+    var text: String {
+        entries.map { line(for: $0, skippedPrefix: "not copied: ") }.joined() + summary + (runAdvice?.text ?? "")
+    }
 
-    package func line(for entry: Entry) -> String {
+    /// - Parameter skippedPrefix: The words before the list of what the copy lacks.
+    package func line(for entry: Entry, skippedPrefix: String) -> String {
         let result = (dryRun ? entry.result.verb.map { "would " + $0 } : nil) ?? entry.result.rawValue
-        let notes = [entry.reason, entry.skipped.map { "not copied: " + $0.joined(separator: ", ") }].compactMap { $0 }
+        let notes = [entry.reason, entry.skipped.map { skippedPrefix + $0.joined(separator: ", ") }].compactMap { $0 }
         let text = entry.name + (notes.isEmpty ? "" : ": " + notes.joined(separator: "; "))
         return result.padded(to: dryRun ? 16 : 12) + text.asOneLine + "\n"
     }

@@ -119,7 +119,7 @@ package struct SecretImporter {
                 "is scheduled for deletion in the cluster; 'aws secretsmanager restore-secret' brings it back")
         }
         let secret = isNew ? secret.withImpliedPrevious : secret
-        let (missingLabels, differingLabels) = try await compare(secret, name, with: description.labels)
+        let (missingLabels, differingLabels, removedMembers) = try await compare(secret, name, with: description.labels)
         if !differingLabels.isEmpty, !overwrites {
             return ImportReport.Entry(
                 name: name, result: .different,
@@ -140,9 +140,36 @@ package struct SecretImporter {
         } else {
             for (version, labels) in writes { try await write(version, labels, name) }
         }
+        if isNew { Self.warnIfNamedLikeFolder(name) }
+        if !removedMembers.isEmpty {
+            FileHandles.printToStandardError(
+                "Warning: --overwrite \(isDryRun ? "would remove" : "removed") these members of \(name): "
+                    + "\(removedMembers.joined(separator: ", ").asOneLine).")
+        }
         if let history { try await importHistory(history, name) }
         return ImportReport.Entry(
             name: name, result: isNew ? .created : differingLabels.isEmpty ? .completed : .overwritten)
+    }
+
+    /// Warns about a new secret whose name ends with a slash, since `diff`, `copy` and `export` take it for a folder.
+    package static func warnIfNamedLikeFolder(_ name: String) {
+        guard name.hasSuffix("/") else { return }
+        FileHandles.printToStandardError(
+            "Warning: '\(name)' ends with a slash, so it names one secret that looks like a folder. "
+                + "Folders need not be created.")
+    }
+
+    /// Returns the top-level members of `old` that `new` lacks. Only a JSON object has members.
+    package static func removedMembers(replacing old: FetchedSecretValue, with new: FetchedSecretValue) -> [String] {
+        func memberNames(of value: FetchedSecretValue) -> [String] {
+            var limits = JSONLimits()
+            (limits.values, limits.numberBytes) = (valueBytesMax, valueBytesMax)
+            guard value.isText,
+                case .object(let members)? = try? JSONReader.readSecret(value.bytes.bytes, limits: limits)
+            else { return [] }
+            return members.map(\.name)
+        }
+        return Set(memberNames(of: old)).subtracting(memberNames(of: new)).sorted()
     }
 
     private typealias Write = (version: ImportedSecret.Version, labels: [String])
@@ -175,10 +202,12 @@ package struct SecretImporter {
         }
     }
 
-    /// Returns the labels that the cluster's secret lacks, and those that point to a different value there.
+    /// Returns the labels that the cluster's secret lacks, those that point to a different value there, and the JSON
+    /// members that only the cluster's current value has.
     private mutating func compare(
         _ secret: ImportedSecret, _ name: String, with labels: Set<String>
-    ) async throws -> (missing: [String], different: [String]) {
+    ) async throws -> (missing: [String], different: [String], removedMembers: [String]) {
+        var removedMembers: [String] = []
         var missing: [String] = []
         var different: [String] = []
         for version in secret.versions {
@@ -192,10 +221,14 @@ package struct SecretImporter {
                     json.member("VersionStage", label)
                 }
                 try answer.requireSuccess()
-                if answer.value != version.value { different.append(label) }
+                guard answer.value != version.value else { continue }
+                different.append(label)
+                if label == VersionPlan.currentLabel, let stored = answer.value {
+                    removedMembers = Self.removedMembers(replacing: stored, with: version.value)
+                }
             }
         }
-        return (missing, different)
+        return (missing, different, removedMembers)
     }
 
     /// Picks the version to send with CreateSecret, so that a missing permission cannot leave a secret without a value.

@@ -40,6 +40,8 @@ struct MessageBodyTests {
                 + #"for 90m. Reason: `&lt;!here&gt;`. Approvers: `sre`. <https://c/7|Open the request>"}"#)
         let link = #"{"text":"[Open the request](https://c/7)","type":"TextBlock"}"#
         #expect(try message.body(for: .teams, from: origin).firstRange(of: link) != nil)
+        let decision = Message(timestamp: "T", events: [Event(type: .requestApproved, request: .sample(id: "7"))])
+        #expect(try decision.body(for: .slack, from: origin).hasSuffix(#"for 90m. Reason: `&lt;!here&gt;`."}"#))
     }
 
     @Test func usersTextCanNeitherMentionNorLink() {

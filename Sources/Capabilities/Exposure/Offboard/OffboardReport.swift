@@ -45,6 +45,7 @@ struct OffboardReport: Encodable {
         }
         return "Values that they read or wrote, and that may still work:\n"
             + TextTable.text(["ACCOUNT", "NAME", "STATE", "LAST SEEN", "TO DO"], rows) + reach
+            + "Copies under other names are not listed; 'conclave operator find-value' finds them.\n"
     }
 
     private func advice(on value: ListExposedValues.Value, isRotating: Bool) -> String {
@@ -88,5 +89,6 @@ extension PersonAccess.Grant {
     var text: String {
         let target = role.map { " as the role \($0)" } ?? pattern.map { " on \($0)" } ?? ""
         return "\(right)\(target) to the \(kind) \(name), in account \(account)"
+            + (needsApproval == true ? ", only with approval" : "")
     }
 }

@@ -13,6 +13,8 @@ struct PersonAccess: Codable, Sendable {
         let right: String
         var pattern: String?
         var role: String?
+        /// True if the grant applies only after an approved request; otherwise nil.
+        var needsApproval: Bool?
     }
 
     struct Request: Codable, Sendable {
@@ -59,7 +61,8 @@ struct PersonAccess: Codable, Sendable {
         for stored in identities.allGrants {
             let grant = Grant(
                 account: account.description, kind: stored.grantee.kind.rawValue, name: stored.grantee.name,
-                right: stored.right.rawValue, pattern: stored.right == .admin ? nil : stored.pattern)
+                right: stored.right.rawValue, pattern: stored.right == .admin ? nil : stored.pattern,
+                needsApproval: stored.approval == nil ? nil : true)
             if own.contains(where: stored.grantee.isSame) {
                 grants.append(grant)
             } else if mayApply(grant) {

@@ -86,7 +86,7 @@ enum NotifyRequest: AdminRequest {
         guard url.utf8.count <= Receiver.urlByteCountMax, let endpoint = HTTPSURL(url)?.endpoint else {
             throw CommandFailure(
                 description: "--url-file must hold one URL like https://hooks.example.org/path, without a user name, "
-                    + "and of at most \(Receiver.urlByteCountMax) characters")
+                    + "and of at most \(Receiver.urlByteCountMax) characters; HTTPS is required")
         }
         return endpoint
     }

@@ -88,6 +88,7 @@ extension Event {
         let access: [ChatLine.Part] = [
             .untrusted(request.person), .fixed(" asks for \(request.right) access to "), .untrusted(request.pattern),
             .fixed(" in account \(request.account) for \(duration)."),
+            .fixed(" Reason: "), .untrusted(request.reason), .fixed("."),
         ]
         guard type == .requestCreated else {
             let decision: [ChatLine.Part] = [
@@ -96,10 +97,7 @@ extension Event {
             ]
             return ChatLine(parts: decision + access)
         }
-        let details: [ChatLine.Part] = [
-            .fixed(" Reason: "), .untrusted(request.reason), .fixed(". Approvers: "), .untrusted(request.approvers),
-            .fixed("."),
-        ]
+        let details: [ChatLine.Part] = [.fixed(" Approvers: "), .untrusted(request.approvers), .fixed(".")]
         return ChatLine(parts: [.fixed("Request \(request.id): ")] + access + details, requestURL: request.url)
     }
 }

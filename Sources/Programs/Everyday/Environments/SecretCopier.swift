@@ -127,6 +127,10 @@ struct SecretCopier {
                 }
             }
             changes = sourceMember == nil ? Self.memberChanges(Difference.between(source, version)) : nil
+            if changes == nil {
+                let removed = SecretImporter.removedMembers(replacing: version.value, with: value)
+                if !removed.isEmpty { changes = "removes " + removed.joined(separator: ", ") }
+            }
             guard overwrites else { return [Self.keptEntry(job.label, of: target.metadata, changes: changes)] }
         }
         try Self.checkIsWritable(target.metadata)

@@ -63,7 +63,9 @@ struct SecretCopy: AsyncParsableCommand {
                 }
                 report.entries += entries
                 // Print at once, so that even a killed command has said what it did.
-                if options.common.format == .text { FileHandles.print(entries.map(report.line).joined()) }
+                if options.common.format == .text {
+                    FileHandles.print(entries.map { report.line(for: $0, skippedPrefix: "without ") }.joined())
+                }
             }
             let results = Set(report.entries.map(\.result))
             return results.contains(.refused) ? 2 : results.contains(.different) ? 1 : 0

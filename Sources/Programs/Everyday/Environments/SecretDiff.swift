@@ -72,12 +72,18 @@ struct SecretDiff: AsyncParsableCommand {
         let (fromSide, toSide) = (try await DiffSide(from), try await DiffSide(to))
         let names = fromSide.names.union(toSide.names).sorted()
         guard !names.isEmpty else { throw (from.isFolder ? from : to).emptyFolderError }
+        let folders = [(from, fromSide), (to, toSide)].filter { $0.0.isFolder }
+        for (folder, side) in folders where side.names.isEmpty {
+            FileHandles.printToStandardError("Warning: \(folder.label) holds no secret that you can see.")
+        }
+        // A secret that is named like its folder has an empty name within it.
+        let folderSecretName = folders.first { $0.1.names.contains("") }?.0.id ?? ""
         var rows: [Row] = []
         for (index, name) in names.enumerated() {
             progress.update("Comparing", done: index, of: names.count)
             // Read even a name that one listing lacks: only that tells a missing secret from a denied one.
             let differences = Self.differences(try await fromSide.read(name), try await toSide.read(name))
-            rows += differences.map { row(name, $0) }
+            rows += differences.map { row(name.isEmpty ? folderSecretName : name, $0) }
         }
         return rows
     }

@@ -62,7 +62,7 @@ struct SecretExport: AsyncParsableCommand {
         let text =
             isJSON
             ? ExportFile.jsonObject(variables.map { ($0.name, $0.member?.serialized ?? ExportFile.json(of: $0.value)) })
-            : try Self.environmentFile(variables)
+            : try Self.environmentFile(variables, from: location)
         if let warning = ExportFile.importWarning(for: text, isJSON: isJSON) { Self.warn(warning) }
         guard let file else { return try Self.print(text) }
         try file.write(text)
@@ -99,13 +99,17 @@ struct SecretExport: AsyncParsableCommand {
         return variables
     }
 
-    private static func environmentFile(_ variables: [Variable]) throws -> SecretBytes {
+    private static func environmentFile(_ variables: [Variable], from location: SecretLocation) throws -> SecretBytes {
         var lines: [SecretBytes] = []
         var problems: [String] = []
         for variable in variables {
             do throws(InvalidValue) {
                 lines.append(try ExportFile.environmentLine(name: variable.name, value: variable.value))
-            } catch { problems.append("'\(variable.name)' \(error.reason)") }
+            } catch {
+                // A secret that is named like its folder has an empty name within it.
+                let name = variable.name.isEmpty && location.isFolder ? location.id : variable.name
+                problems.append("'\(name)' \(error.reason)")
+            }
         }
         guard problems.isEmpty else { throw refusal("a .env file cannot hold these, but --format json can", problems) }
         for variable in variables {
