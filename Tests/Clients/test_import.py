@@ -71,7 +71,7 @@ def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
 
     own = own_node.client_environment()
     done = conclave("import", "json", file, "--dry-run", **own)
-    assert done.stdout.splitlines()[0] == "equal       a" and done.stdout.splitlines()[-1].endswith(
+    assert done.stdout.splitlines()[0].split() == ["equal", "a"] and done.stdout.splitlines()[-1].endswith(
         "2 equal, 3 refused."
     )
     file.write_text(f'{{"a": "{value}"\n"b"}}')

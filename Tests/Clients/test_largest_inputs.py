@@ -109,6 +109,7 @@ EXPECTED_ERRORS = {
     "GetFunctionCode": "ResourceNotFoundException",
     "StopReplicationToReplica": "InvalidParameterException",
     **dict.fromkeys(("CheckStandby", "DescribeBackups", "ListSeals", "ListSnapshots"), "AccessDeniedException"),
+    "DescribePerson": "InvalidRequestException",
     "PutAccessGrant": "InvalidRequestException",
     "CreateAccessRequest": "AccessDeniedException",
     **dict.fromkeys(ANSWERS_TO_REQUESTS, "ResourceNotFoundException"),

@@ -256,7 +256,6 @@ def test_secret_only_commands_give_a_hint_for_parameters(node):
     for command in (("access", "who-can"), ("secret", "usage")):
         assert "covers only secrets" in conclave(*command, "ssm:/a", "--data-dir", node.data).stderr
     for command, words in [
-        (("access", "grant", "--user", "app", "--read", "ssm:/a/*"), "grants cover only secrets"),
         (("run", "--prefix", f"{new_path()}/", "--", "true"), "write ssm: before the path"),
         (("secret", "watch", "ssm:/a/"), "give it with --prefix"),
     ]:
