@@ -4,6 +4,9 @@ import Synchronization
 
 /// Checksummed tables. LMDB has no checksums of its own, so a flipped bit in a key would otherwise make a row vanish
 /// without an error.
+///
+/// The checksums are local to one data file. Logs and snapshots do not contain them, and releases without checksums
+/// ignore their tables.
 extension Environment {
     public struct TableSpec: Sendable {
         let name: String

@@ -9,6 +9,8 @@ internal import State
 
 /// Synchronizes a node's audit trail with the replicated state once a second: writes the node's pending records from
 /// the state to the trail, then anchors the trail's head in the state.
+///
+/// It keeps running while auditing is off, so that no record stays pending.
 struct Anchoring: Sendable {
     private let trail: Trail
     private let clusterMember: ClusterMember

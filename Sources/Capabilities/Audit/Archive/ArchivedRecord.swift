@@ -4,6 +4,8 @@ internal import Identities
 internal import JSON
 
 /// One line of an archive object. Reverses ``CloudTrailEvent`` for the fields that searches match and tables show.
+///
+/// One query thus serves both the cluster and the archive. A field that becomes searchable must be added here too.
 struct ArchivedRecord {
     /// The end of the year 9999, in milliseconds since 1970.
     private static let timeMax = 253_402_300_799_999

@@ -15,6 +15,9 @@ internal import Synchronization
 /// Keeps a local copy of every other node's audit chain, and serves this node's own chain and its copies to the other
 /// nodes.
 ///
+/// Holding every chain costs more than the smallest safe number of copies. In return, nothing has to choose holders,
+/// replace one that is down, or move a copy when the membership changes.
+///
 /// Copying is pull-based, so each node decides which copies it stores and how fast. API calls never wait for it.
 /// Thread-safe.
 package final class TrailCopier: Sendable {

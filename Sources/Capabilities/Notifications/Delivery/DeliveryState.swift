@@ -1,4 +1,6 @@
 /// What was announced to one receiver. The next message is the difference between this and an ``Observation``.
+///
+/// Stored as JSON, so new members must be optional.
 struct DeliveryState: Codable, Equatable, Sendable {
     struct EndedFinding: Codable, Equatable, Sendable {
         let key: FindingSummary.Key

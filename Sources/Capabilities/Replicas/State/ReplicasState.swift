@@ -33,6 +33,8 @@ extension StateTables {
 extension TableDescription {
     /// Row type byte, then the row's name -> sealed ``RegionRecord``, ``RegionTokenRecord``, ``AccountLink``,
     /// ``ReplacedSecret`` and others.
+    ///
+    /// The type bytes 1 to 6 and 16 to 27 are taken, and are never reused.
     static let regions = TableDescription("regions", snapshotOrder: 14, sweep: .regionRows, verify: nil)
     /// Resource number -> sealed ``SecretReplication``.
     package static let replication = TableDescription(

@@ -2,6 +2,9 @@ package import Secrets
 internal import State
 
 /// The state transitions of a rotation. None of them moves AWSCURRENT: only the rotation function does.
+///
+/// They run in `apply`, because a rotation and its secret's labels must change in the same log entry. No rotation
+/// depends on a node's memory.
 extension SecretRotation {
     private static let backoffMillisecondsMin: Int64 = 2_000
     private static let backoffMillisecondsMax: Int64 = 3_600_000

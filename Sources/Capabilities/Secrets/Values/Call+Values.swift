@@ -16,6 +16,10 @@ package struct DecryptedValue: Sendable {
 
 /// The only path by which a value reaches a client. All of it runs in the body of
 /// ``Authorizer/read(_:_:discarding:_:)``.
+///
+/// This hot path normally takes no shared lock, and makes about ten allocations: each event loop has its own caches,
+/// keyring slot and LMDB transaction (`PerThread`, `SharedCache`), and rows are decrypted on the stack. No row, data
+/// key or decision is cached, so a rarely read secret costs the same as a popular one.
 extension Call {
     /// The resource whose pending changes a read of the secret `id` must wait for.
     package func key(ofSecret id: String) -> ResourceKey? { (try? target(id))?.address?.key.resource }

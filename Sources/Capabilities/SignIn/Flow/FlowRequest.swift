@@ -18,7 +18,8 @@ struct FlowRequest: Sendable {
     /// `https://HOST[:PORT]`, built from the client's Host header.
     let baseURL: String
     /// Whether the node's certificate covers the host in ``baseURL``. The sender controls the Host header, and may have
-    /// copied it from a request to another server.
+    /// copied it from a request to another server. Without this check, that server could replay a DPoP proof that a
+    /// client sent to it by mistake.
     private let isKnownHost: Bool
     private let cookies: String
 

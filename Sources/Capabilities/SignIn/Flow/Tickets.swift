@@ -132,6 +132,8 @@ struct CodeTicket: SignInTicket {
 }
 
 /// The refresh token. It is useless without the key that the session is bound to.
+///
+/// It is not rotated on use, because several programs share one cache file.
 struct RefreshTicket: SignInTicket {
     static let purpose = "refresh"
 

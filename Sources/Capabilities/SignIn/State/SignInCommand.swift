@@ -13,6 +13,8 @@ enum SignInCommand: Equatable, Sendable {
     /// Stores a session whose code is not redeemed yet. The first role chosen in an attempt wins.
     case createPendingSession(SignInSession)
     /// Redeems a session's code, at most once. `role` is the unique ID of the role that the proposer authorized.
+    ///
+    /// A second use is refused, but does not end the session: it has passed PKCE, so it is the client's own retry.
     case redeemCode([UInt8], role: String, binding: String)
     case endSession([UInt8])
     /// Ends the sessions of everyone with the given name, email address or `sub`.

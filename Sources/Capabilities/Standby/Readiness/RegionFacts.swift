@@ -19,6 +19,8 @@ package protocol ReadinessSource {
 
 /// What one region tells the other of a standby rule about itself. Stored and sent as JSON. Since
 /// ``FeatureLevel/v0_10``.
+///
+/// New members must be optional, since the regions may run different releases.
 package struct RegionFacts: Codable, Equatable, Sendable {
     /// The secrets and parameters that neither a rule nor a requested replica brings to the other region.
     package struct Uncovered: Codable, Equatable, Sendable {

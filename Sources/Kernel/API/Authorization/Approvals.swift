@@ -7,6 +7,8 @@ package import State
 /// The ``Component`` that knows which access requests are approved.
 ///
 /// Code that approves or ends a request must bump the revision of its account, which invalidates cached permissions.
+///
+/// Approvals are local to a region. Grants are rows of the account's identities, so they follow a shared account.
 package protocol ApprovalRegistry: Component {
     /// Returns the person's approvals as of the state's last commit. They may have expired.
     func approvals(of person: PersonIdentity, in account: AccountID) throws -> [ApprovedAccess]

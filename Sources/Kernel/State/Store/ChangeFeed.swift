@@ -39,6 +39,9 @@ extension ResourceKey {
 /// The feed is in memory, not part of the replicated state; watchers find older changes in the state. It remembers
 /// nothing while the node has no watchers.
 ///
+/// No journal of changes is stored, since it would make each write dirty another page. Instead, each resource's row has
+/// the log index of its last change, and a removed resource leaves a row behind (``RemovalsHeader``).
+///
 /// Written by the apply thread; thread-safe.
 package final class ChangeFeed: Sendable {
     /// The feed remembers at least this many changes, and at most twice as many.

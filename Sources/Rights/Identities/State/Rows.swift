@@ -30,6 +30,8 @@ struct RowKey: Hashable, Comparable, Sendable {
 }
 
 /// Encodes records as JSON with sorted members, so that all nodes write the same bytes.
+///
+/// A release skips the members and the kinds of row that it does not know.
 enum RowCoding {
     private static let encoder = {
         let encoder = JSONEncoder()

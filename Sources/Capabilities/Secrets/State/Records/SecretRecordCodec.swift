@@ -6,7 +6,8 @@ internal import State
 /// versions`.
 ///
 /// From ``FeatureLevel/v0_3`` on (format 3), unlabelled versions have their own rows (``VersionRow``), and this row
-/// holds only their index.
+/// holds only their index. Labelled versions stay in this row, because each new version moves the labels: separate rows
+/// would cost every write three more rows.
 ///
 /// Reading a value needs only the head and one version. The versions therefore come last, and each labelled one is
 /// length-prefixed, so that ``VersionSelection`` can skip the rest without creating strings.
