@@ -31,10 +31,8 @@ def last_release() -> str:
     return previous_executable("--0.8")
 
 
-def manual_section(heading: str) -> str:
-    return (
-        (Path(__file__).parents[2] / "docs/use/access.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    )
+def manual_section(page: str, heading: str) -> str:
+    return (Path(__file__).parents[2] / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
 def user_with_policies(node, *names: str) -> Identity:
@@ -52,7 +50,7 @@ def client(node, somebody: Identity, service: str):
 
 
 def test_manual_lists_exactly_the_existing_policies(node):
-    section = manual_section("AWS-managed policies")
+    section = manual_section("docs/reference/policies.md", "AWS-managed policies")
     listed = [
         name for row in re.findall(r"^\| (`.*?) \|", section, re.MULTILINE) for name in re.findall("`(.*?)`", row)
     ]
@@ -103,7 +101,7 @@ def test_only_the_client_policy_can_read_values(node, sm):
 def test_manual_recipe_for_human_users_works(node, sm, tmp_path):
     commands = [
         line
-        for line in manual_section("People without sign-in").replace("\\\n", " ").splitlines()
+        for line in manual_section("docs/use/access.md", "People without sign-in").replace("\\\n", " ").splitlines()
         if line.startswith("    ")
     ]
     environment = {
