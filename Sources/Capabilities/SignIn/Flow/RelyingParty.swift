@@ -140,7 +140,7 @@ struct RelyingParty: Sendable {
 
     // MARK: Refusals
 
-    /// Returns `encode` only if it looks like an OAuth error code. Other text from the provider may quote a code or a
+    /// Returns `text` only if it looks like an OAuth error code. Other text from the provider may quote a code or a
     /// secret, and is never shown.
     static func errorName(_ text: String?) -> String? {
         text.flatMap {
