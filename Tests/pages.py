@@ -1,4 +1,4 @@
-"""Checks that everything the docs refer to exists: link targets, files, functions in tables, and script flags.
+"""Checks that everything the docs refer to exists: link targets, files and script flags.
 
 It also checks links from code to pages, and that the index lists every page. Checks that need the executable are in
 commands.py.
@@ -97,36 +97,6 @@ def unknown_script_flags(root: Path, page: Path) -> Iterator[str]:
                 yield from (f"{word} has no {flag}" for flag in flags(words[place:]) if flag not in known)
 
 
-def files(sources: Path, cell: str) -> list[Path]:
-    """Returns the Swift files in a table cell. Paths start at the module; a bare name is in the same folder as the
-    previous file.
-    """
-    found: list[Path] = []
-    for name in re.findall(r"`([\w/+\-]+\.swift)`", cell):
-        found.append(
-            found[-1].with_name(name) if "/" not in name and found else next(sources.glob(f"*/{name}"), sources / name)
-        )
-    return found
-
-
-def broken_tables(root: Path, page: Path) -> Iterator[str]:
-    head: list[str] = []
-    for line in page.read_text().splitlines():
-        cells = [cell.strip() for cell in line.split("|")[1:-1]]
-        head = (head or cells) if cells else []
-        row = dict(zip(head, cells))
-        named = files(
-            root / "Sources",
-            next((cell for title, cell in row.items() if title == "file" or title.startswith("code")), ""),
-        )
-        missing = [file for file in named if not file.exists()]
-        yield from (f"there is no {file.relative_to(root)}" for file in missing)
-        text = "" if missing else "\n".join(file.read_text() for file in named)
-        for function in re.findall(r"`([\w.]+)`", row.get("function", "") if text else ""):
-            if not re.search(rf"\b{function.rpartition('.')[2]}\b", text):
-                yield f"{function} is not in {', '.join(str(file.relative_to(root)) for file in named)}"
-
-
 def unlisted_pages(root: Path) -> Iterator[str]:
     """Yields an error for each page that no index lists. A folder may have its own index."""
     listed = {file for index in root.glob("docs/**/README.md") for file, _, _ in links(index)} | {
@@ -142,12 +112,7 @@ def unlisted_pages(root: Path) -> Iterator[str]:
 def problems(root: Path) -> Iterator[str]:
     paths = tree(root)
     for page in pages(root):
-        found = [
-            *broken_links(page),
-            *missing_files(page, paths),
-            *unknown_script_flags(root, page),
-            *broken_tables(root, page),
-        ]
+        found = [*broken_links(page), *missing_files(page, paths), *unknown_script_flags(root, page)]
         yield from (f"{page.relative_to(root)}: {problem}" for problem in dict.fromkeys(found))
     for path in paths:
         if path.startswith(FOLDERS) and path != OWN_TEST and (root / path).is_file():

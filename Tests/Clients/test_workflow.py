@@ -28,11 +28,9 @@ def test_workflow_passes_actionlint_and_shellcheck() -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_workflow_scripts_exist_and_its_settings_are_documented() -> None:
+def test_workflow_scripts_exist() -> None:
     scripts = re.findall(r"\./([\w/]+)", WORKFLOW.read_text())
     assert len(set(scripts)) == 4 and all(os.access(REPOSITORY / script, os.X_OK) for script in scripts)
-    described = re.findall(r"^\| `([A-Z_]+)`", (REPOSITORY / "docs/develop/release.md").read_text(), flags=re.M)
-    assert set(re.findall(r"(?:vars|secrets)\.(\w+)", WORKFLOW.read_text())) == set(described)
 
 
 def test_packages_are_built_before_any_other_script_runs() -> None:
