@@ -192,7 +192,7 @@ build_release() {
     [[ -z "${CONCLAVE_BINARY:-}" ]] || return 0
     need_swift
     prefer_archives
-    [[ -x "$binary" ]] || echo "      The first build takes about ten minutes on two cores. The compiler writes to $log"
+    [[ -x "$binary" ]] || echo "      The first build takes 10 to 18 minutes on two cores. The compiler writes to $log"
     (cd "$root" && CONCLAVE_PRODUCTS_ONLY=1 exec "${release_build[@]}" "$@") 2>&1 | tee "$log" | show_build_progress && return
     grep -m 20 'error:' "$log" >&2 || tail -n 20 "$log" >&2
     echo "The build failed. Its whole output is in $log" >&2
