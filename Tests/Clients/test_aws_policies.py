@@ -232,7 +232,8 @@ def test_accounts_using_new_policies_can_be_shared_right_after_pairing(tmp_path,
         token = tmp_path / "token"
         somebody = user_with_policies(home, "ReadOnlyAccess")
         # Unpairing makes each region forget the other's feature level.
-        regions.region_command(home, "remove", AWAY)
+        removed = conclave("region", "remove", AWAY, "--data-dir", home.data)
+        assert (removed.returncode, removed.stderr) == (0, ""), "no keys are shared yet, so there is no warning"
         regions.region_command(away, "remove", HOME)
         token.write_text(regions.region_command(home, "token", "create"))
         regions.region_command(away, "add", HOME, "--endpoint", home.options[-1], "--token-file", token, *options)

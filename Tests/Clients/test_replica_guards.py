@@ -332,7 +332,8 @@ def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
         home.options += ["--ops-listen", "127.0.0.1:0"]
         regions.start(home)
         regions.region_command(regions.away, "accounts", "follow", HOME)
-        regions.region_command(home, "accounts", "share", AWAY)
+        shared = conclave("region", "accounts", "share", AWAY, "--data-dir", home.data)
+        assert shared.returncode == 0 and "every access key, root keys included" in shared.stderr
         somebody = user(home, "secretsmanager:ListSecrets")
         list_in_away_region = client_with_credentials(regions.away, somebody.credentials).list_secrets
         wait_for(lambda: outcome(list_in_away_region) == "ok", ARRIVES_SECONDS, "the key to arrive")
@@ -359,7 +360,10 @@ def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
         assert outcome(list_in_away_region) == "UnrecognizedClientException"
         regions.region_command(home, "pause", AWAY)
         user(home)
-        assert "that it will never get: 1" in regions.region_command(home, "remove", AWAY)
+        removed = conclave("region", "remove", AWAY, "--data-dir", home.data)
+        assert "that it will never get: 1" in removed.stdout and "keeps the shared access keys" in removed.stderr
+        removed = conclave("region", "remove", HOME, "--data-dir", regions.away.data)
+        assert removed.returncode == 0 and "keeps the shared access keys" in removed.stderr
 
 
 def create_with_history(regions: Regions, name: str) -> dict[str, str]:

@@ -38,6 +38,9 @@ struct RegionAccountsCommands: AsyncParsableCommand {
             _ = try node.sendRequest(RegionRequest.shareAccounts(with: region.trimmed))
             node.printSuccess(
                 "Region \(region.trimmed) gets the accounts, once it follows this one: conclave region accounts follow")
+            FileHandles.printToStandardError(
+                "Warning: it gets every access key, root keys included. "
+                    + "With them, its operators can read and change all secrets here.")
         }
     }
 

@@ -233,12 +233,18 @@ struct RegionCommands: AsyncParsableCommand {
         func run() async throws {
             let answer = try node.sendRequest(RegionRequest.remove(region: region.trimmed))
             // Nodes of release 0.8.0 send no response body.
-            let count = (try? JSONText.value(RegionRemoval.self, from: answer))?.droppedChanges ?? 0
+            let removal = try? JSONText.value(RegionRemoval.self, from: answer)
+            let count = removal?.droppedChanges ?? 0
             let droppedWarning =
                 "\nPending changes that it will never get: \(count). Rights that these revoke still hold there."
             node.printSuccess(
                 "Region \(region.trimmed) is removed here. Remove this one there, too."
                     + (count > 0 ? droppedWarning : ""))
+            if removal?.wereAccountsShared == true {
+                FileHandles.printToStandardError(
+                    "Warning: region \(region.trimmed) keeps the shared access keys, root keys included, and they "
+                        + "still work here. Replace them unless you trust its operators.")
+            }
         }
     }
 }

@@ -26,7 +26,10 @@ extension RegionRequest {
             case .add(let pairing): try await pairing.perform(by: handler)
             case .setPaused(let isPaused, let region): try await handler.setPaused(isPaused, region)
             case .remove(let region):
-                let removal = RegionRemoval(droppedChanges: try await handler.remove(region).changeCount)
+                let accounts = RegionAccounts(try await handler.accounts())
+                let removal = RegionRemoval(
+                    droppedChanges: try await handler.remove(region).changeCount,
+                    wereAccountsShared: accounts.home == region || accounts.sharedWith.contains(region))
                 return AdminHandler.Response(json: removal)
             case .accounts: return AdminHandler.Response(json: RegionAccounts(try await handler.accounts()))
             case .shareAccounts(let region): try await handler.shareAccounts(with: region)

@@ -63,6 +63,8 @@ enum RegionRequest: AdminRequest {
 struct RegionRemoval: Codable, Sendable {
     /// The number of secrets and accounts with pending changes that the removed region will never receive.
     var droppedChanges: Int
+    /// Whether the two regions shared accounts until the removal. Nodes of release 0.9.0 omit this field.
+    var wereAccountsShared: Bool?
 }
 
 /// The planned or completed takeover of a lost region's secrets: the JSON form of a `PromotionPlan`.
