@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.audit import AUDITED, wait_for_records
-from support.functions import Invocation, make_role, receive, register, user_clients, zip_archive
+from support.functions import Invocation, command, make_role, receive, register, user_clients, zip_archive
 from support.keys import key_policy, make_key
 from support.node import ACCOUNT, executable, new_name
 from support.operator import conclave
@@ -64,6 +64,8 @@ def test_settings_stay_until_they_are_changed_or_removed(node, functions):
         "VpcConfig": {**STORED["VpcConfig"], "VpcId": ""},
         "SnapStart": {**STORED["SnapStart"], "OptimizationStatus": "Off"},
     }
+    assert found["State"] == "Active" and "VpcConfig has no effect" in found["StateReason"]
+    assert f"'{found['FunctionName']}': VpcConfig has no effect" in command(node, "function", "list").stderr
 
     found = functions.update_function_configuration(
         FunctionName=arn,
@@ -74,7 +76,7 @@ def test_settings_stay_until_they_are_changed_or_removed(node, functions):
         KMSKeyArn="",
         LoggingConfig={"LogFormat": "JSON"},
     )
-    assert not {"VpcConfig", "FileSystemConfigs", "DeadLetterConfig", "KMSKeyArn"} & set(found)
+    assert not {"VpcConfig", "StateReason", "FileSystemConfigs", "DeadLetterConfig", "KMSKeyArn"} & set(found)
     assert found["LoggingConfig"] == {
         "LogFormat": "JSON",
         "ApplicationLogLevel": "INFO",

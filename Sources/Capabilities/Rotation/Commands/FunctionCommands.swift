@@ -26,7 +26,13 @@ package enum FunctionCommands {
             repeat {
                 let page = try await client.lambda(.GET, query: marker.map { "Marker=" + $0.percentEncoded } ?? "")
                     .successBody()
-                views += page.list("Functions").map(FunctionView.init)
+                for function in page.list("Functions") {
+                    let view = FunctionView(function)
+                    views.append(view)
+                    if let reason = function["StateReason"]?.text {
+                        FileHandles.printToStandardError("Warning: '\(view.name)': \(reason)")
+                    }
+                }
                 marker = page["NextMarker"]?.text
             } while marker != nil
             let table = TextTable.text(["NAME", "KIND", "ARN"], views.map { [$0.name, $0.kind, $0.arn] })

@@ -212,6 +212,8 @@ struct InertSettings: Codable, InputStructure {
                 json.member("VpcId", "")
                 json.member("Ipv6AllowedForDualStack", network.allowsIPv6)
             }
+            // Users rely on security groups for isolation, and the API has no member for warnings.
+            json.member("StateReason", "VpcConfig has no effect: the function uses the network of its runner.")
         }
         if let fileSystems, !fileSystems.isEmpty { json.member("FileSystemConfigs", objects: fileSystems) }
         if let deadLetterTarget, !deadLetterTarget.isEmpty {
