@@ -29,8 +29,10 @@ from support.waiting import wait_for
 pytestmark = [pytest.mark.about("dev"), pytest.mark.usefixtures("dev_ports")]
 
 
-def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]) -> None:
-    running = dev()
+def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev], tmp_path: Path) -> None:
+    unused = str(tmp_path / "unused")
+    running = dev(CONCLAVE_SNAPSHOT_DIRECTORY=unused, CONCLAVE_DATA_DIR=unused, CONCLAVE_LOG_LEVEL="info")
+    assert re.findall(r"ignores (\w+)", running.text) == ["CONCLAVE_SNAPSHOT_DIRECTORY"]
     assert "Hello from Conclave" in running.shell(*running.lines)
     # An AWS CLI without support for AWS_ENDPOINT_URL would send the secret to AWS.
     assert all("--endpoint-url https://127.0.0.1:" in line for line in running.lines if "secretsmanager" in line)

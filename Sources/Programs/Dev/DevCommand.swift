@@ -69,6 +69,9 @@ package struct DevCommand: AsyncParsableCommand {
         if background {
             do { return try await startInBackground(&cluster) } catch is CancellationError { throw ExitCode.failure }
         }
+        for name in LocalNode.ignoredVariables {
+            FileHandles.printToStandardError("Warning: 'conclave dev' ignores \(name).")
+        }
         try cluster.lockFolder()
         var problem: (any Error)?
         do { try await serve(&cluster, devDirectory) } catch { problem = error }

@@ -34,6 +34,13 @@ struct LocalNode: Sendable {
             "tls-names", "watchers-max",
         ].map(EnvironmentVariables.name))
 
+    /// The variables that are set, but that `conclave dev` does not pass to its nodes. Leaves out the data directory,
+    /// which the `env` file of every local cluster exports.
+    static var ignoredVariables: [String] {
+        EnvironmentVariables.unknownNames(among: EnvironmentVariables.names, settings: ["data-dir"])
+            .filter { !safeVariables.contains($0) && EnvironmentVariables.text($0) != nil }
+    }
+
     /// Returns the environment variables that a node inherits. Under `conclave dev` the environment may be meant for
     /// another node on this machine, so only safe ones pass; under the scripts in Cluster/ it is meant for these nodes.
     static func variables(exitsWithParent: Bool) -> Set<String> {
