@@ -93,7 +93,7 @@ def test_the_issuer_is_registered_if_the_pods_token_has_several_audiences(own_no
 
 def run_prepare(folder: Path, values: dict, **variables: str) -> subprocess.CompletedProcess:
     """Runs the chart's `prepare` container as the first pod of a new cluster, with its node in `folder`/data."""
-    folder.mkdir()
+    folder.mkdir(exist_ok=True)
     (folder / "token").touch(0o600)
     (folder / "token").write_text("token")
     rendered = containers(find_resource(render(values), "StatefulSet"))[1]["args"]
@@ -112,6 +112,8 @@ def run_prepare(folder: Path, values: dict, **variables: str) -> subprocess.Comp
 def test_prepare_does_not_log_the_key_of_a_new_cluster(tmp_path: Path) -> None:
     done = run_prepare(tmp_path / "pod", {}, CONCLAVE_SECRET_ACCESS_KEY=secrets.token_hex(20))
     assert (done.returncode, done.stdout, done.stderr) == (0, "This pod has the first node of the cluster.\n", "")
+    again = run_prepare(tmp_path / "pod", {})
+    assert (again.returncode, again.stdout, again.stderr) == (0, "", "")
 
 
 @LONG
@@ -134,6 +136,9 @@ def test_prepare_restores_shipped_changes_and_logs_the_report(tmp_path: Path, re
     latest = restore("latest", {"from": f"{store}/"})
     assert "Restored the state of" in latest.stdout and ": 1 secret of" in latest.stdout, latest.stderr
     assert f"--data-dir '{tmp_path}/latest/data'" in latest.stdout and "data.new" not in latest.stdout
+    report = latest.stdout.partition("The chart starts the node")[0]
+    replaced = restore("latest", {"from": f"{store}/"})
+    assert replaced.stdout == "Nothing is restored again. This is the report of the earlier restore:\n" + report
     (listed,) = json.loads(conclave("operator", "snapshot", "list", store, "--format", "json").stdout)["ranges"]
     earlier = restore("earlier", {"from": f"{store}/", "at": listed["from"]})
     assert f"Restored the state of {listed['from']}: 0 secrets" in earlier.stdout, earlier.stderr

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Files
 internal import FoundationEssentials
 internal import Glibc
@@ -6,6 +7,8 @@ package import Operator
 /// A pod's volume. It holds the data directory and two siblings: `.new` for a node being created, and `.removed` for a
 /// removed node.
 package struct PodVolume: Sendable {
+    private static let restoreReportName = "restore-report"
+
     let directory: DataDirectory
 
     package init(_ directory: DataDirectory) { self.directory = directory }
@@ -17,6 +20,9 @@ package struct PodVolume: Sendable {
         return (try? FileManager.default.contentsOfDirectory(atPath: directory.path))?.isEmpty == true
     }
 
+    /// The output of the restore that created the node; nil if the node was not restored here.
+    var restoreReport: String? { try? TextFile.read("\(directory.path)/\(Self.restoreReportName)") }
+
     /// Creates a node in a staging directory, which becomes the data directory only when it is complete. An interrupted
     /// attempt leaves the volume empty.
     ///
@@ -27,10 +33,12 @@ package struct PodVolume: Sendable {
         let staging = directory.path + ".new"
         try Self.remove(staging)
         let output = try await ConclaveSubprocess.run(command + ["--data-dir=\(staging)"], capturesOutput: isRestore)
+        // The output suggests commands, which must name the final directory.
+        let report = isRestore ? output.replacing(staging, with: directory.path) : nil
+        if let report { try DurableFile.write(report.utf8.span.bytes, to: "\(staging)/\(Self.restoreReportName)") }
         // rename(2) never replaces a non-empty directory.
         try DurableFile.rename(staging, to: directory.path)
-        // The output suggests commands, which must name the final directory.
-        return isRestore ? output.replacing(staging, with: directory.path) : nil
+        return report
     }
 
     /// Moves a removed node's data aside, so that the pod can join again. The most recently removed node is kept for

@@ -45,7 +45,13 @@ struct PrepareCommand: AsyncParsableCommand {
     func run() async throws {
         let plan = try ChartPlan.required()
         let volume = PodVolume(try DataDirectory(flag: nil))
-        guard volume.isEmpty else { return }
+        guard volume.isEmpty else {
+            // A pod's log ends with the pod, so every later pod prints the report again.
+            if let report = volume.restoreReport {
+                FileHandles.print("Nothing is restored again. This is the report of the earlier restore:\n" + report)
+            }
+            return
+        }
         let kubernetes = KubernetesClient(plan: plan)
         let ordinal = try plan.ownOrdinal()
         InstallWait.exitOnSignal()
