@@ -173,6 +173,11 @@ def test_changing_the_key_reencrypts_versions_with_aws_labels(node, sm, kms, key
         SecretId=name, KmsKeyId=make_key(node)
     )
     assert keys_of(sm, name) == [key, second, second, second, key]
+
+    def warnings():
+        return [line for line in node.log.read_text().splitlines() if "not re-encrypted" in line and name in line]
+
+    wait_for(lambda: len(warnings()) == 3, 30, "a warning for each version that is skipped")
     sm.update_secret(
         SecretId=name,
         KmsKeyId=kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"],

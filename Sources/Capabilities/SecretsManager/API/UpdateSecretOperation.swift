@@ -2,6 +2,7 @@ internal import API
 internal import Access
 internal import KMS
 internal import Keyring
+internal import Logging
 internal import Policies
 internal import Secrets
 internal import State
@@ -122,6 +123,13 @@ enum UpdateSecretOperation: SecretOperation {
                 })
         } catch {
             guard error.code.jsonForm.status < 500 else { throw error }
+            // AWS's response has no member for this, so only the operator can be told.
+            call.services.state.logger.warning(
+                "a version was not re-encrypted under its secret's new KMS key",
+                metadata: [
+                    "secret": "\(storedValue.version.arn)", "version": "\(id.rawValue)",
+                    "error": "\(error.message ?? "")",
+                ])
             return nil
         }
     }
