@@ -158,6 +158,17 @@ def test_change_of_the_grant_or_of_the_team_ends_the_access(node, provider, scen
     assert "requires approval" in refusal(done)
 
 
+def test_grant_and_revoke_say_that_they_end_approvals(node, scene):
+    scene.approved()
+    grant = ("--team", scene.team, "--read", scene.pattern)
+    ended = "All requests and approvals under that grant have ended."
+    assert ended in access(node, "grant", *grant, "--approvers", scene.approvers, "--max-duration", "2h").stdout
+    scene.approved()
+    assert scene.person.read(scene.db) == "ok"
+    assert access(node, "revoke", *grant).stdout == f"Removed the grant.\n{ended}\n"
+    assert scene.person.read(scene.db) == DENIED
+
+
 def test_stale_read_honours_grants_but_no_approval(node, scene):
     put_grant(node, Team=scene.team, Pattern=scene.api)
     request = scene.approved(scene.pattern)

@@ -56,7 +56,7 @@ def test_grants_of_teams_and_the_person_add_up_in_one_session(node, provider, te
     assert found == sorted(f"{folder}/db" for folder in (shop, payments, own))
     assert access(node, "grant", "--team", team, "--read", f"{shop}/*").stdout.startswith("Already granted")
 
-    access(node, "revoke", "--team", team, "--read", f"{shop}/*")
+    assert access(node, "revoke", "--team", team, "--read", f"{shop}/*").stdout == "Removed the grant.\n"
     assert [person.read(f"{folder}/db") for folder in (shop, payments)] == [DENIED, "ok"]
     assert "no such grant" in refused(node, "revoke", "--team", team, "--read", f"{shop}/*")
 

@@ -30,7 +30,7 @@ extension AccessCommands.Grant {
             replaced: answer["Replaced"].map(GrantRow.init))
         let lines =
             ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
-            + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
+            + (result.replaced.map { ["It replaces: \($0.sentence)"] + $0.removalNotes } ?? [])
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
         for warning in answer.list("Warnings").compactMap(\.text) {
             FileHandles.printToStandardError("Warning: \(warning)")
@@ -53,6 +53,7 @@ extension AccessCommands.Revoke {
         let result = Result(
             changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantRow.init))
         var lines = result.changed ? ["Removed the grant."] : []
+        lines += answer.list("Removed").flatMap { GrantRow($0).removalNotes }
         if !result.remaining.isEmpty { lines += ["These remain:"] + result.remaining.map { "  " + $0.sentence } }
         if !target.person.isEmpty {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
@@ -137,6 +138,9 @@ private struct GrantRow: Encodable {
                 + (rotateAfter ? ", then rotate" : "")
         }
     }
+
+    /// The lines that say what else ends when this grant is removed or replaced.
+    var removalNotes: [String] { approvers == nil ? [] : ["All requests and approvals under that grant have ended."] }
 
     var sentence: String {
         let action = pattern.map { "\(right == "read" ? "read" : "read and write") \($0)" } ?? "do everything"

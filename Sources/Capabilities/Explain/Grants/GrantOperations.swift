@@ -182,6 +182,7 @@ enum DeleteAccessGrant: GrantChange {
             }
             return ClosureOutput { json in
                 json.member("Changed", !removed.isEmpty)
+                json.member("Removed", objects: removed.map(GrantOutput.init))
                 json.member("Remaining", objects: remaining.prefix(remainingCountMax).map(GrantOutput.init))
             }
         }
