@@ -91,6 +91,10 @@ def test_nothing_is_registered_for_input_that_cannot_work(node, cli, sm):
     assert "--kind generated" in cli.refusal("rotate", folder + "token")
     assert "must name the administrator's secret" in cli.refusal("rotate", folder + "wide")
     assert "secret restore" in cli.refusal("rotate", folder + "gone")
+    mistyped = ("rotate", folder + "token", "--function", "mistyped")
+    assert "there is no function 'arn:aws:lambda:" in cli.refusal(*mistyped)
+    unchecked = cli.as_identity(user(node, *TO_ROTATE)).attempt(*mistyped)
+    assert unchecked.returncode == 1 and b"may not exist" in unchecked.stderr and b"cannot invoke" in unchecked.stderr
     for schedule in ("30", "1h", "0d", "d", ""):
         assert "from 4h to 1000d" in cli.refusal("rotate", folder + "token", "--every", schedule)
     assert command(node, "function", "list").stdout == before

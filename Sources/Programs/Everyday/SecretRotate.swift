@@ -3,9 +3,11 @@ internal import AgentConfig
 internal import ArgumentParser
 internal import CommandLine
 internal import Crypto
+internal import Encodings
 internal import FoundationEssentials
 internal import HTTPClient
 internal import JSON
+internal import NIOHTTP1
 internal import RotationClient
 internal import SecretReader
 
@@ -100,6 +102,17 @@ struct SecretRotate: AsyncParsableCommand {
         if answer.message?.contains("previous rotation isn't complete") == true {
             let pendingVersion = SecretMetadata(try await secret.call("DescribeSecret")).pendingVersion
             answer = try await rotate(to: pendingVersion ?? newVersion)
+        }
+        // Like AWS, RotateSecret reports a missing function as one that it may not invoke.
+        if let function, answer.message?.contains("cannot invoke the specified Lambda function") == true {
+            let lookup = try? await client.lambda(.GET, "/\(function.percentEncoded)/configuration")
+            guard lookup?.status != 404 else {
+                throw CommandFailure(
+                    description: "there is no function '\(function)'; 'conclave function list' shows the functions")
+            }
+            if lookup?.status != 200 {
+                FileHandles.printToStandardError("Check the name '\(function)': the function may not exist.")
+            }
         }
         let version = try await secret.checkResponse(answer)["VersionId"]?.text ?? newVersion
         if version != newVersion {
