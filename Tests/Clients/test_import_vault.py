@@ -269,6 +269,9 @@ def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(
         ):
             said = importer(VAULT_ADDR=server.url, VAULT_CACERT=other).stderr
             assert "is not trusted" in said and "VAULT_CACERT" in said and "tls/ca.pem" not in said
+            assert "VAULT_SKIP_VERIFY" not in said
+        said = importer(VAULT_ADDR=server.url, VAULT_CACERT=other, VAULT_SKIP_VERIFY="true").stderr
+        assert "is not trusted" in said and "ignores VAULT_SKIP_VERIFY" in said
     with running_vault(create_certificate(tmp_path, "misnamed", root, hosts=["vault.test"])) as server:
         assert "a name that is in its certificate" in importer(VAULT_ADDR=server.url).stderr
 

@@ -27,7 +27,8 @@ struct VaultClient {
     static func tls(caPath: String?, variable: (String) -> String?) throws(CommandFailure) -> ClientTLS {
         var tls = ClientTLS(
             caPath: caPath ?? variable("VAULT_CACERT") ?? variable("VAULT_CAPATH"),
-            unknownCAAdvice: "give Vault's authority with --from-ca-bundle, VAULT_CACERT or VAULT_CAPATH")
+            unknownCAAdvice: "give Vault's authority with --from-ca-bundle, VAULT_CACERT or VAULT_CAPATH"
+                + (variable("VAULT_SKIP_VERIFY") == nil ? "" : "; the import ignores VAULT_SKIP_VERIFY"))
         let certificate = variable("VAULT_CLIENT_CERT")
         let key = variable("VAULT_CLIENT_KEY")
         guard (certificate == nil) == (key == nil) else {
