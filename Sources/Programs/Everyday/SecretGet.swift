@@ -49,15 +49,10 @@ struct SecretGet: AsyncParsableCommand, VersionSelectingCommand {
             try reference.member.map { FetchedSecretValue(isText: true, bytes: try fetched.member($0)) }
             ?? fetched.value
         if options.format == .json { return FileHandles.print(Self.json(of: value, in: fetched)) }
-        try Self.print(value.bytes)
-    }
-
-    private static func print(_ value: SecretBytes) throws {
-        let isWritten = value.withUnsafeBytes { bytes in
-            guard isatty(STDOUT_FILENO) == 1 else { return FileHandles.writeUnescaped(bytes, to: STDOUT_FILENO) }
-            return FileHandles.write(bytes) && (bytes.last == UInt8(ascii: "\n") || FileHandles.write("\n"))
+        try value.bytes.writeToStandardOutput()
+        if isatty(STDOUT_FILENO) == 1, value.bytes.withUnsafeBytes({ $0.last != UInt8(ascii: "\n") }) {
+            FileHandles.print("\n")
         }
-        guard isWritten else { throw CommandFailure(attempt: "write the value") }
     }
 
     private static func json(of value: FetchedSecretValue, in fetched: FetchedVersion) -> SecretBytes {

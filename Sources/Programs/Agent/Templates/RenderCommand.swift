@@ -3,7 +3,6 @@ internal import AgentConfig
 package import ArgumentParser
 internal import CommandLine
 internal import Crypto
-internal import Glibc
 internal import JSON
 internal import NIOCore
 internal import SecretReader
@@ -57,7 +56,7 @@ package struct RenderCommand: AsyncParsableCommand {
         if options.format == .json {
             FileHandles.print(report(text, fetchedVersions.distinctVersions(of: template.references)))
         } else if file == nil {
-            try Self.print(text)
+            try text.writeToStandardOutput()
         }
     }
 
@@ -68,16 +67,6 @@ package struct RenderCommand: AsyncParsableCommand {
             mode: try mode.map { RawSetting(text: $0, origin: "--mode") }?.parse(SecretFileSpec.parseMode(_:))
                 ?? SecretFileSpec.modeDefault,
             owner: try owner.map { RawSetting(text: $0, origin: "--owner") }?.parse(FileOwner.parse))
-    }
-
-    /// Writes the exact bytes, except to a terminal, which gets no control characters.
-    private static func print(_ text: SecretBytes) throws(CommandFailure) {
-        let isWritten = text.withUnsafeBytes {
-            isatty(STDOUT_FILENO) == 1 ? FileHandles.write($0) : FileHandles.writeUnescaped($0, to: STDOUT_FILENO)
-        }
-        guard isWritten else {
-            throw CommandFailure(description: "the output could not be written: \(String(cString: strerror(errno)))")
-        }
     }
 
     private func report(_ text: SecretBytes, _ usedVersions: [FetchedVersion]) -> SecretBytes {

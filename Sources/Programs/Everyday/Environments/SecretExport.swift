@@ -131,10 +131,7 @@ struct SecretExport: AsyncParsableCommand {
         {
             throw CommandFailure(attempt: "make the output file private")
         }
-        let isWritten = text.withUnsafeBytes {
-            isatty(STDOUT_FILENO) == 1 ? FileHandles.write($0) : FileHandles.writeUnescaped($0, to: STDOUT_FILENO)
-        }
-        guard isWritten else { throw CommandFailure(attempt: "write the output") }
+        try text.writeToStandardOutput()
     }
 
     private static func refusal(_ cause: String, _ details: [String]) -> CommandFailure {
