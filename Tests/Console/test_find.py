@@ -220,9 +220,7 @@ def test_folder_reader_sees_only_that_folder_and_cannot_change_it(console, reade
     console.assert_disabled("Store a new secret", "secretsmanager:CreateSecret")
     console.choose("Sort by", "Name, Z to A")
     console.assert_rows([sample_folder + SHOP[2], sample_folder + SHOP[1]])
-    console.tick("Select all on this page")
-    for label, right in (("Tag", "TagResource"), ("Replicate", "ReplicateSecretToRegions"), ("Delete", "DeleteSecret")):
-        console.assert_disabled(f"{label} selected", f"secretsmanager:{right}")
+    expect(console.active_area.get_by_role("checkbox", name="Select ")).to_have_count(0)
     console.press("Find anything")
     console.enter(QUICK, "stripe")
     expect(console.active_area.get_by_role("option")).to_have_text([sample_folder + SHOP[2]])

@@ -87,6 +87,27 @@ def test_nothing_that_a_restricted_person_is_offered_is_refused(window, node, ia
         check_accessibility(console, f"restricted-{title}")
 
 
+@LONG
+def test_writer_is_offered_only_the_bulk_actions_and_details_of_the_grant(window, node, iam, sm, name):
+    sm.create_secret(Name=f"{name}/api", SecretString="x")
+    iam.create_user(UserName=name)
+    granted = conclave("access", "grant", "--write", f"{name}/*", "--user", name, **node.client_environment())
+    assert granted.returncode == 0, granted.stderr
+    console = window().load("secrets", folder=f"{name}/").sign_in(iam.create_access_key(UserName=name)["AccessKey"])
+    console.tick("Select all on this page")
+    for label, right in (("Tag", "TagResource"), ("Replicate", "ReplicateSecretToRegions")):
+        console.assert_disabled(f"{label} selected", f"secretsmanager:{right}")
+    expect(console.control("Delete selected")).to_be_enabled()
+
+    console.go("secrets", f"{name}/api")
+    console.press("Edit details")
+    console.enter("Description", "new")
+    expect(console.active_area.get_by_label("Encryption key")).to_have_count(0)
+    console.press("Save")
+    console.assert_text("The details are saved")
+    assert sm.describe_secret(SecretId=f"{name}/api")["Description"] == "new"
+
+
 def test_restricted_person_opens_on_their_secrets(console, node, sm, reader, name):
     sm.create_secret(Name=f"{name}/api", SecretString="x")
     console.load().sign_in(reader(f"{name}/")).assert_rows(["api"])

@@ -1,5 +1,6 @@
 // Multi-selection of secrets, and bulk actions on the selection.
 
+import { mayUseAny } from "../api/rights.js";
 import { ifAllowed, secrets } from "../api/services.js";
 import { session } from "../api/session.js";
 import { ask, button } from "../ui/actions.js";
@@ -11,6 +12,7 @@ import { inTurns } from "../ui/turns.js";
 
 const REPLICA_WAIT_MILLISECONDS = 10_000;
 const REPLICA_PAUSE_MILLISECONDS = 250;
+const BULK_ACTIONS = ["TagResource", "ReplicateSecretToRegions", "RestoreSecret", "DeleteSecret"];
 
 /**
  * The last selection and the URL of its list. It is restored only for that list, since it would be unexpected in any
@@ -29,6 +31,8 @@ export function newSelection(reload, place) {
   const every = checkbox({ onchange: () => set([...boxes.keys()], every.checked) });
   const everyField = checkField("Select all on this page", every);
   const actions = h(".row");
+  const bar = h(".selection.row.spread", everyField, actions);
+  mayUseAny(BULK_ACTIONS.map((action) => [`secretsmanager:${action}`])).then((isAllowed) => bar.classList.toggle("no-actions", !isAllowed));
 
   function set(some, isChosen) {
     for (const secret of some) isChosen ? chosen.set(secret.ARN, secret) : chosen.delete(secret.ARN);
@@ -65,7 +69,7 @@ export function newSelection(reload, place) {
   }
 
   return {
-    bar: h(".selection.row.spread", everyField, actions),
+    bar,
     /** Sets the secrets on the current page. */
     show(some) {
       const boxOf = (secret) => checkbox({ "aria-label": `Select ${secret.Name}`, onchange: ({ target }) => set([secret], target.checked) });

@@ -114,11 +114,15 @@ async function detailsCard(secret) {
     "Encryption key": secret.KmsKeyId ?? DEFAULT_KEY,
     ARN: h("code", secret.ARN),
   });
-  const editor = secret.isEditable && button("Edit", () => editDetails(secret), { of: "details", needs: needs(secret, "UpdateSecret") });
+  // A grant to write allows UpdateSecret only without a key, which the permission check cannot tell. So the key is
+  // offered to callers with a right that such a grant lacks: to list keys, or to change who may read the secret.
+  const mayChangeKey = mayUseAny([["kms:ListAliases", "*"], ...needs(secret, "PutResourcePolicy")]);
+  const edit = async () => editDetails(secret, await mayChangeKey);
+  const editor = secret.isEditable && button("Edit", edit, { of: "details", needs: needs(secret, "UpdateSecret") });
   return card("Details", editor, details);
 }
 
-function editDetails(secret) {
+function editDetails(secret, mayChangeKey) {
   const description = textarea({ rows: 2, value: secret.Description, maxlength: 2048 });
   const untouched = description.value;
   const newDescription = () => (description.value === untouched ? undefined : withLineEnds(description.value, secret.Description));
@@ -126,7 +130,7 @@ function editDetails(secret) {
   const newKey = () => (key.read() === secret.KmsKeyId ? undefined : (key.read() ?? DEFAULT_KEY));
   ask({
     title: "Edit the details",
-    content: [field("Description", description), key.element],
+    content: [field("Description", description), mayChangeKey && key.element],
     change: () =>
       secrets("UpdateSecret", { SecretId: secret.ARN, ClientRequestToken: crypto.randomUUID(), Description: newDescription(), KmsKeyId: newKey() }),
     done: "The details are saved.",
