@@ -1,5 +1,6 @@
 -- wrk: prepared requests, one after the other. When a thread's share is used up, it stops or begins again.
--- Arguments: the file that holds them, each followed by a zero byte; the number of wrk's threads; "once" or "again".
+-- Arguments: the file that holds them, each followed by a zero byte; the number of wrk's threads; "once" or "again";
+-- optionally the milliseconds that a connection pauses before each request.
 -- What is sent in the first half second does not count for the rate: the connections are made then.
 local ffi = require("ffi")
 ffi.cdef [[
@@ -25,6 +26,9 @@ function init(arguments)
     all = assert(io.open(arguments[1], "rb")):read("*a")
     stride = tonumber(arguments[2])
     again = arguments[3] == "again"
+    if arguments[4] then
+        delay = function() return tonumber(arguments[4]) end
+    end
     -- Offsets, not strings: LuaJIT keeps all strings in one hash table, where similar long ones collide.
     ends, count = {[0] = 0}, 0
     while ends[count] < #all do

@@ -14,14 +14,15 @@ from support.node import executable, plain_environment
 from support.snapshots import schedule, wait_until_shipped
 from support.waiting import wait_for
 
+from .compare import add_ratio
 from .fleet import Fleet
-from .fleet_rows import OURS, Comparison, Row, build_requests
+from .fleet_rows import OURS, Comparison, build_requests
 from .fleet_turn import LoadRunner
 from .load import wait_until_quiet, wrk_command, wrk_environment, wrk_result
+from .rows import Workload
 from .table import Table, say
 
 SHIPPING_RATIO_MAX = 1.15
-SHIPPING_RATIO_GOAL = 1.03
 # The leader ships a segment every three seconds, and a turn's cost includes its last one.
 SETTLE_SECONDS = 3.5
 MEMORY_MIB = 300
@@ -35,7 +36,6 @@ WRITE_RATE = 10_000
 def start_fleet(name: str, place: Path, stack: ExitStack, secrets: int, *schedule_options: str) -> Fleet:
     """Returns a fleet that has saved its first snapshot to `place`/backups, and finished its first drill."""
     (place / "backups").mkdir(parents=True)
-    say(f"three nodes get {secrets:,} secrets and a schedule")
     fleet = Fleet(name, place / "nodes", stack, None, secrets, ["--snapshot-directory", str(place / "backups")])
     schedule(fleet.nodes[0], "--every", "1d", *schedule_options)
     wait_for(lambda: schedule(fleet.nodes[0]).get("proved_at"), 600, "the first drill", every=1)
@@ -50,22 +50,17 @@ def measure_shipping(table: Table, place: Path, *, secrets: int, rounds: int, se
             start_fleet(OURS, place / "with", stack, secrets),
             start_fleet("without", place / "without", stack, secrets, "--no-continuous"),
         ]
-        row = Row("shipping", "the fleet writes, with shipping", write_share=1)
+        row = Workload("shipping", "the fleet writes, with shipping", write_share=1)
         loader = LoadRunner(place, seconds, SETTLE_SECONDS)
-        comparison = Comparison(row, fleets, {fleet.name: range(secrets) for fleet in fleets}, loader, rounds)
+        comparison = Comparison(row, fleets, [range(secrets)] * 2, loader, rounds)
         wait_until_shipped(fleets[0].nodes[0])
     if len(list((place / "with/backups").glob("*.snapshot"))) > 1:
         raise SystemExit("shipping did not keep up with the writes, so the cluster saved another snapshot")
-    ratios = comparison.ratios("without", lambda turn: turn.microseconds)
-    ratio = comparison.ratio("without", lambda turn: turn.microseconds)
-    ours, theirs = (f"{comparison.typical(fleet.name).microseconds:,.0f}" for fleet in fleets)
-    what = f"{row.what}: processor time, us; peer without; rounds {min(ratios):.2f} to {max(ratios):.2f}"
-    goal = f"<= {SHIPPING_RATIO_MAX}, goal {SHIPPING_RATIO_GOAL}"
-    table.add(what, ours, theirs, f"{ratio:.2f}", goal, ratio <= SHIPPING_RATIO_MAX)
-    shutil.rmtree(place)
+    what = f"{row.description}: processor time, µs; peer without"
+    add_ratio(table, what, comparison.costs(), comparison.costs("without"), SHIPPING_RATIO_MAX)
 
 
-def measure_restore(table: Table, place: Path, sizes: list[int], *, secrets: int, seconds: int) -> None:
+def measure_restore(table: Table, place: Path, *, sizes: list[int], secrets: int, seconds: int) -> None:
     """Restores the first snapshot with more and more changes, while the cluster is idle."""
     with ExitStack() as stack:
         fleet = start_fleet(OURS, place, stack, secrets)
@@ -102,7 +97,7 @@ def measure_restore(table: Table, place: Path, sizes: list[int], *, secrets: int
 
 def write(fleet: Fleet, secrets: list[int], place: Path, seconds: int) -> dict[str, int]:
     """Writes to the secrets through the leader, until all are written or the time is up. Returns wrk's result."""
-    url = f"https://{fleet.leader_host}"
+    url = f"https://{fleet.hosts[fleet.leader()]}"
     requests = build_requests(fleet, "write", secrets)
     command = wrk_command(url, requests, place / "requests", again=False, seconds=seconds, threads=1)
     done = subprocess.run(command, capture_output=True, text=True, env=wrk_environment())

@@ -48,11 +48,12 @@ class Door:
 
 class Conclave:
     def __init__(
-        self, folder: Path, stack: ExitStack, program: Path | None = None, *, has_trail: bool = False, options: Sequence[str] = ()
+        self, folder: Path, stack: ExitStack, program: Path | None = None, *, has_trail: bool = False, options: Sequence[str] = (),
+        delay_seconds: float = 0,
     ) -> None:
-        """`program`: the executable of another release. `options`: for each node."""
-        folder.mkdir()
-        network = DirectNetwork()
+        """`program`: the executable of another release. `options`: for each node. `delay_seconds`: between the nodes, each way."""
+        folder.mkdir(parents=True)
+        network = LoopbackNetwork(delay_seconds) if delay_seconds else DirectNetwork()
         stack.callback(network.remove)
         self.cluster = Cluster(
             folder, "", Program(program or Path(executable())), network, stack, images=False, throttles=False, true_clocks=True,

@@ -14,7 +14,8 @@ from browser import Console, chromium
 
 from support.node import Node, with_options
 
-from .load import load_all, token, value, without_trail
+from .compare import single_node
+from .load import load_all, token, value
 from .table import Table, say
 
 ROUNDS = 7
@@ -46,24 +47,21 @@ def name_of(number: int, size: int) -> str:
     return f"team-{number * FOLDERS // size:02d}/prod/service-{number:06d}/{kind}"
 
 
-def measure_console(table: Table, place: Path, size: int) -> None:
+def measure_console(table: Table, place: Path, *, sizes: list[int]) -> None:
+    size = max(sizes)
     # A single event loop, so that the search and the concurrent reads share it.
-    node = Node(place / "console", options=["--event-loops", "1", *without_trail()], log_level="info")
-    try:
-        node.init()
+    with single_node(place / "console", 1) as node:
         say(f"{size:,} secrets in {FOLDERS} folders")
         text = value()
         secrets = [
             {"Name": name_of(number, size), "ClientRequestToken": token(number), "SecretString": text}
             for number in range(size)
         ]
-        load_all(node.start(), "CreateSecret", secrets)
+        load_all(node, "CreateSecret", secrets)
         measure_search(table, node, size)
         measure_concurrent_reads(table, node, size)
         with chromium() as browser:
             measure_pages(table, Console(browser, node).load().sign_in(), size)
-    finally:
-        node.end()
 
 
 def search_request(node: Node, **members: Any) -> bytes:

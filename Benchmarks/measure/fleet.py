@@ -7,21 +7,23 @@ from __future__ import annotations
 import json
 import urllib.request
 import uuid
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 import boto3
 from botocore.config import Config
 
 from support.signing import Signer
+from support.wire import Connection
 
 from .clusters import LEADER, Conclave
-from .load import load_all, token, value, wait_until_quiet
+from .load import load_all, token, value, wait_until_quiet, wrk_command
+from .table import say
 
-SECRETS = 20_000
 TEAMS = 200
 # A node tracks the day's first read for at most this many secrets at a time.
 FIRST_READS_MAX = 10_000
@@ -38,40 +40,71 @@ def path(secret: int) -> str:
     return f"{folder(secret % TEAMS)}/{secret:07d}"
 
 
-class Store(Protocol):
-    """Conclave or a product it is compared with, holding the fleet's secrets. Any of its `hosts` accepts any
-    request.
-    """
+class Store(ABC):
+    """Conclave or a product it is compared with, holding the fleet's secrets. Any node accepts any request."""
 
     name: str
+    # One for each node.
     hosts: list[str]
     pids: list[int]
 
+    @abstractmethod
     def request(self, kind: str, secret: int) -> bytes:
         """Builds a request. `kind` is "read", "stale read" or "write" (made by the secret's team), or "root read".
 
         A store only needs to support the kinds of the benchmark rows that it takes part in.
         """
 
+    def load_command(
+        self, node: int, requests: Sequence[bytes], file: Path, *, again: bool, seconds: int, connections: int
+    ) -> list[str]:
+        """Writes the requests to `file`, and returns the command that sends them to one node."""
+        url = f"https://{self.hosts[node]}"
+        return wrk_command(url, requests, file, again=again, seconds=seconds, threads=1, connections=connections)
 
-class Fleet:
+
+class ReplicatedStore(Store):
+    """A store that elects a leader. Nodes are identified by their index in `hosts`."""
+
+    @abstractmethod
+    def connect(self, node: int, *, timeout: float = 20) -> Connection: ...
+
+    @abstractmethod
+    def leader(self) -> int: ...
+
+    @abstractmethod
+    def restart(self, node: int) -> None:
+        """Starts a node that was killed, and waits until the cluster is healthy."""
+
+
+class Fleet(ReplicatedStore):
     """Conclave as a `Store`."""
 
     def __init__(
-        self, name: str, place: Path, stack: ExitStack, program: Path | None, secrets: int, options: Sequence[str] = ()
+        self,
+        name: str,
+        place: Path,
+        stack: ExitStack,
+        program: Path | None,
+        secrets: int,
+        options: Sequence[str] = (),
+        delay_seconds: float = 0,
     ) -> None:
+        say(f"{name}: three nodes get {TEAMS} roles and {secrets:,} secrets")
         self.name = name
-        conclave = Conclave(place, stack, program, has_trail=True, options=options)
-        self.nodes = list(conclave.cluster.nodes.values())
+        self.conclave = Conclave(place, stack, program, has_trail=True, options=options, delay_seconds=delay_seconds)
+        self.nodes = list(self.conclave.cluster.nodes.values())
         self.hosts = [node.addresses.api for node in self.nodes]
-        self.pids = conclave.pids
-        self.doors = [conclave.door_of(node) for node in self.nodes]
-        self._root = conclave.door(LEADER)
-        self.leader_host = self._root.host
+        self.pids = self.conclave.pids
+        self.doors = [self.conclave.door_of(node) for node in self.nodes]
+        self._root = self.conclave.door(LEADER)
         self._value = value()
         self._iam = self._client("iam", self._root.signer)
         self._secrets = self._client("secretsmanager", self._root.signer)
-        self._sessions = self._make_sessions()
+        user = self._iam.create_user(UserName="launcher")["User"]["Arn"]
+        self._sts = self._client("sts", self._signer(self._iam.create_access_key(UserName="launcher")["AccessKey"]))
+        self._roles = [self._create_role(team, user) for team in range(TEAMS)]
+        self.renew_sessions()
         for first in range(0, secrets, BATCH):
             numbers = range(first, min(first + BATCH, secrets))
             members = [
@@ -80,6 +113,19 @@ class Fleet:
             load_all(self._root, "CreateSecret", members)
         wait_until_quiet(self.pids)
         self.bytes_per_secret = next(self.nodes[0].data.rglob("data.mdb")).stat().st_blocks * 512 / secrets
+
+    def connect(self, node: int, *, timeout: float = 20) -> Connection:
+        return self.doors[node].connect(timeout=timeout)
+
+    def leader(self) -> int:
+        return self.nodes.index(self.conclave.node(LEADER))
+
+    def restart(self, node: int) -> None:
+        self.nodes[node].kill()
+        self.nodes[node].start()
+        self.pids[node] = self.nodes[node].pid
+        self.nodes[node].wait_until_serving()
+        self.conclave.cluster.wait_until_healthy()
 
     def _client(self, service: str, signer: Signer) -> Any:
         return boto3.client(
@@ -92,18 +138,16 @@ class Fleet:
             aws_secret_access_key=signer.secret_access_key,
         )
 
-    def _make_sessions(self) -> list[tuple[Signer, str]]:
-        """Returns a signer and a session token for each team."""
-        user = self._iam.create_user(UserName="launcher")["User"]["Arn"]
-        sts = self._client("sts", self._signer(self._iam.create_access_key(UserName="launcher")["AccessKey"]))
+    def _create_role(self, team: int, user: str) -> str:
         trust = policy({"Principal": {"AWS": user}, "Action": "sts:AssumeRole"})
-        sessions = []
-        for team in range(TEAMS):
-            role = self._iam.create_role(RoleName=folder(team), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-            self._put_policy(team)
-            session = sts.assume_role(RoleArn=role, RoleSessionName="application")["Credentials"]
-            sessions.append((self._signer(session), session["SessionToken"]))
-        return sessions
+        role = self._iam.create_role(RoleName=folder(team), AssumeRolePolicyDocument=trust)["Role"]
+        self._put_policy(team)
+        return str(role["Arn"])
+
+    def renew_sessions(self) -> None:
+        """Gives each team a session, which lasts an hour."""
+        sessions = [self._sts.assume_role(RoleArn=it, RoleSessionName="application") for it in self._roles]
+        self._sessions = [(self._signer(it["Credentials"]), it["Credentials"]["SessionToken"]) for it in sessions]
 
     def _signer(self, key: dict[str, str]) -> Signer:
         return replace(self._root.signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])

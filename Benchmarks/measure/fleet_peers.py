@@ -1,28 +1,28 @@
-"""The products that the fleet benchmark compares with, all over TLS.
-
-Vault and etcd hold the fleet's secrets on three nodes each. nginx only shows the cost of a connection.
-"""
+"""Vault, nginx, and what Vault shares with etcd. All are called over TLS; nginx only shows the cost of a connection."""
 
 from __future__ import annotations
 
-import base64
+import functools
 import json
 import os
 import urllib.request
 import uuid
+from abc import abstractmethod
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 from harness.network import free_ports
+from harness.system import run
 from support.certificates import Authority
 from support.waiting import wait_for
 from support.wire import Connection, tls_context
 
 from .clusters import NODES, START_SECONDS
-from .fleet import TEAMS, folder, path
+from .fleet import TEAMS, ReplicatedStore, Store, folder, path
 from .load import send_all, value
 from .peers import nginx, process
+from .table import say
 
 # Roughly the size of Conclave's response.
 ANSWER_BYTES = 1_300
@@ -37,10 +37,13 @@ def http_request(method: str, target: str, body: Any = None, headers: str = "") 
     return f"{head}{headers}\r\n".encode() + content
 
 
-class Peer:
+class Peer(ReplicatedStore):
     """Base class for a three-process cluster that shares one certificate of the same kind as Conclave's."""
 
+    version: str
+
     def __init__(self, place: Path, stack: ExitStack) -> None:
+        say(f"{self.name} starts")
         place.mkdir()
         self._place = place
         self._stack = stack
@@ -49,15 +52,84 @@ class Peer:
         self._ca_file = str(authority.file)
         self._context = tls_context(self._ca_file)
         self._value = value()
-        addresses = [f"127.0.0.1:{port}" for port in free_ports(2 * NODES)]
-        self.hosts = addresses[:NODES]
-        self._peer_hosts = addresses[NODES:]
-        self.pids: list[int] = []
+        self._commands: dict[int, list[str]] = {}
+        self.hosts = [f"127.0.0.1:{port}" for port in free_ports(NODES)]
+        self.pids = [0] * NODES
 
-    def _start(self, command: list[str], **environment: str) -> None:
-        self.pids.append(
-            self._stack.enter_context(process(command, self._place / f"log-{len(self.pids)}", **environment)).pid
+    def _start(self, node: int, command: list[str]) -> None:
+        self._commands[node] = command
+        self.pids[node] = self._stack.enter_context(process(command, self._place / f"log-{node}")).pid
+
+    def _address(self, node: int) -> tuple[str, int]:
+        address, _, port = self.hosts[node].partition(":")
+        return address, int(port)
+
+    @abstractmethod
+    def _is_leader(self, node: int) -> bool: ...
+
+    def leader(self) -> int:
+        leaders = wait_for(lambda: list(filter(self._is_leader, range(NODES))), START_SECONDS, "a leader", every=0.1)
+        return int(leaders[0])
+
+
+class Vault(Peer):
+    """Vault with Raft storage, the versioned KV engine, a token and a policy per team, and a file audit device."""
+
+    name = "Vault"
+
+    def __init__(self, place: Path, stack: ExitStack, program: Path, secrets: int) -> None:
+        super().__init__(place, stack)
+        vault = ["env", f"HOME={place}", "CHECKPOINT_DISABLE=1", str(program)]
+        self.version = run([*vault, "version"]).split()[1].strip("v,")
+        for node in range(NODES):
+            self._start(node, [*vault, "server", "-config", str(self._configure(node))])
+        first = self.hosts[0]
+        self._call_until_accepted(first, "/v1/sys/seal-status")
+        keys = self._call(first, "/v1/sys/init", {"secret_shares": 1, "secret_threshold": 1})
+        self._root = keys["root_token"]
+        self._unseal_key = keys["keys"][0]
+        for host in self.hosts:
+            if host != first:
+                join = {"leader_api_addr": f"https://{first}", "leader_ca_cert": Path(self._ca_file).read_text()}
+                self._call_until_accepted(host, "/v1/sys/storage/raft/join", join)
+            self._unseal(host)
+        self._operate("sys/audit/file", {"type": "file", "options": {"file_path": str(place / "audit.log")}})
+        self._operate("sys/mounts/kv", {"type": "kv", "options": {"version": "2"}})
+        self._call_until_accepted(first, "/v1/kv/config", None, {"X-Vault-Token": self._root})
+        self._tokens = []
+        for team in range(TEAMS):
+            self._put_policy(team)
+            self._tokens.append(
+                self._operate("auth/token/create", {"policies": [folder(team)]})["auth"]["client_token"]
+            )
+        writes = (self.request("write", secret) for secret in range(secrets))
+        send_all(functools.partial(self.connect, 0), writes, connections=128, depth=1)
+        wait_for(self._all_nodes_are_voters, START_SECONDS, "every node of Vault to vote", every=0.5)
+
+    def _configure(self, number: int) -> Path:
+        data = self._place / f"node-{number}"
+        file = self._place / f"node-{number}.json"
+        data.mkdir()
+        host = self.hosts[number]
+        peer = f"127.0.0.1:{free_ports(1)[0]}"
+        listener = {
+            "address": host,
+            "cluster_address": peer,
+            "tls_cert_file": self._certificate,
+            "tls_key_file": self._key,
+        }
+        file.write_text(
+            json.dumps(
+                {
+                    "disable_mlock": True,
+                    "api_addr": f"https://{host}",
+                    "cluster_addr": f"https://{peer}",
+                    "listener": {"tcp": listener},
+                    "storage": {"raft": {"path": str(data), "node_id": data.name}},
+                }
+            )
         )
+        return file
 
     def _call(self, host: str, target: str, body: Any = None, headers: dict[str, str] | None = None) -> Any:
         request = urllib.request.Request(
@@ -78,72 +150,31 @@ class Peer:
             except OSError:
                 return []
 
-        return wait_for(accepted, START_SECONDS, f"{target} of {self._place.name} to be answered", every=0.2)[0]
+        return wait_for(accepted, START_SECONDS, f"{target} of Vault to be answered", every=0.2)[0]
 
-    def _connect(self, *, timeout: float) -> Connection:
-        address, _, port = self.hosts[0].partition(":")
-        return Connection((address, int(port)), self._context, timeout=timeout)
+    def _unseal(self, host: str) -> None:
+        self._call_until_accepted(host, "/v1/sys/unseal", {"key": self._unseal_key})
+        self._call_until_accepted(host, "/v1/sys/health?standbyok=true")
 
+    def _leader_status(self, node: int) -> Any:
+        return self._call_until_accepted(self.hosts[node], "/v1/sys/leader")
 
-class Vault(Peer):
-    """Vault with Raft storage, the versioned KV engine, a token and a policy per team, and a file audit device."""
+    def _is_leader(self, node: int) -> bool:
+        return bool(self._leader_status(node)["is_self"])
 
-    name = "Vault"
-
-    def __init__(self, place: Path, stack: ExitStack, program: Path, secrets: int) -> None:
-        super().__init__(place, stack)
-        for number in range(NODES):
-            self._start(
-                [str(program), "server", "-config", str(self._configure(number))],
-                HOME=str(place),
-                CHECKPOINT_DISABLE="1",
-            )
-        first = self.hosts[0]
-        self._call_until_accepted(first, "/v1/sys/seal-status")
-        keys = self._call(first, "/v1/sys/init", {"secret_shares": 1, "secret_threshold": 1})
-        self._root = keys["root_token"]
-        for host in self.hosts:
-            if host != first:
-                join = {"leader_api_addr": f"https://{first}", "leader_ca_cert": Path(self._ca_file).read_text()}
-                self._call_until_accepted(host, "/v1/sys/storage/raft/join", join)
-            self._call(host, "/v1/sys/unseal", {"key": keys["keys"][0]})
-            self._call_until_accepted(host, "/v1/sys/health?standbyok=true")
-        self._operate("sys/audit/file", {"type": "file", "options": {"file_path": str(place / "audit.log")}})
-        self._operate("sys/mounts/kv", {"type": "kv", "options": {"version": "2"}})
-        self._call_until_accepted(first, "/v1/kv/config", None, {"X-Vault-Token": self._root})
-        self._tokens = []
-        for team in range(TEAMS):
-            self._put_policy(team)
-            self._tokens.append(
-                self._operate("auth/token/create", {"policies": [folder(team)]})["auth"]["client_token"]
-            )
-        send_all(self._connect, (self.request("write", secret) for secret in range(secrets)), connections=128, depth=1)
-        wait_for(self._all_nodes_are_voters, START_SECONDS, "every node of Vault to vote", every=0.5)
-
-    def _configure(self, number: int) -> Path:
-        data = self._place / f"node-{number}"
-        file = self._place / f"node-{number}.json"
-        data.mkdir()
-        host = self.hosts[number]
-        peer = self._peer_hosts[number]
-        listener = {
-            "address": host,
-            "cluster_address": peer,
-            "tls_cert_file": self._certificate,
-            "tls_key_file": self._key,
-        }
-        file.write_text(
-            json.dumps(
-                {
-                    "disable_mlock": True,
-                    "api_addr": f"https://{host}",
-                    "cluster_addr": f"https://{peer}",
-                    "listener": {"tcp": listener},
-                    "storage": {"raft": {"path": str(data), "node_id": data.name}},
-                }
-            )
+    def restart(self, node: int) -> None:
+        self._start(node, self._commands[node])
+        self._unseal(self.hosts[node])
+        committed = self._leader_status(self.leader())["raft_committed_index"]
+        wait_for(
+            lambda: self._leader_status(node).get("raft_applied_index", 0) >= committed,
+            START_SECONDS,
+            "a node of Vault to catch up",
+            every=0.2,
         )
-        return file
+
+    def connect(self, node: int, *, timeout: float = 20) -> Connection:
+        return Connection(self._address(node), self._context, timeout=timeout)
 
     # Calls the first node with the root token.
     def _operate(self, target: str, body: Any = None) -> Any:
@@ -173,72 +204,15 @@ class Vault(Peer):
         self._put_policy(secret % TEAMS)
 
 
-class Etcd(Peer):
-    """etcd, called through its JSON gateway, without authorization, encryption at rest or an audit trail."""
-
-    name = "etcd"
-
-    def __init__(self, place: Path, stack: ExitStack, secrets: int) -> None:
-        super().__init__(place, stack)
-        members = ",".join(f"node-{number}=https://{peer}" for number, peer in enumerate(self._peer_hosts))
-        for number, (host, peer) in enumerate(zip(self.hosts, self._peer_hosts)):
-            self._start(
-                [
-                    "etcd",
-                    "--name",
-                    f"node-{number}",
-                    "--data-dir",
-                    str(place / f"node-{number}"),
-                    "--initial-cluster",
-                    members,
-                    "--listen-client-urls",
-                    f"https://{host}",
-                    "--advertise-client-urls",
-                    f"https://{host}",
-                    "--listen-peer-urls",
-                    f"https://{peer}",
-                    "--initial-advertise-peer-urls",
-                    f"https://{peer}",
-                    "--cert-file",
-                    self._certificate,
-                    "--key-file",
-                    self._key,
-                    "--peer-cert-file",
-                    self._certificate,
-                    "--peer-key-file",
-                    self._key,
-                    "--peer-trusted-ca-file",
-                    self._ca_file,
-                ]
-            )
-        for host in self.hosts:
-            self._call_until_accepted(host, "/v3/kv/range", {"key": base64_text(path(0))})
-        send_all(self._connect, (self.request("write", secret) for secret in range(secrets)), connections=64, depth=4)
-
-    def request(self, kind: str, secret: int) -> bytes:
-        if kind == "write":
-            return http_request(
-                "POST", "/v3/kv/put", {"key": base64_text(path(secret)), "value": base64_text(self._value)}
-            )
-        return http_request(
-            "POST", "/v3/kv/range", {"key": base64_text(path(secret)), "serializable": kind == "stale read"}
-        )
-
-
-def base64_text(text: str) -> str:
-    """Encodes text as base64, which etcd's gateway requires for bytes."""
-    return base64.b64encode(text.encode()).decode()
-
-
-class Nginx:
+class Nginx(Store):
     """A single nginx server that uses the same libssl as Conclave and returns a fixed response."""
 
     name = "nginx"
 
     def __init__(self, place: Path, stack: ExitStack) -> None:
         url, pids = stack.enter_context(nginx(place, os.cpu_count() or 1, ANSWER_BYTES))
-        self.pids: list[int] = pids
-        self.hosts: list[str] = [url.removeprefix("https://")] * NODES
+        self.pids = pids
+        self.hosts = [url.removeprefix("https://")] * NODES
 
     def request(self, kind: str, secret: int) -> bytes:
         return http_request("POST", "/", {"SecretId": path(secret)})

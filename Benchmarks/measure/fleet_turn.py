@@ -1,4 +1,4 @@
-"""Runs one turn of load against a store, with one wrk per node, and measures the cost per request."""
+"""Runs one turn of load against a store, with one load generator per node, and measures the cost per request."""
 
 from __future__ import annotations
 
@@ -8,13 +8,17 @@ import statistics
 import subprocess
 import time
 from collections.abc import Sequence
+from contextlib import ExitStack
 from dataclasses import astuple, dataclass
 from pathlib import Path
+from typing import Any
 
 from support.node import REPOSITORY, resident_bytes
 
 from .fleet import Store
-from .load import cpu_seconds, wait_until_quiet, wrk_command, wrk_environment, wrk_result
+from .load import LoadFailed, cpu_seconds, wait_until_quiet, wrk_environment, wrk_result
+
+SAMPLE_SECONDS = 0.05
 
 
 @dataclass(frozen=True)
@@ -28,8 +32,10 @@ class Turn:
     disk_bytes: float
     disk_flushes: float
     network_bytes: float
-    # Memory of the largest node at the end of the load, excluding the page cache.
+    # The peak of any node during the load, excluding the page cache.
     memory_bytes: float
+    # Error responses and broken connections. The rate and the costs count only the requests that succeeded.
+    failed: float
 
 
 def typical(turns: Sequence[Turn]) -> Turn:
@@ -50,42 +56,51 @@ class LoadRunner:
         )
         self._environment = {**wrk_environment(), "LD_PRELOAD": str(library)}
 
-    def turn(self, store: Store, requests: Sequence[Sequence[bytes]], *, again: bool, clients: int) -> Turn:
-        """`requests` holds one list per node. Background work that the requests cause afterwards is included in the
-        cost.
+    def send(
+        self, store: Store, requests: Sequence[Sequence[bytes]], *, again: bool, clients: int, pause_ms: int = 0
+    ) -> tuple[list[Any], int]:
+        """Returns the result of each node's load generator, and the peak memory of any node.
+
+        `requests` holds one list per node. `pause_ms` precedes each request, and works only with wrk.
         """
-        files = [self._place / f"requests-{number}" for number in range(len(store.hosts))]
-        commands = [
-            wrk_command(
-                f"https://{host}",
-                own,
-                file,
-                again=again,
-                seconds=self.seconds,
-                threads=1,
-                connections=clients // len(store.hosts),
-            )
-            for host, own, file in zip(store.hosts, requests, files)
-        ]
+        with ExitStack() as stack:
+            commands = []
+            for node, own in enumerate(requests):
+                file = self._place / f"requests-{node}"
+                stack.callback(file.unlink)
+                command = store.load_command(
+                    node, own, file, again=again, seconds=self.seconds, connections=clients // len(requests)
+                )
+                commands.append([*command, str(pause_ms)] if pause_ms else command)
+            loads = [
+                subprocess.Popen(it, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self._environment)
+                for it in commands
+            ]
+            for load in loads:
+                stack.callback(load.kill)
+            # The kernel keeps no peak of anonymous memory, so it is sampled.
+            memory = 0
+            while any(load.poll() is None for load in loads):
+                time.sleep(SAMPLE_SECONDS)
+                memory = max(memory, *map(resident_bytes, store.pids))
+            return [wrk_result(store.name, load.communicate()[0], allows_errors=True) for load in loads], memory
+
+    def turn(self, store: Store, requests: Sequence[Sequence[bytes]], *, again: bool, clients: int) -> Turn:
+        """Sends the requests. The cost includes the background work that they cause afterwards."""
         before = self._counters(store)
-        loads = [
-            subprocess.Popen(it, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self._environment)
-            for it in commands
-        ]
-        outputs = [load.communicate()[0] for load in loads]
-        memory = max(map(resident_bytes, store.pids))
-        for file in files:
-            file.unlink()
+        results, memory = self.send(store, requests, again=again, clients=clients)
         time.sleep(self._settle_seconds)
         wait_until_quiet(store.pids)
         used = [after - former for after, former in zip(self._counters(store), before)]
-        results = [wrk_result(store.name, output) for output in outputs]
-        count = sum(result["count"] for result in results)
-        # wrk reports no rate if the requests run out during its warm-up.
+        count, refused, broken = (sum(result[name] for result in results) for name in ("count", "refused", "broken"))
+        if refused == count:
+            raise LoadFailed(f"{store.name} refused all {count} requests")
+        # A load generator reports no rate if the requests run out during its warm-up.
         rate = sum(result["rate"] or result["count"] / result["busy_microseconds"] * 1e6 for result in results)
+        rate *= 1 - refused / count
         p50, p99 = (max(result[name] for result in results) / 1e3 for name in ("p50", "p99"))
-        microseconds, disk_bytes, disk_flushes, network_bytes = (amount / count for amount in used)
-        return Turn(rate, p50, p99, microseconds, disk_bytes, disk_flushes, network_bytes, memory)
+        microseconds, disk_bytes, disk_flushes, network_bytes = (amount / (count - refused) for amount in used)
+        return Turn(rate, p50, p99, microseconds, disk_bytes, disk_flushes, network_bytes, memory, refused + broken)
 
     def _counters(self, store: Store) -> list[float]:
         return [cpu_seconds(store.pids) * 1e6, *disk_counters(self._place), loopback_bytes()]

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import random
 import time
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Dict, List
 
@@ -17,18 +18,20 @@ READS = 20_000
 WRITES_PER_SECOND = 12_000
 
 
-def measure_growth(table: Table, conclave: Conclave, place: Path, sizes: List[int], *, seconds: int, threads: int) -> None:
+def measure_growth(table: Table, place: Path, *, sizes: List[int], seconds: int, loops: int) -> None:
     costs: Dict[str, List[float]] = {}
     loaded = 0
-    for size in sizes:
-        say(f"3 nodes, {size:,} secrets")
-        create_secrets(conclave.door(LEADER), range(loaded, size))
-        loaded = size
-        # Each secret bears so many versions, of all sizes together.
-        found = costs_at(conclave, place, size, VERSIONS_PER_SECRET // len(sizes), seconds, threads)
-        say("  " + "; ".join(f"{what}: {cost:,.2f}" for what, cost in found.items()))
-        for what, cost in found.items():
-            costs.setdefault(what, []).append(cost)
+    with ExitStack() as stack:
+        conclave = Conclave(place / "nodes", stack)
+        for size in sizes:
+            say(f"3 nodes, {size:,} secrets")
+            create_secrets(conclave.door(LEADER), range(loaded, size))
+            loaded = size
+            # Each secret bears so many versions, of all sizes together.
+            found = costs_at(conclave, place, size, VERSIONS_PER_SECRET // len(sizes), seconds, loops)
+            say("  " + "; ".join(f"{what}: {cost:,.2f}" for what, cost in found.items()))
+            for what, cost in found.items():
+                costs.setdefault(what, []).append(cost)
     counts = " / ".join(f"{size:,}" for size in sizes)
     for what, values in costs.items():
         digits = 0 if max(values) >= 100 else 2

@@ -97,14 +97,14 @@ class LoadFailed(SystemExit):
     """A server has refused requests, or answered none."""
 
 
-def wrk_result(url: str, output: str) -> Any:
+def wrk_result(url: str, output: str, *, allows_errors: bool = False) -> Any:
     line = next((line for line in output.splitlines() if line.startswith("RESULT ")), None)
     if line is None:
         raise SystemExit(f"wrk failed: {output}")
     result = json.loads(line[len("RESULT "):])
-    if result["refused"] or not result["count"]:
+    if (result["refused"] and not allows_errors) or not result["count"]:
         raise LoadFailed(f"{url} refused requests, or answered none: {result}")
-    if result["broken"]:
+    if result["broken"] and not allows_errors:
         say(f"  note: {result['broken']} broken connections at {url}")
     return result
 

@@ -13,11 +13,12 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from harness.network import free_ports
-from harness.proxy import LinkProxies
+from harness.proxy import LinkProxies, inspectable_prefix
 from support.node import Node, executable, plain_environment
 from support.waiting import wait_for
 
 from .clusters import LEADER, Conclave
+from .compare import add_ratio, alternate
 from .load import cpu_seconds, load_all, token, value, without_trail
 from .table import Table, say
 
@@ -37,14 +38,21 @@ DEADLINE_SECONDS = 120
 class Regions:
     """A three-node region with the primary secrets, and a one-node region with their replicas."""
 
-    def __init__(self, place: Path, stack: ExitStack, round_trip_seconds: float = 0) -> None:
+    def __init__(
+        self, place: Path, stack: ExitStack, round_trip_seconds: float = 0, home: Conclave | None = None
+    ) -> None:
+        """With an existing `home`, the other region has default settings. Otherwise neither has an audit trail."""
         # Registered first, so that it stops after the nodes have closed their connections.
         proxies = LinkProxies(round_trip_seconds / 2)
         stack.callback(proxies.stop)
-        self.home = Conclave(place / "home", stack)
+        self.home = home or Conclave(place / "home", stack)
         (port,) = free_ports(1)
         self.away = Node(
-            place / "away", region=REGION, peer_address=f"127.0.0.1:{port}", options=without_trail(), log_level="info"
+            place / "away",
+            region=REGION,
+            peer_address=f"127.0.0.1:{port}",
+            options=[] if home else without_trail(),
+            log_level="info",
         )
         stack.callback(self.away.end)
         # A replica belongs to the same account as its primary, so both regions need the same account ID.
@@ -61,7 +69,7 @@ class Regions:
             endpoint = proxies.add(1, self.away.peer_address)
             self.away.options += ["--peer-advertise", endpoint]
         self.away.init("--peer-listen", endpoint)
-        self.away.start()
+        self.away.start(through=inspectable_prefix())
         file = place / "token"
         file.touch(0o600)
         file.write_text(self.operate(self.away.data, "token", "create"))
@@ -81,6 +89,16 @@ class Regions:
             check=True,
         )
         return done.stdout
+
+    def share_accounts(self) -> None:
+        self.operate(self.home_data, "accounts", "share", REGION)
+        self.operate(self.away.data, "accounts", "follow", self.home.door(LEADER).signer.region)
+
+        def is_following() -> bool:
+            shown = json.loads(self.operate(self.away.data, "accounts", "show", "--format", "json"))
+            return all(row["state"] == "follows" for row in shown["accounts"])
+
+        wait_for(is_following, DEADLINE_SECONDS, "the accounts to follow")
 
     def pause(self) -> None:
         self.operate(self.home_data, "pause", REGION)
@@ -242,27 +260,21 @@ def measure_catching_up(table: Table, regions: Regions, changes: int) -> None:
 def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> None:
     replicated = regions.create("cost/replicated", count)
     local = regions.create("cost/local", count, replicated=False)
-    with_replica, without, ratio = compare_write_costs(regions, rounds, replicated, local)
-    table.add(
-        "2 regions: processor time of a write that is replicated, us, of the "
-        "primary's three nodes; peer one that is not",
-        f"{with_replica:.0f}",
-        f"{without:.0f}",
-        f"{ratio:.3f}",
-    )
+    what = "2 regions: processor time of a replicated write on the primary's three nodes, µs; peer one that is not"
+    add_ratio(table, what, *write_costs(regions, rounds, replicated, local))
 
 
-def compare_write_costs(
+def write_costs(
     regions: Regions, rounds: int, first: Sequence[str], second: Sequence[str]
-) -> tuple[float, float, float]:
-    """Returns the median CPU microseconds of a write to each set of secrets, and the median of their ratio.
+) -> tuple[list[float], list[float]]:
+    """Returns the CPU microseconds of a write to each set of secrets, for each round.
 
     Writes each secret once per round, so that no two writes are merged into one delivery.
     """
     regions.wait_until_caught_up()
 
     def cost(names: Sequence[str]) -> float:
-        """Returns the CPU seconds per write on the primary's nodes, including the background work that it causes."""
+        """Includes the background work that the writes cause on the primary's nodes."""
         before = cpu_seconds(regions.home.pids)
         regions.write_each(names)
 
@@ -273,15 +285,8 @@ def compare_write_costs(
             taken = cpu_seconds(regions.home.pids) - before
             return taken if regions.is_caught_up() else 0
 
-        return float(wait_for(finished, DEADLINE_SECONDS, "the replicas to have every change")) / len(names)
+        return float(wait_for(finished, DEADLINE_SECONDS, "the replicas to have every change")) / len(names) * 1e6
 
-    costs = []
-    for number in range(rounds):
-        say(f"the price of a replica, round {number + 1} of {rounds}")
-        if number % 2:
-            costs.append((cost(first), cost(second)))
-        else:
-            second_cost = cost(second)
-            costs.append((cost(first), second_cost))
-    first_median, second_median = (statistics.median(side) * 1e6 for side in zip(*costs))
-    return first_median, second_median, statistics.median(one / other for one, other in costs)
+    say(f"the cost of a write, {rounds} rounds")
+    first_costs, second_costs = alternate([first, second], cost, rounds)
+    return first_costs, second_costs

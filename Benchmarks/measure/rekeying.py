@@ -20,7 +20,8 @@ BASELINE_SLICES = 5
 SECONDS_MAX = 280
 
 
-def measure_rekeying(table: Table, place: Path, count: int, threads: int) -> None:
+def measure_rekeying(table: Table, place: Path, *, sizes: list[int], loops: int) -> None:
+    count = max(sizes)
     with ExitStack() as stack:
         conclave = Conclave(place / "rekeying", stack)
         say(f"3 nodes get new keys, with {count:,} secrets")
@@ -35,7 +36,7 @@ def measure_rekeying(table: Table, place: Path, count: int, threads: int) -> Non
 
         def read_rate() -> float:
             return wrk(
-                url, gets, place, again=True, seconds=SLICE_SECONDS, threads=threads, pids=conclave.pids
+                url, gets, place, again=True, seconds=SLICE_SECONDS, threads=loops, pids=conclave.pids
             ).requests_per_second
 
         def rotated_at() -> int:

@@ -7,26 +7,24 @@ from pathlib import Path
 from typing import List
 
 import boto3
-from support.node import Node
 
-from .load import CONNECTIONS, VALUE_BYTES, Load, median, secrets_for_puts, signed_puts, value, without_trail, wrk
+from .compare import single_node
+from .load import CONNECTIONS, VALUE_BYTES, Load, median, secrets_for_puts, signed_puts, value, wrk
 from .peers import moto, nginx
 from .table import Table, say
 
 # Refusals of each kind whose times are compared; signed once, so they have to fit into the five minutes of a signature.
 REFUSAL_ROUNDS = 20_000
+# Prepared in advance; the run ends early if they run out.
+WRITES_PER_SECOND = 8_000
 
 # What the project promises.
 NGINX_SHARE = 0.5
 MOTO_TIMES = 50
 
 
-def measure_reads(table: Table, place: Path, loops: int, quick: bool) -> None:
-    rounds, seconds, moto_seconds = (2, 4, 2) if quick else (5, 10, 6)
-    node = Node(place / "node", options=["--event-loops", str(loops), *without_trail()], log_level="info")
-    node.init()
-    node.start()
-    try:
+def measure_reads(table: Table, place: Path, *, loops: int, rounds: int, seconds: int) -> None:
+    with single_node(place / "node", loops) as node:
         secret = value()
         node.client().create_secret(Name="read", SecretString=secret)
         answer = node.call("GetSecretValue", {"SecretId": "read"})
@@ -43,9 +41,7 @@ def measure_reads(table: Table, place: Path, loops: int, quick: bool) -> None:
                 request = node.sign("GetSecretValue", {"SecretId": "read"}).render()
                 ours.append(wrk(node.endpoint, [request], place, again=True, seconds=seconds, threads=loops, pids=[node.pid]))
                 theirs.append(wrk(nginx_url, [request], place, again=True, seconds=seconds, threads=loops, pids=nginx_pids))
-                motos.append(wrk(moto_url, [request], place, again=True, seconds=moto_seconds, threads=loops, pids=moto_pids))
-    finally:
-        node.end()
+                motos.append(wrk(moto_url, [request], place, again=True, seconds=seconds, threads=loops, pids=moto_pids))
     rate, nginx_rate, moto_rate = (median(loads, lambda load: load.requests_per_second) for loads in (ours, theirs, motos))
     what = f"GetSecretValue, {VALUE_BYTES} B value, {CONNECTIONS} connections"
     table.add(
@@ -65,17 +61,12 @@ def measure_reads(table: Table, place: Path, loops: int, quick: bool) -> None:
     )
 
 
-def measure_writes(table: Table, place: Path, loops: int, quick: bool) -> None:
-    seconds, count = (5, 40_000) if quick else (20, 150_000)
+def measure_writes(table: Table, place: Path, *, loops: int, seconds: int) -> None:
+    count = WRITES_PER_SECOND * seconds
     say(f"PutSecretValue, up to {seconds} s")
-    node = Node(place / "writes", options=["--event-loops", str(loops), *without_trail()], log_level="info")
-    node.init()
-    node.start()
-    try:
+    with single_node(place / "writes", loops) as node:
         requests = signed_puts(node, secrets_for_puts(node, count, "put"), count)
         load = wrk(node.endpoint, requests, place, again=False, seconds=seconds, threads=loops, pids=[node.pid])
-    finally:
-        node.end()
     what = f"PutSecretValue, {VALUE_BYTES} B value, {CONNECTIONS} clients, synced to disk"
     table.add(f"{what}: requests/s", f"{load.requests_per_second:,.0f}")
     table.add(f"{what}: p50 / p99, ms", f"{load.p50_milliseconds:.2f} / {load.p99_milliseconds:.2f}")
@@ -83,10 +74,7 @@ def measure_writes(table: Table, place: Path, loops: int, quick: bool) -> None:
 
 def measure_refusals(table: Table, place: Path, loops: int) -> None:
     """Whether the time of a refusal tells an access key that exists from one that does not (threat model N31)."""
-    node = Node(place / "refusals", options=["--event-loops", str(loops), *without_trail()], log_level="info")
-    node.init()
-    node.start()
-    try:
+    with single_node(place / "refusals", loops) as node:
         body = {"SecretId": "read"}
         good = node.sign("GetSecretValue", body).render()
 
@@ -114,8 +102,6 @@ def measure_refusals(table: Table, place: Path, loops: int) -> None:
                     answer = connection.exchange(kinds[name])
                     times[name].append(time.perf_counter_ns() - began)
                     assert answer.status == 400
-    finally:
-        node.end()
     medians = {name: statistics.median(taken) / 1e3 for name, taken in times.items()}
     spread = (max(medians.values()) - min(medians.values())) / min(medians.values()) * 100
     table.add(

@@ -8,7 +8,8 @@ from typing import List, Optional
 
 from support.node import Node
 
-from .load import VALUE_BYTES, create_secrets, seconds_until_answer, secret_name, without_trail
+from .compare import single_node
+from .load import VALUE_BYTES, create_secrets, seconds_until_answer, secret_name
 from .table import Table, say
 
 PAGE = 100
@@ -50,11 +51,8 @@ def page_milliseconds(node: Node) -> tuple:
 
 
 def measure_sizes(table: Table, place: Path, loops: int, sizes: List[int]) -> None:
-    node = Node(place / "sizes", options=["--event-loops", str(loops), *without_trail()], log_level="info")
-    node.init()
-    node.start()
     loaded = 0
-    try:
+    with single_node(place / "sizes", loops) as node:
         for size in sizes:
             say(f"{size:,} secrets")
             seconds = create_secrets(node, range(loaded, size))
@@ -77,5 +75,3 @@ def measure_sizes(table: Table, place: Path, loops: int, sizes: List[int]) -> No
                 f"{what}: ListSecrets page of {PAGE}, first / middle / last, ms", " / ".join(f"{page:.1f}" for page in pages),
                 goal=f"< {PAGE_MILLISECONDS}", met=max(pages) < PAGE_MILLISECONDS,
             )
-    finally:
-        node.end()

@@ -9,10 +9,9 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from support.node import resident_bytes
-from support.waiting import wait_for
 
-from .clusters import LEADER
-from .regions import DEADLINE_SECONDS, REGION, Regions, background_writes, compare_write_costs, probe
+from .compare import add_ratio
+from .regions import REGION, Regions, background_writes, probe, write_costs
 from .table import Table, say
 
 ROUND_TRIP_SECONDS = 0.08
@@ -55,14 +54,7 @@ def start_regions(place: Path, stack: ExitStack) -> Regions:
     """Starts two regions that share their accounts."""
     place.mkdir()
     regions = Regions(place, stack, ROUND_TRIP_SECONDS)
-    regions.operate(regions.home_data, "accounts", "share", REGION)
-    regions.operate(regions.away.data, "accounts", "follow", regions.home.door(LEADER).signer.region)
-
-    def is_following() -> bool:
-        shown = json.loads(regions.operate(regions.away.data, "accounts", "show", "--format", "json"))
-        return all(row["state"] == "follows" for row in shown["accounts"])
-
-    wait_for(is_following, DEADLINE_SECONDS, "the accounts to follow")
+    regions.share_accounts()
     return regions
 
 
@@ -116,13 +108,5 @@ def measure_lag(table: Table, regions: Regions, count: int, seconds: int) -> Non
 def measure_cost(table: Table, regions: Regions, count: int, rounds: int) -> None:
     by_rule = regions.create("rule/cost", count, replicated=False)
     requested = regions.create("requested", count)
-    rule_cost, requested_cost, ratio = compare_write_costs(regions, rounds, by_rule, requested)
-    table.add(
-        "standby: processor time of a write under a rule, us, of the primary's three nodes; "
-        "peer one with a requested replica",
-        f"{rule_cost:.0f}",
-        f"{requested_cost:.0f}",
-        f"{ratio:.3f}",
-        goal=f"< {COST_RATIO_MAX}",
-        met=ratio < COST_RATIO_MAX,
-    )
+    what = "standby: processor time of a write under a rule on the primary's nodes, µs; peer with a requested replica"
+    add_ratio(table, what, *write_costs(regions, rounds, by_rule, requested), COST_RATIO_MAX)

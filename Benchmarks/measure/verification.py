@@ -41,7 +41,7 @@ def timed_start(node: Node, *others: Node) -> tuple[float, float]:
     return measure_until((node.data / "address").exists, [*others, node])
 
 
-def measure_verification(table: Table, place: Path, sizes: list[int]) -> None:
+def measure_verification(table: Table, place: Path, *, sizes: list[int]) -> None:
     """Stores the secrets with the last release, so that the first start after an upgrade is measured too."""
     old = subprocess.run(
         [REPOSITORY / "Cluster/previous", "--last", "--build"], capture_output=True, text=True, check=True

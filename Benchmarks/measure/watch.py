@@ -22,7 +22,6 @@ from .clusters import FOLLOWER, LEADER, Conclave, Door
 from .load import cpu_seconds, create_secrets, secret_name, token, value
 from .table import Table, say
 
-WATCHERS = 10_000
 WRITES_PER_ROUND = 30
 # The same long-poll duration that Conclave's own clients use.
 WAIT_SECONDS = 55
@@ -39,7 +38,8 @@ SPEEDUP_FLOOR = 5
 CLIENT_RATIO_GOAL = 0.5
 
 
-def measure_watch(table: Table, place: Path, watchers: int, *, rounds: int, seconds: int) -> None:
+def measure_watch(table: Table, place: Path, *, sizes: list[int], rounds: int, seconds: int) -> None:
+    watchers = max(sizes)
     with ExitStack() as stack:
         conclave = Conclave(place / "conclave", stack)
         say(f"3 nodes with {watchers:,} secrets")

@@ -190,8 +190,8 @@ class LoopbackNetwork:
     slots_max = 1000
     has_packets = False
 
-    def __init__(self) -> None:
-        self._proxies = LinkProxies()
+    def __init__(self, delay_seconds: float = 0) -> None:
+        self._proxies = LinkProxies(delay_seconds)
 
     def certificate_names(self) -> list[str]:
         return []
