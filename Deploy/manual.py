@@ -43,11 +43,15 @@ def entry(head: str, text: str) -> str:
     return f".TP\n{head}\n{escape(text)}"
 
 
+def subcommands(command: dict[str, Any]) -> list[dict[str, Any]]:
+    return [one for one in command.get("subcommands", []) if one["shouldDisplay"] and one["commandName"] != "help"]
+
+
 def page(command: dict[str, Any], parents: list[str], date: str, version: str) -> str:
     words = [*parents, command["commandName"]]
     name = "-".join(words)
     arguments = [argument for argument in command.get("arguments", []) if argument["shouldDisplay"]]
-    children = [child for child in command.get("subcommands", []) if child["commandName"] != "help"]
+    children = subcommands(command)
     usage = [syntax(argument) if not argument["isOptional"] else f"[{syntax(argument)}]" for argument in arguments]
     lines = [
         f'.TH {escape(name.upper())} 1 {date} "conclave {version}"',
@@ -81,9 +85,8 @@ def page(command: dict[str, Any], parents: list[str], date: str, version: str) -
 def pages(command: dict[str, Any], parents: list[str], date: str, version: str) -> Iterator[tuple[str, str]]:
     words = [*parents, command["commandName"]]
     yield "-".join(words) + ".1", page(command, parents, date, version)
-    for child in command.get("subcommands", []):
-        if child["commandName"] != "help":
-            yield from pages(child, words, date, version)
+    for child in subcommands(command):
+        yield from pages(child, words, date, version)
 
 
 def main(executable: str, directory: str, date: str) -> None:

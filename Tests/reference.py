@@ -206,12 +206,61 @@ def audit_actions_page() -> Iterator[str]:
         )
 
 
+def findings_page() -> Iterator[str]:
+    yield "# Findings"
+    yield (
+        "These are all the findings that [`conclave status`](../troubleshooting.md) can report. The codes are stable,"
+        " so scripts and alerts can rely on them. The command's own output has the exact fix for your cluster."
+    )
+    sections: dict[str, list[list[str]]] = {}
+    for finding in dump("dump-reference")["findings"]:
+        cells = [finding["entry"][key].replace("](docs/", "](../") for key in ("severity", "meaning", "fix")]
+        sections.setdefault(finding["topic"], []).append([f"`{finding['name']}`", *cells])
+    for topic, rows in sections.items():
+        yield f"## {topic}"
+        yield table(["code", "severity", "meaning", "fix"], rows)
+
+
+# For each unit of a limit, the names of its multiples, largest first.
+UNITS = {
+    "count": {"": 1},
+    "characters": {"characters": 1},
+    "bytes": {"GiB": 1 << 30, "MiB": 1 << 20, "KiB": 1 << 10, "bytes": 1},
+    "seconds": {"days": 86_400, "hours": 3_600, "minutes": 60, "seconds": 1},
+}
+
+
+def quantity(value: int, unit: str) -> str:
+    """Writes the value exactly, in the largest multiple of its unit that divides it."""
+    name, size = next((name, size) for name, size in UNITS[unit].items() if value % size == 0)
+    return f"{value // size:,} {name.removesuffix('s') if value == size else name}".strip()
+
+
+def limits_page() -> Iterator[str]:
+    yield "# Limits"
+    yield (
+        "These limits are fixed, and each is a maximum unless it says otherwise. Those that you can change, such as the"
+        " request rate and the number of connections, are [settings](settings.md). The lengths of names and of other"
+        " fields are those of AWS's APIs."
+    )
+    sections: dict[str, list[list[str]]] = {}
+    for section in dump("dump-reference")["limits"]:
+        sections.setdefault(section["topic"], []).extend(
+            [escape(limit["subject"]), quantity(limit["value"], limit["unit"])] for limit in section["limits"]
+        )
+    for topic, rows in sections.items():
+        yield f"## {topic}"
+        yield table(["what", "limit"], rows)
+
+
 # Each page's file name, and the function that yields its paragraphs.
 PAGES: dict[str, Callable[[], Iterator[str]]] = {
     "commands.md": commands_page,
     "settings.md": settings_page,
     "metrics.md": metrics_page,
     "audit-actions.md": audit_actions_page,
+    "findings.md": findings_page,
+    "limits.md": limits_page,
 }
 
 

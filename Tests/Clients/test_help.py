@@ -60,6 +60,8 @@ def test_a_man_page_has_the_example_after_the_options(tmp_path: Path) -> None:
         "SEE ALSO",
     ]
     assert "conclave access who\\-can prod/payments/db" in page.partition(".SH EXAMPLE")[2]
+    assert not (tmp_path / "conclave-dump-reference.1").exists()
+    assert "dump\\-reference" not in (tmp_path / "conclave.1").read_text()
 
 
 def test_every_command_is_in_a_group_and_everyday_ones_come_first() -> None:

@@ -26,7 +26,7 @@ from support.findings import WATCHED, run_advice, wait_for_finding, wait_for_no_
 from support.keys import SHORT
 from support.load import Load
 from support.marks import IS_LONG, LONG
-from support.node import REPOSITORY, Node
+from support.node import Node
 from support.operator import conclave
 from support.parameters import User, statement
 from support.relay import relay
@@ -301,12 +301,3 @@ def test_expiring_operator_certificate_is_a_finding_until_replaced(make_node, tm
     authority.issue()
     node.process.send_signal(signal.SIGHUP)
     wait_for_no_finding(node, "api-certificate-expiring")
-
-
-def test_manual_lists_every_finding_code():
-    sources = "".join(
-        path.read_text() for path in (REPOSITORY / "Sources").rglob("*.swift") if "Finding" in path.read_text()
-    )
-    codes = set(re.findall(r'"([a-z]+(?:-[a-z]+)+)",\s+(?:[^,\n"]*\? )?\.(?:critical|warning|advice)\b', sources))
-    listed = set(re.findall(r"^\| `([a-z-]+)` \|", (REPOSITORY / "docs/run/status.md").read_text(), re.MULTILINE))
-    assert "no-majority" in codes and codes - listed == set()

@@ -3,15 +3,15 @@ package enum HTTPLimits {
     /// Longest method, in bytes. The longest registered one is `UPDATEREDIRECTREF` (17).
     static let methodBytesMax = 32
     /// Longest request line without its line end, in bytes. It bounds the query as well.
-    static let requestLineBytesMax = 8_192
+    package static let requestLineBytesMax = 8_192
     /// Longest path, in bytes.
     static let pathBytesMax = 2_048
     /// Longest header line without its line end, in bytes. `Cookie` may be longer.
-    static let headerLineBytesMax = 8_192
+    package static let headerLineBytesMax = 8_192
     /// Most header fields of one request.
-    static let headersMax = 100
+    package static let headersMax = 100
     /// Longest header block in bytes, from the first header line through the blank line.
-    static let headerBlockBytesMax = 32_768
+    package static let headerBlockBytesMax = 32_768
     /// Longest body after decoding, in bytes.
     ///
     /// JSON lets a client write every character as `\u00XX`: a value of 65,536 bytes is then 393,216 bytes long, or 524,304 in base64, and
@@ -20,7 +20,7 @@ package enum HTTPLimits {
     /// The same for an ``Upload``, which says its length: 50 MiB in base64, as for a function's code (lambda-api.md 2.3).
     package static let uploadBytesMax = 70_167_211
     /// Longest head of such a request, in bytes. No budget counts it.
-    static let uploadHeadBytesMax = 16_384
+    package static let uploadHeadBytesMax = 16_384
     /// Most digits of a `Content-Length`: any such number fits an `Int`.
     static let contentLengthDigitsMax = 18
     /// Most hexadecimal digits of a chunk size: any such number fits an `Int`.

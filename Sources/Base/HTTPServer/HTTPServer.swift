@@ -26,7 +26,7 @@ package final class HTTPServer: Sendable {
         /// Most memory for requests that have not arrived as a whole, in bytes, over all connections. 10,000 of them could ask for 10 GB.
         package var inputBytesMax = 128 << 20
         /// The same for ``Upload``s, until their calls are answered: room for three of the longest.
-        var uploadBytesMax = 3 * HTTPLimits.uploadBytesMax
+        package var uploadBytesMax = 3 * HTTPLimits.uploadBytesMax
         package var connection = HTTPConnectionConfiguration()
 
         package init() {}

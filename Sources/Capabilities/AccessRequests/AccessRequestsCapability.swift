@@ -33,6 +33,8 @@ package struct AccessRequestsCapability: SimpleCapability {
     }
 
     package static var auditActions: [any DocumentedAuditAction] { AccessRequestsAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { [] }
+    package static var limits: [LimitSection] { AccessRequestsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -33,6 +33,8 @@ package struct AuditCapability: Capability, RemovalObserver {
         ]
     }
     package static var auditActions: [any DocumentedAuditAction] { AuditCapabilityAction.allCases }
+    package static var findingCodes: [any FindingCode] { AuditFindingCode.allCases }
+    package static var limits: [LimitSection] { AuditLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [AuditCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {

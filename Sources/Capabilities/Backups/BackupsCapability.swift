@@ -15,6 +15,8 @@ package struct BackupsCapability<Main: Program>: Capability, SnapshotStoreOwner 
     package static var stateDescription: StateDescription { BackupsState.description }
     package static var services: [Service] { [.adminQueries(ListSnapshots.self, DescribeBackups.self)] }
     package static var auditActions: [any DocumentedAuditAction] { BackupsAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { BackupsFindingCode.allCases }
+    package static var limits: [LimitSection] { BackupsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] {
         [SnapshotCommands.Group<Main>.self, UndoCommand<Main>.self]

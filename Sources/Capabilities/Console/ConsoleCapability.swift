@@ -9,6 +9,8 @@ package struct ConsoleCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [.conclaveCluster] }
     package static var auditActions: [any DocumentedAuditAction] { [] }
+    package static var findingCodes: [any FindingCode] { [] }
+    package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -12,8 +12,6 @@ internal import Synchronization
 /// Finds stored Deny statements with a condition that no request can meet. AWS accepts such policies, so Conclave
 /// cannot reject them.
 final class DenyFindings: Sendable {
-    static let code = "deny-never-applies"
-
     private let node: NodeContext
     /// Caches the ARNs of secrets with such a policy, by the policy's row key, because finding one requires a scan of
     /// all secrets.
@@ -172,7 +170,7 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
                 "no request has that key here"
             }
         return Finding(
-            DenyFindings.code, .warning, subject: subject, owner: owner,
+            ExplainFindingCode.denyNeverApplies, subject: subject, owner: owner,
             text:
                 "The Deny in statement \(condition.statementLabel.prefix(100)) of \(policyLabel) never applies. It needs \(condition.text.prefix(300)), "
                 + "but \(cause).",

@@ -11,6 +11,8 @@ package struct ExplainCapability: SimpleCapability {
         [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclavePermissionCheck, .accessGrants]
     }
     package static var auditActions: [any DocumentedAuditAction] { [] }
+    package static var findingCodes: [any FindingCode] { ExplainFindingCode.allCases }
+    package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
@@ -32,7 +34,7 @@ package struct ExplainCapability: SimpleCapability {
     }
 
     package func makeComponents() -> [any Component] {
-        [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denyFindings] _ in try denyFindings.all() }]
+        [ResourceFindings<Self>(codes: ExplainFindingCode.allCases) { [denyFindings] _ in try denyFindings.all() }]
     }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}

@@ -16,6 +16,8 @@ package struct ExposureCapability: SimpleCapability {
     }
     package static var services: [Service] { [.adminQueries(DescribePerson.self, ListExposedValues.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ExposureAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { ExposureFindingCode.allCases }
+    package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [FindValueCommand.self] }
 
@@ -32,7 +34,7 @@ package struct ExposureCapability: SimpleCapability {
     package init(on node: NodeContext) { self.node = node }
 
     package func makeComponents() -> [any Component] {
-        let codes: Set = [UnrotatedValue.code, UnrotatedValue.partialCode]
+        let codes = ExposureFindingCode.allCases
         return [ResourceFindings<Self>(codes: codes) { [store = node.store] in try store.unrotatedValueFindings($0) }]
     }
 

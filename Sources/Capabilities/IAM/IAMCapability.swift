@@ -10,6 +10,8 @@ package struct IAMCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(salvage: { try $0.salvageIdentities() }) }
     package static var services: [Service] { [.iam, .securityTokens] }
     package static var auditActions: [any DocumentedAuditAction] { IAMAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { IAMFindingCode.allCases }
+    package static var limits: [LimitSection] { IAMLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [AccountCommands.self] }
 

@@ -11,6 +11,8 @@ package struct KMSCapability: SimpleCapability {
     package static var stateDescription: StateDescription { KMSState.description }
     package static var services: [Service] { [.kms] }
     package static var auditActions: [any DocumentedAuditAction] { KMSAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { [] }
+    package static var limits: [LimitSection] { KMSLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

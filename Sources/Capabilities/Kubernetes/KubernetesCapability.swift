@@ -21,6 +21,8 @@ package struct KubernetesCapability: Capability, IssuerUser {
     }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { KubernetesAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { KubernetesFindingCode.allCases }
+    package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [KubernetesCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
@@ -79,7 +81,7 @@ package struct KubernetesCapability: Capability, IssuerUser {
         else { return [] }
         return [
             Finding(
-                "provider-not-allowed", .warning, subject: "pods",
+                ProvidersFindingCode.providerNotAllowed, subject: "pods",
                 text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(issuer).",
                 advice:
                     "Run 'conclave operator provider allow' for that issuer, or give its keys to 'conclave cluster pods trust'."

@@ -11,6 +11,8 @@ package final class NotificationsCapability: SimpleCapability {
     package static var stateDescription: StateDescription { NotificationState.description }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { NotificationsAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { NotificationsFindingCode.allCases }
+    package static var limits: [LimitSection] { NotificationsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [NotifyCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<NotificationsCapability>] {

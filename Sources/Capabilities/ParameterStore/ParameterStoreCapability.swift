@@ -14,6 +14,8 @@ package struct ParameterStoreCapability<Main: ParameterObserverProvider>: Simple
     }
     package static var services: [Service] { [.parameterStore, .parameterSearch] }
     package static var auditActions: [any DocumentedAuditAction] { ParameterStoreAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { ParameterStoreFindingCode.allCases }
+    package static var limits: [LimitSection] { ParameterStoreLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

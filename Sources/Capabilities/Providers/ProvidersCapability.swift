@@ -12,6 +12,8 @@ package struct ProvidersCapability: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(commands: [ProviderCommand.self]) }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { ProvidersAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { ProvidersFindingCode.allCases }
+    package static var limits: [LimitSection] { ProvidersLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [ProviderCommands.self] }
     package static var adminRoutes: [AdminRoute<Self>] {

@@ -48,7 +48,7 @@ struct ReplicaFindings: Sendable {
             + (counts[.parameter] == nil ? "" : ", run 'conclave region standby detach' on each parameter,")
             + " and run: conclave region accounts leave --data-dir DIRECTORY"
         return Finding(
-            "region-rejoin-needed", .critical, subject: "region \(region)",
+            ReplicasFindingCode.regionRejoinNeeded, subject: "region \(region)",
             text:
                 "Region \(region) has taken over \(takenOverText). This region still serves what it had before, which may be out of date, and refuses "
                 + "changes to it.",
@@ -61,7 +61,7 @@ struct ReplicaFindings: Sendable {
         guard !record.isPaused else {
             return [
                 Finding(
-                    "region-paused", .warning, subject: subject,
+                    ReplicasFindingCode.regionPaused, subject: subject,
                     text:
                         "The region gets no changes, because an operator or a restore has paused it. Its replicas and accounts grow stale.",
                     advice: "conclave region resume \(name) --data-dir DIRECTORY")
@@ -76,14 +76,15 @@ struct ReplicaFindings: Sendable {
                 : "Bring back its nodes or the network. If it is lost, take over with 'conclave region promote'."
             findings.append(
                 Finding(
-                    "region-unreachable", .warning, subject: subject, text: "Region \(name) \(fault). \(nextStep)",
+                    ReplicasFindingCode.regionUnreachable, subject: subject,
+                    text: "Region \(name) \(fault). \(nextStep)",
                     advice: "conclave region list --data-dir DIRECTORY"))
         }
         let lag = try RegionLag(of: name, in: store, at: now)
         if lag.seconds > Self.lagSecondsMax {
             findings.append(
                 Finding(
-                    "region-lagging", .warning, subject: subject,
+                    ReplicasFindingCode.regionLagging, subject: subject,
                     text: "Changes that the region has not confirmed: \(lag.changeCount). It serves older values"
                         + (lag.accountCount > 0
                             ? ", and keys and rights that were revoked here may still work there." : "."),
@@ -132,7 +133,7 @@ struct ReplicaFindings: Sendable {
                 case .awaitingRejoin(let region):
                     findings.append(
                         Finding(
-                            "region-not-rejoined", .warning, subject: "region \(region)",
+                            ReplicasFindingCode.regionNotRejoined, subject: "region \(region)",
                             text:
                                 "The region is back, and still serves its old values of the secrets and parameters that this region took over: \(entries.count). "
                                 + "Run the command on a node of \(region). If this region is paused there, also run 'conclave region resume \(store.scope.region)'.",
@@ -162,7 +163,7 @@ struct ReplicaFindings: Sendable {
                 "secretsmanager", "replicate-secret-to-regions", "--secret-id", arn, "--add-replica-regions",
                 "Region=\(replica.region)\(key)")
             return Finding(
-                "replica-failed", .warning, subject: arn, owner: .secret(row.resource.account, arn: arn),
+                ReplicasFindingCode.replicaFailed, subject: arn, owner: .secret(row.resource.account, arn: arn),
                 text:
                     "The replica in \(replica.region) has failed: "
                     + result.reason(for: replica, of: row.resource.secret?.key),
@@ -190,7 +191,7 @@ struct ReplicaFindings: Sendable {
         guard let association = try store.failedAssociation(of: row, in: txn) else { return nil }
         let arn = row.resource.arn(in: store.scope)
         return Finding(
-            "account-replica-failed", .warning, subject: arn, owner: .secret(row.resource.account, arn: arn),
+            ReplicasFindingCode.accountReplicaFailed, subject: arn, owner: .secret(row.resource.account, arn: arn),
             text: "The replica \(association.replica) has failed: \(association.result.reason(key: nil, at: ""))",
             advice: Self.waitAdvice,
             since: row.pendingSince, gracePeriod: Self.gracePeriod)

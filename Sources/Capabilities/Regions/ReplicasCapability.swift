@@ -20,6 +20,10 @@ package struct ReplicasCapability: Capability {
     }
     package static var services: [Service] { [.adminQueries(ListRegions.self, CheckStandby.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ReplicasAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] {
+        ReplicasFindingCode.allCases + StandbyFindingCode.allCases + StandbyGap.allCases
+    }
+    package static var limits: [LimitSection] { ReplicasLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
@@ -51,7 +55,8 @@ package struct ReplicasCapability: Capability {
 
     package func makeComponents() -> [any Component] {
         let findings = ResourceFindings<Self>(codes: [
-            "replica-failed", "account-replica-failed", "standby-name-conflict",
+            ReplicasFindingCode.replicaFailed, ReplicasFindingCode.accountReplicaFailed,
+            StandbyFindingCode.standbyNameConflict,
         ]) {
             [store = node.store, contactTracker] in
             try ReplicaFindings(store: store, contactTracker: contactTracker, scope: $0).findings(at: WallClock.now)

@@ -15,6 +15,8 @@ package struct RotationCapability: SimpleCapability {
     package static var stateDescription: StateDescription { RotationState.description }
     package static var services: [Service] { [.lambda, .conclaveRotation] }
     package static var auditActions: [any DocumentedAuditAction] { RotationAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { RotationFindingCode.allCases }
+    package static var limits: [LimitSection] { RotationLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
@@ -42,7 +44,8 @@ package struct RotationCapability: SimpleCapability {
         let runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }
         node.member.handleWorkerQueries { [weak runners] in runners?.handlePeerRequest($0) ?? ByteBuffer() }
         let findings = ResourceFindings<Self>(codes: [
-            "rotation-failing", "rotation-overdue", "rotation-login-refused", "rotation-login-unchecked",
+            RotationFindingCode.rotationFailing, RotationFindingCode.rotationOverdue,
+            RotationFindingCode.rotationLoginRefused, RotationFindingCode.rotationLoginUnchecked,
         ]) { [rotationFindings] in
             try rotationFindings.findings(in: $0, at: WallClock.now)
         }

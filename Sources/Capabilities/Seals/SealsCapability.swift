@@ -12,6 +12,8 @@ package struct SealsCapability: Capability {
     package static var stateDescription: StateDescription { SealsState.description }
     package static var services: [Service] { [.adminQueries(ListSeals.self)] }
     package static var auditActions: [any DocumentedAuditAction] { SealsAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { SealsFindingCode.allCases }
+    package static var limits: [LimitSection] { SealsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] {
         [SealCommands.self, OperatorClose.self, OperatorOpen.self]

@@ -20,6 +20,8 @@ package struct SecretsCapability<Main: SecretObserverProvider>: SimpleCapability
     package static var stateDescription: StateDescription { SecretsState.description(observers: Main.secretObservers) }
     package static var services: [Service] { [] }
     package static var auditActions: [any DocumentedAuditAction] { SecretsAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { SecretsFindingCode.allCases }
+    package static var limits: [LimitSection] { SecretsLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }
@@ -36,7 +38,7 @@ package struct SecretsCapability<Main: SecretObserverProvider>: SimpleCapability
         let recorder = AccessRecorder(log: logNode, keyTerm: keyTerm, clock: { clock.now }) {
             applier.whenEverythingIsVisible($0)
         }
-        let findings = ResourceFindings<Self>(codes: ExpiryFindings.codes) { [store = node.store] in
+        let findings = ResourceFindings<Self>(codes: SecretsFindingCode.allCases) { [store = node.store] in
             try ExpiryFindings(store: store, now: clock.now, scope: $0).collectFindings()
         }
         return [

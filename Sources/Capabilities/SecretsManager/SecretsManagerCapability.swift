@@ -9,6 +9,8 @@ package struct SecretsManagerCapability: SimpleCapability {
     package static var stateDescription: StateDescription { .none }
     package static var services: [Service] { [.secretsManager, .conclaveSearch] }
     package static var auditActions: [any DocumentedAuditAction] { [] }
+    package static var findingCodes: [any FindingCode] { [] }
+    package static var limits: [LimitSection] { SecretsManagerLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

@@ -14,6 +14,8 @@ package struct SignInCapability: SimpleCapability {
         [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions]
     }
     package static var auditActions: [any DocumentedAuditAction] { SignInAuditAction.allCases }
+    package static var findingCodes: [any FindingCode] { SignInFindingCode.allCases }
+    package static var limits: [LimitSection] { SignInLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [SignInCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
@@ -56,7 +58,7 @@ package struct SignInCapability: SimpleCapability {
             let advice = "Run 'conclave sign-in enable' again, with --allow-host for each other host of the provider."
             return [
                 Finding(
-                    "provider-not-allowed", .warning, subject: "sign-in", text: "Nobody can sign in: \(error).",
+                    ProvidersFindingCode.providerNotAllowed, subject: "sign-in", text: "Nobody can sign in: \(error).",
                     advice: advice)
             ]
         }

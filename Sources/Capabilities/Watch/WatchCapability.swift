@@ -17,6 +17,8 @@ package struct WatchCapability<Main: WatchKindProvider>: SimpleCapability {
     package static var stateDescription: StateDescription { StateDescription(observers: [LogHistory()]) }
     package static var services: [Service] { [service] }
     package static var auditActions: [any DocumentedAuditAction] { [] }
+    package static var findingCodes: [any FindingCode] { [] }
+    package static var limits: [LimitSection] { [] }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] { [] }

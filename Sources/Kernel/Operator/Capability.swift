@@ -21,6 +21,10 @@ package protocol Capability: Sendable {
 
     /// The operator commands and system events that the capability records in the audit trail.
     static var auditActions: [any DocumentedAuditAction] { get }
+    /// The codes of the findings that the capability reports.
+    static var findingCodes: [any FindingCode] { get }
+    /// The capability's limits that users and operators can reach.
+    static var limits: [LimitSection] { get }
     /// Subcommands of `conclave`.
     static var commands: [any ParsableCommand.Type] { get }
     /// Subcommands of `conclave operator`.

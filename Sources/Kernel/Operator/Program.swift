@@ -22,6 +22,15 @@ extension Program {
         capabilities.flatMap { $0.auditActions } + KernelAuditAction.allCases + TrailAuditAction.allCases
     }
 
+    package static var findingCodes: [any FindingCode] {
+        let kernelCodes: [[any FindingCode]] = [
+            ClusterFindingCode.allCases, NodeFindingCode.allCases, StateFindingCode.allCases,
+        ]
+        return kernelCodes.flatMap { $0 } + capabilities.flatMap { $0.findingCodes }
+    }
+
+    package static var limits: [LimitSection] { KernelLimits.sections + capabilities.flatMap { $0.limits } }
+
     /// Whether the line is an ``AdminRequest`` of the kernel or of a capability.
     package static func isKnownRequest(_ line: Data) -> Bool {
         ClusterRequest(line: line) != nil || ClusterAccountRequest(line: line) != nil

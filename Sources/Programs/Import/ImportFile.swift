@@ -3,11 +3,11 @@ internal import Crypto
 internal import Glibc
 
 /// Reads an exported file of secrets. Its permissions are not checked, since Conclave does not own the file.
-enum ImportFile {
+package enum ImportFile {
     /// Named as its subcommand is.
     enum Format: String, CaseIterable { case env, json, yaml, properties, kubernetes }
 
-    static let byteCountMax = 16 << 20
+    package static let byteCountMax = 16 << 20
 
     /// - Parameter path: `-` for standard input.
     /// - Returns: UTF-8 without a byte order mark.

@@ -4,7 +4,7 @@ internal import Crypto
 internal import HTTPClient
 
 /// A secret as read from the source.
-struct ImportedSecret {
+package struct ImportedSecret {
     struct Version {
         /// Nil if the source has no version IDs; the version then gets a new one.
         var id: String?
@@ -33,7 +33,7 @@ struct ImportedSecret {
 
     /// A secret has at most 100 versions and drops none that is less than a day old, so this limit leaves room for new
     /// ones.
-    static let historyMax = 50
+    package static let historyMax = 50
 }
 
 /// One name in the source: either a secret, or the reason why it cannot be imported.

@@ -1,8 +1,8 @@
 internal import CommandLine
 
 /// How an invocation ended.
-struct FunctionOutcome: Sendable {
-    static let payloadBytesMax = 256 << 10
+package struct FunctionOutcome: Sendable {
+    package static let payloadBytesMax = 256 << 10
     private static let logBytesMax = 4 << 10
 
     let isError: Bool

@@ -16,14 +16,24 @@ struct DumpReferenceCommand: ParsableCommand {
         let summary: String
     }
 
+    private struct Code: Encodable {
+        let name: String
+        let topic: String
+        let entry: FindingEntry
+    }
+
     private struct Reference: Encodable {
         let actions: [Action]
+        let findings: [Code]
+        let limits: [LimitSection]
     }
 
     func run() {
         let actions = Conclave.auditActions.map {
             Action(name: $0.rawValue, topic: type(of: $0).topic, summary: $0.summary)
         }
-        FileHandles.print(JSONText.line(Reference(actions: actions)))
+        let findings = Conclave.findingCodes.map { Code(name: $0.rawValue, topic: type(of: $0).topic, entry: $0.entry) }
+        let limits = Conclave.limits + CommandLimits.sections
+        FileHandles.print(JSONText.line(Reference(actions: actions, findings: findings, limits: limits)))
     }
 }

@@ -10,43 +10,43 @@ package struct Quota: Sendable {
     }
 
     // Per-account quotas.
-    static let users = Quota("UsersPerAccount", 5_000)
-    static let groups = Quota("GroupsPerAccount", 300)
-    static let roles = Quota("RolesPerAccount", 1_000)
-    static let policies = Quota("PoliciesPerAccount", 1_500)
-    static let instanceProfiles = Quota("InstanceProfilesPerAccount", 1_000)
-    static let grants = Quota("AccessGrantsPerAccount", 10_000)
-    static let openIDProviders = Quota("OpenIdConnectProvidersPerAccount", 100)
+    package static let users = Quota("UsersPerAccount", 5_000)
+    package static let groups = Quota("GroupsPerAccount", 300)
+    package static let roles = Quota("RolesPerAccount", 1_000)
+    package static let policies = Quota("PoliciesPerAccount", 1_500)
+    package static let instanceProfiles = Quota("InstanceProfilesPerAccount", 1_000)
+    package static let grants = Quota("AccessGrantsPerAccount", 10_000)
+    package static let openIDProviders = Quota("OpenIdConnectProvidersPerAccount", 100)
 
     /// Total stored bytes of users, groups, roles and policies. AWS has no such limit, but its other quotas would allow
     /// gigabytes of whitespace and tags. Ordinary documents stay far below this limit.
     package static let accountSize = Quota("IdentityBytesPerAccount", 134_217_728)
 
-    static let accessKeysPerUser = Quota("AccessKeysPerUser", 2)
-    static let attachedPoliciesPerUser = Quota("PoliciesPerUser", 10)
-    static let attachedPoliciesPerGroup = Quota("PoliciesPerGroup", 10)
-    static let attachedPoliciesPerRole = Quota("PoliciesPerRole", 10)
+    package static let accessKeysPerUser = Quota("AccessKeysPerUser", 2)
+    package static let attachedPoliciesPerUser = Quota("PoliciesPerUser", 10)
+    package static let attachedPoliciesPerGroup = Quota("PoliciesPerGroup", 10)
+    package static let attachedPoliciesPerRole = Quota("PoliciesPerRole", 10)
     static let rolesPerInstanceProfile = Quota("InstanceSessionsPerInstanceProfile", 1)
     static let clientIDsPerProvider = Quota("ClientIdsPerOpenIdConnectProvider", 100)
 
     // Document sizes in characters, excluding whitespace.
-    static let policySize = Quota("PolicySize", 6_144)
-    static let trustPolicySize = Quota("ACLSizePerRole", 2_048)
+    package static let policySize = Quota("PolicySize", 6_144)
+    package static let trustPolicySize = Quota("ACLSizePerRole", 2_048)
     /// The larger limit for a trust policy that lists people who may sign in. AWS has no such policies.
-    static let signInTrustPolicySize = Quota("ACLSizePerRole", 32_768)
+    package static let signInTrustPolicySize = Quota("ACLSizePerRole", 32_768)
 
     // Limits that have their own error messages.
-    static let userPolicySizeMax = 2_048
-    static let groupPolicySizeMax = 5_120
-    static let rolePolicySizeMax = 10_240
-    static let versionsPerPolicyMax = 5
-    static let groupsPerUserMax = 10
-    static let tagsMax = 50
+    package static let userPolicySizeMax = 2_048
+    package static let groupPolicySizeMax = 5_120
+    package static let rolePolicySizeMax = 10_240
+    package static let versionsPerPolicyMax = 5
+    package static let groupsPerUserMax = 10
+    package static let tagsMax = 50
     static let thumbprintsMax = 5
 
     /// Total bytes of all documents in one record. AWS's quotas ignore whitespace, so a record could otherwise grow
     /// without bound. This limit is Conclave's own, and far above what those quotas allow for ordinary documents.
-    static let documentBytesMax = 262_144
+    package static let documentBytesMax = 262_144
 
     /// - Throws: LimitExceeded if `count` exceeds the quota.
     func check(_ count: Int) throws(IdentityFailure) {

@@ -14,7 +14,7 @@ extension RequestSummary {
 @Suite("What a receiver gets")
 struct MessageBodyTests {
     private func body(_ kind: Receiver.Kind, subjects: [String]) throws -> String {
-        let findings = subjects.map { Finding("disk-low", .critical, subject: $0, text: "TEXT", advice: "ADVICE") }
+        let findings = subjects.map { Finding(NodeFindingCode.diskLow, subject: $0, text: "TEXT", advice: "ADVICE") }
         let events = Observation(findings).findings.map { Event(type: .findingBegan, finding: $0) }
         return try Message(timestamp: "T", events: events).body(for: kind, from: Origin(cluster: "c", region: "r"))
     }

@@ -1,9 +1,9 @@
 import CommandLine
-import Operator
 import State
 import Testing
 
 @testable import Notifications
+@testable import Operator
 
 /// Polls a planner in simulated time, with the default timing.
 struct Timeline {
@@ -45,7 +45,7 @@ struct MessagePlannerTests {
     private var timeline = Timeline()
 
     private func finding(_ subject: String, _ severity: Finding.Severity = .warning, code: String = "code") -> Finding {
-        Finding(code, severity, subject: subject, text: "", advice: "")
+        Finding(existingCode: code, severity: severity, subject: subject, text: "", advice: "")
     }
 
     @Test mutating func beginningAndEndAreAnnouncedOnce() {

@@ -21,7 +21,7 @@ struct FindingTests {
         isConfidential: Bool = false
     ) -> Finding {
         Finding(
-            "some-fault", severity, subject: subject,
+            existingCode: "some-fault", severity: severity, subject: subject,
             owner: account.flatMap(AccountID.init(rawValue:)).map { .secret($0, arn: subject) } ?? .cluster,
             text: "Text.", advice: "conclave fix --data-dir DIRECTORY", since: since.map(time),
             gracePeriod: .seconds(gracePeriod),

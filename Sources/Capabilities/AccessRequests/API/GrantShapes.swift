@@ -7,7 +7,8 @@ package enum GrantShapes {
     /// A team or a person.
     package static let name = StringShape(1...255)
     package static let right = StringShape(oneOf: SecretGrant.Access.allCases.map(\.rawValue))
-    package static let approvalSeconds = IntegerShape(range: 1...30 * 86_400)
+    static let approvalSecondsMax: Int64 = 30 * 86_400
+    package static let approvalSeconds = IntegerShape(range: 1...approvalSecondsMax)
     package static let approvalSecondsDefault: Int64 = 3_600
     static let pattern = StringShape(1...1_024)
     static let requestID = StringShape(1...64)

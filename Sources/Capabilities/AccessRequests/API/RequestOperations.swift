@@ -33,7 +33,7 @@ enum CreateAccessRequest: RequestOperation {
     static let cost = CostClass.query
     /// Limits how fast a person can fill the audit trail and notify approvers. Stored requests are counted, so this
     /// must not exceed ``State/Transition/endedRequestsPerPersonMax``.
-    private static let requestsPerHourMax = 60
+    static let requestsPerHourMax = 60
 
     struct Input: InputStructure {
         let scope: AccessScopeInput

@@ -12,7 +12,7 @@ enum LookupEvents: Operation {
     static let name = "LookupEvents"
     static let cost = CostClass.scan
 
-    private static let eventsMax = 50
+    static let eventsMax = 50
     /// After this time, a page is returned with the events found so far.
     private static let pageTimeout = Duration.seconds(5)
 

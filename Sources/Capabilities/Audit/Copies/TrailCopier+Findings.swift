@@ -53,7 +53,7 @@ extension TrailCopier {
     private func notCopiedFinding(lag: Swift.Duration) -> Finding? {
         guard lag > Self.lagMax else { return nil }
         return Finding(
-            "audit-not-copied", .warning, subject: "node \(localNodeID)",
+            AuditFindingCode.auditNotCopied, subject: "node \(localNodeID)",
             text:
                 "Too few other nodes have a copy of the newest audit records of node \(localNodeID). They would be lost with it.",
             advice:
@@ -64,7 +64,7 @@ extension TrailCopier {
     private var failingFinding: Finding? {
         copyProblem.map { problem in
             Finding(
-                "audit-copy-failing", .warning, subject: "node \(localNodeID)",
+                AuditFindingCode.auditCopyFailing, subject: "node \(localNodeID)",
                 text:
                     "Node \(localNodeID) cannot keep its copies of the other nodes' audit trails: \(problem). Calls are answered all the same.",
                 advice:
@@ -80,7 +80,7 @@ extension TrailCopier {
         .sorted()
         guard !damagedFolders.isEmpty else { return nil }
         return Finding(
-            "audit-copy-damaged", .warning, subject: "node \(localNodeID)",
+            AuditFindingCode.auditCopyDamaged, subject: "node \(localNodeID)",
             text: "Node \(localNodeID) has damaged copies of audit trails: \(damagedFolders.joined(separator: ", ")).",
             advice: "On that node: conclave audit repair --data-dir ITS_DIRECTORY")
     }

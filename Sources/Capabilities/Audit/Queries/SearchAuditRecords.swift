@@ -47,7 +47,7 @@ package struct SearchAuditRecords: TrailAdminQuery {
     /// A page is returned early once it reaches this many bytes, this many records (including counted and hidden ones),
     /// or the time limit.
     private static let pageByteCountMax = 2 << 20
-    private static let pageRecordCountMax = 50_000
+    static let pageRecordCountMax = 50_000
     private static let intervalSecondsMax = 366 * 86_400
     private static let pageTimeLimit = Swift.Duration.seconds(5)
 

@@ -96,7 +96,8 @@ struct SwitchHandler: Sendable {
     private func waitForFindingToClear() async throws {
         let deadline = ContinuousClock.now + .seconds(3)
         while .now < deadline,
-            (try? await node.statusReport())?.findings.contains(where: { $0.code == "audit-off" }) == true
+            (try? await node.statusReport())?.findings.contains(where: { $0.code == AuditFindingCode.auditOff.rawValue }
+            ) == true
         {
             try await Task.sleep(for: .milliseconds(100))
         }

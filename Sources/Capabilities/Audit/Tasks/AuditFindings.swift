@@ -3,7 +3,7 @@ internal import Node
 internal import Operator
 internal import State
 
-/// Builds the findings about one node's audit trail. docs/run/status.md lists the codes.
+/// Builds the findings about one node's audit trail.
 struct AuditFindings {
     let node: NodeContext
     let forwarders: [Forwarder]
@@ -18,7 +18,7 @@ struct AuditFindings {
 
     private var offOnNodeFinding: Finding {
         Finding(
-            "audit-off-on-node", .warning, subject: nodeName,
+            AuditFindingCode.auditOffOnNode, subject: nodeName,
             text: "The node has the setting 'audit: false', and answers calls without a record.",
             advice: "Remove the setting 'audit' and the variable CONCLAVE_AUDIT on \(nodeName), and restart the node.")
     }
@@ -28,7 +28,8 @@ struct AuditFindings {
         guard !trail.recording.isOn, auditSwitch?.isOn != true else { return nil }
         let command = "conclave audit enable --data-dir DIRECTORY"
         return Finding(
-            "audit-off", .warning, text: "The audit trail is off, so nobody can tell who has read or changed a secret.",
+            AuditFindingCode.auditOff,
+            text: "The audit trail is off, so nobody can tell who has read or changed a secret.",
             advice: node.member.node.board.featureLevel >= .v0_9
                 ? command : "Finish the upgrade to release 0.9.0 on all nodes. Then: \(command)",
             since: auditSwitch?.changedAt)
@@ -38,7 +39,7 @@ struct AuditFindings {
         guard trail.recording.isOn, let reason = trail.failure else { return nil }
         let consequence = trail.isStrict ? "It refuses all calls." : "It answers calls without a record."
         return Finding(
-            "audit-failing", .critical, subject: nodeName,
+            AuditFindingCode.auditFailing, subject: nodeName,
             text: "The node cannot write its audit trail: \(reason). \(consequence)",
             advice:
                 "Free space on the disk of audit/ in the data directory of \(nodeName), or fix that disk. The node then continues by itself."
@@ -48,7 +49,7 @@ struct AuditFindings {
     private func damagedFinding(_ trail: Trail) -> Finding? {
         guard trail.damage.isKnown else { return nil }
         return Finding(
-            "audit-damaged", .critical, subject: nodeName,
+            AuditFindingCode.auditDamaged, subject: nodeName,
             text:
                 "Records of the node's audit trail were changed or removed, or cannot be read. 'conclave audit verify' names them.",
             advice: "conclave audit repair --data-dir ITS_DIRECTORY")
@@ -58,7 +59,7 @@ struct AuditFindings {
         guard let reason = forwarder.stallReason else { return nil }
         let setting = forwarder.sink.settingName
         return Finding(
-            "audit-not-forwarded", .warning, subject: "\(forwarder.sink.name) of \(nodeName)",
+            AuditFindingCode.auditNotForwarded, subject: "\(forwarder.sink.name) of \(nodeName)",
             text:
                 "The node cannot forward its audit trail: \(reason). It keeps the records, which fill its disk in the end.",
             advice:

@@ -21,7 +21,7 @@ extension BackupRecord {
         if schedule == nil, let lostSchedule {
             return [
                 Finding(
-                    "backup-unscheduled", .warning,
+                    BackupsFindingCode.backupUnscheduled, severity: .warning,
                     text:
                         "The restore has dropped the backup schedule, so nothing is saved. On a copy that needs none, "
                         + "confirm that with 'snapshot schedule --disable'.",
@@ -31,7 +31,7 @@ extension BackupRecord {
         guard let schedule, let scheduledAt else {
             return [
                 Finding(
-                    "backup-unscheduled", .advice,
+                    BackupsFindingCode.backupUnscheduled,
                     text:
                         "The cluster saves no snapshots by itself. It needs a schedule, and the same snapshot-directory or snapshot-url on every node.",
                     advice: setupAdvice + "conclave operator snapshot schedule --every 6h --data-dir DIRECTORY")
@@ -50,11 +50,13 @@ extension BackupRecord {
         if let failure = saveProgress.failure {
             let text = "The last snapshot failed on \(failure.reason).\(neverSavedNote) Fix the cause, then retry."
             findings.append(
-                Finding("backup-failing", severity, text: text, advice: retryAdvice, since: min(saveDueAt, failure.at)))
+                Finding(
+                    BackupsFindingCode.backupFailing, severity: severity, text: text, advice: retryAdvice,
+                    since: min(saveDueAt, failure.at)))
         } else if saveDueAt.adding(milliseconds: graceSeconds * 1_000) < now {
             findings.append(
                 Finding(
-                    "backup-overdue", severity,
+                    BackupsFindingCode.backupOverdue, severity: severity,
                     text:
                         "A snapshot is overdue.\(neverSavedNote) The leader saves it, and needs a majority, a correct clock and a store that answers.",
                     advice: setupAdvice + "conclave operator snapshot schedule --data-dir DIRECTORY", since: saveDueAt))
@@ -67,14 +69,14 @@ extension BackupRecord {
         if let failure = drillProgress.failure {
             let text =
                 "The test restore of the newest snapshot failed on \(failure.reason). Fix the cause, then try again."
-            findings.append(Finding("backup-unproved", .warning, text: text, advice: drillCommand))
+            findings.append(Finding(BackupsFindingCode.backupUnproved, text: text, advice: drillCommand))
         } else if testRestoreDueAt < now {
             let text =
                 "No snapshot has been restored as a test \(drillProgress.lastSuccessAt == nil ? "yet" : "for more than a day and a half")."
             // The grace period covers a late first snapshot, since the first test restore can only follow it.
             findings.append(
                 Finding(
-                    "backup-unproved", .warning, text: text, advice: drillCommand, since: testRestoreDueAt,
+                    BackupsFindingCode.backupUnproved, text: text, advice: drillCommand, since: testRestoreDueAt,
                     gracePeriod: .seconds(10)))
         }
         return findings
@@ -100,7 +102,7 @@ extension BackupLag {
             ?? "The store is slow, or a new snapshot is being saved."
         return [
             Finding(
-                "backup-lagging", .warning,
+                BackupsFindingCode.backupLagging,
                 text:
                     "Losing all nodes would lose the latest changes. \(cause) The backup catches up by itself once the store works.",
                 advice: "conclave operator snapshot schedule --data-dir DIRECTORY")

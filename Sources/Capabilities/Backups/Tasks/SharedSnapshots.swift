@@ -199,7 +199,7 @@ final class SharedSnapshots: Sendable {
         else { return [] }
         return [
             Finding(
-                "backup-not-pruned", .warning, text: "Old snapshots or unfinished uploads pile up: \(reason).",
+                BackupsFindingCode.backupNotPruned, text: "Old snapshots or unfinished uploads pile up: \(reason).",
                 advice:
                     "Fix the cause. The leader retries with each snapshot, every \(DurationText.text(Int64(schedule.intervalSeconds)))."
             )

@@ -50,7 +50,7 @@ final class SnapshotStoreMonitor: Sendable {
         // replaced.
         return [
             Finding(
-                "backup-missing", .warning, subject: "node \(node)",
+                BackupsFindingCode.backupMissing, subject: "node \(node)",
                 text:
                     "The node cannot use the scheduled snapshots: \(problem)\(problem.hasSuffix("?") ? "" : ".") Fix the cause, then check there.",
                 advice: setupAdvice + "conclave operator snapshot schedule --data-dir \(dataDirectory)",

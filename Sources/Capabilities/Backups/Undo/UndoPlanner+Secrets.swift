@@ -12,7 +12,7 @@ internal import Telemetry
 extension UndoPlanner {
     /// Limits the versions of a recreated secret. They all get new dates, so none can be evicted for a day, and a full
     /// secret would refuse every write.
-    private static let unlabelledVersionsMax = 50
+    static let unlabelledVersionsMax = 50
     private static let defaultKeyNote = "its earlier value moves from a KMS key to the default key"
 
     func planSecret(_ target: SavedSecret, _ history: ItemHistory<SavedSecret>) throws -> ItemPlan {

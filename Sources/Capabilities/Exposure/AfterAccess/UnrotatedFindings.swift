@@ -36,13 +36,10 @@ extension StateStore {
 }
 
 extension UnrotatedValue {
-    static let code = "value-not-rotated"
-    static let partialCode = "value-partly-rotated"
-
     fileprivate var finding: Finding {
         let exposure = "\(person.asOneLine) may know this value from the access request \(requestID), which has ended."
         return Finding(
-            isPartial ? Self.partialCode : Self.code, isPartial ? .advice : .warning, subject: arn,
+            isPartial ? ExposureFindingCode.valuePartlyRotated : .valueNotRotated, subject: arn,
             owner: arn.contains(":secretsmanager:") ? .secret(account, arn: arn) : .resource(account, arn: arn),
             text: exposure
                 + (isPartial ? " Only a part of it has changed since." : " It is not rotated because \(reason)."),

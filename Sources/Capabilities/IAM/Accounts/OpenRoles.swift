@@ -69,7 +69,7 @@ struct OpenRoles: RowGroup {
                 "Every user and program of \(issuer) can assume the role. Add a condition on \(issuer):sub."
             }
         return Finding(
-            role.exposure.isPublic ? "role-public" : "role-open", role.exposure.isPublic ? .critical : .warning,
+            role.exposure.isPublic ? IAMFindingCode.rolePublic : .roleOpen,
             subject: "arn:\(partition):iam::\(account):role\(role.path)\(role.name)", owner: .account(account),
             text: text,
             advice: AWSCommand.text(

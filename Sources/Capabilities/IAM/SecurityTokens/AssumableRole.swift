@@ -19,7 +19,7 @@ package struct AssumableRole {
     package let trustPolicy: Policy
 
     /// Maximum duration of a session obtained by role chaining, in seconds.
-    private static let chainedSecondsMax = 3_600
+    static let chainedSecondsMax = 3_600
     private static let setSourceIdentityAction = "sts:SetSourceIdentity"
 
     /// Extracts the account from a role ARN.

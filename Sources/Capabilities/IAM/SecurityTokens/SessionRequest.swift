@@ -34,7 +34,7 @@ struct SessionRequest: Sendable {
     }
 
     /// Maximum number of policy ARNs in one request.
-    private static let managedPoliciesMax = 10
+    static let managedPoliciesMax = 10
 
     /// Runs the checks that do not depend on the caller or its permissions.
     func validate() throws(APIError) {

@@ -68,7 +68,7 @@ struct EncryptionContextShape: Shape {
 
 extension EncryptionContext {
     /// Maximum total size of the names and values (kms-api.md 6.4).
-    private static let byteCountMax = 8_150
+    static let byteCountMax = 8_150
 
     func validate() throws(APIError) {
         let counts = flattenedPairs.map(\.utf8.count)

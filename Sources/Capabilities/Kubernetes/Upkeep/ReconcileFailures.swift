@@ -39,7 +39,7 @@ final class ReconcileFailures: Sendable {
     var findings: [Finding] {
         failures.withLock { $0 }.sorted { $0.key < $1.key }.map { part, failure in
             Finding(
-                "chart-not-applied", .warning, subject: part,
+                KubernetesFindingCode.chartNotApplied, subject: part,
                 text: "The Helm chart's values are not applied (\(part)): \(failure.reason).",
                 advice: "Fix the cause, or change the values with 'helm upgrade'. The node retries every ten seconds.",
                 gracePeriod: .seconds(15))

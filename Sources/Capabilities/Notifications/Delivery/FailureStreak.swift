@@ -16,7 +16,7 @@ final class FailureStreak: Sendable {
             streak.count += 1
             guard reportsImmediately || streak.count >= Self.reportedCountMin else { return }
             streak.finding = Finding(
-                "notifications-failing", .warning, subject: "receiver \(receiver.name)",
+                NotificationsFindingCode.notificationsFailing, subject: "receiver \(receiver.name)",
                 text: "Notifications do not reach the receiver \(receiver.name): \(reason).",
                 advice: "Fix the cause, or remove the receiver. To try it: "
                     + "conclave notify test \(receiver.name) --data-dir DIRECTORY")

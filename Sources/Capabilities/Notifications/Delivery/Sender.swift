@@ -21,7 +21,7 @@ final class Sender: Sendable {
     private struct WeakStreak { weak var value: FailureStreak? }
 
     /// The timeout for a whole attempt, from DNS lookup to the last byte.
-    private static let timeoutSeconds: Int64 = 20
+    static let timeoutSeconds: Int64 = 20
     private static let retryAfterSecondsMax = 3_600
     private static let unknownCAAdvice = "add the receiver again, with its CA in --ca-file"
 

@@ -5,7 +5,7 @@ internal import State
 /// Reports upcoming expirations, parameters that are unchanged for longer than their policy allows, and nearly full
 /// tiers. It reads only the records of parameters that get a finding of their own.
 struct ParameterFindings {
-    static let codes = Set(PolicyDueTimeGroup.Notice.allCases.map(\.code))
+    static let codes = PolicyDueTimeGroup.Notice.allCases.map(\.code)
 
     let store: StateStore
     let now: Timestamp
@@ -33,7 +33,7 @@ struct ParameterFindings {
                     }
                     guard dueEntries.count > listedEntries.count else { continue }
                     let overflowTemplate = Finding(
-                        notice.code, notice.severity, owner: .account(account), text: "", advice: "",
+                        notice.code, owner: .account(account), text: "", advice: "",
                         isConfidential: true)
                     findings.append(overflowTemplate.overflow(dueEntries.count - listedEntries.count))
                 }
@@ -68,7 +68,7 @@ struct ParameterFindings {
                 )
             }
         return Finding(
-            notice.code, notice.severity, subject: arn, owner: .resource(record.id.account, arn: arn),
+            notice.code, subject: arn, owner: .resource(record.id.account, arn: arn),
             text: text, advice: AWSCommand.text(in: record.id.account, commandArguments), since: since,
             expires: notice == .expiresSoon ? record.currentVersion.expiration : nil, isConfidential: true)
     }
@@ -77,7 +77,8 @@ struct ParameterFindings {
         try store.parameterCounts().flatMap { account, counts in
             ParameterTier.allCases.filter { counts[$0] >= $0.parametersMax / 10 * 9 }.map { tier in
                 Finding(
-                    "parameter-tier-nearly-full", .advice, subject: "\(tier.name) tier of account \(account)",
+                    ParameterStoreFindingCode.parameterTierNearlyFull,
+                    subject: "\(tier.name) tier of account \(account)",
                     owner: .account(account),
                     text: "The account has \(counts[tier]) parameters in this tier, which holds \(tier.parametersMax).",
                     advice: "Delete parameters that nobody uses"
@@ -88,6 +89,7 @@ struct ParameterFindings {
 }
 
 extension PolicyDueTimeGroup.Notice {
-    fileprivate var code: String { self == .expiresSoon ? "parameter-expires-soon" : "parameter-unchanged" }
-    fileprivate var severity: Finding.Severity { self == .expiresSoon ? .warning : .advice }
+    fileprivate var code: ParameterStoreFindingCode {
+        self == .expiresSoon ? .parameterExpiresSoon : .parameterUnchanged
+    }
 }

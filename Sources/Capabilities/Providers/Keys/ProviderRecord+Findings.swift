@@ -28,7 +28,7 @@ extension ProviderRecord {
                 "The keys of \(issuer) have never been fetched, so its tokens are refused."
             }
         return Finding(
-            "provider-keys-stale", .warning, subject: issuer,
+            ProvidersFindingCode.providerKeysStale, subject: issuer,
             text: effect + (failure.map { " The last attempt failed: \($0)." } ?? ""),
             advice:
                 "Fix the cause, then run 'conclave operator provider refresh' with this issuer. If it is no longer in use: 'conclave operator provider remove'.",

@@ -8,7 +8,7 @@ extension StateLimits {
     /// Maximum number of regions in one request.
     package static let regionsPerRequestMax = 256
     /// Maximum number of replicas per secret. AWS has fewer regions than this.
-    static let replicasPerSecretMax = 64
+    package static let replicasPerSecretMax = 64
     /// Maximum number of secrets in one delivery batch.
     package static let deliveriesPerBatchMax = 256
     /// Maximum size of the values and metadata in one batch, in bytes. A batch becomes one log entry, and fits three
@@ -17,5 +17,5 @@ extension StateLimits {
     /// Maximum number and total size of the staged rows of shared accounts. IAM's quotas keep an account far below
     /// both.
     package static let stagedRowsMax = 100_000
-    static let stagedBytesMax = 256 << 20
+    package static let stagedBytesMax = 256 << 20
 }

@@ -100,7 +100,7 @@ extension LambdaFunction {
 enum AddPermission: FunctionOperation {
     static let name = "AddPermission"
     static let route = RESTRoute("POST", "/2015-03-31/functions/{FunctionName}/policy", status: 201)
-    private static let policyByteCountMax = 20_480
+    static let policyByteCountMax = 20_480
 
     struct Input: FunctionInput {
         let target: FunctionTarget

@@ -6,7 +6,7 @@ internal import State
 /// The members that CreateFunction and UpdateFunctionConfiguration share (lambda-api.md 2.3). A nil member leaves the
 /// setting unchanged.
 struct FunctionSettings: InputStructure {
-    private static let environmentByteCountMax = 4_096
+    static let environmentByteCountMax = 4_096
     private static let reservedVariables: Set<String> = [
         "AWS_ACCESS_KEY", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_REGION",
         "AWS_DEFAULT_REGION", "AWS_EXECUTION_ENV",

@@ -107,7 +107,7 @@ extension StateStore {
         if let ownFunction = try function(copy.arn), !ownFunction.isUnchangedCopy(from: region) {
             guard try !hasSameCodeAndSettings(ownFunction, copy) else { return nil }
             return Finding(
-                "standby-function-conflict", .warning, subject: subject, owner: .account(key.account),
+                RotationFindingCode.standbyFunctionConflict, subject: subject, owner: .account(key.account),
                 text:
                     "This region's own function differs from the one of that name in \(region). After a takeover, its rotations would stay dormant.",
                 advice: "Make the two functions equal, or delete this region's: "
@@ -115,7 +115,7 @@ extension StateStore {
         }
         return try unusableKeyName(of: copy).map { keyName in
             Finding(
-                "standby-function-key-missing", .warning, subject: subject, owner: .account(key.account),
+                RotationFindingCode.standbyFunctionKeyMissing, subject: subject, owner: .account(key.account),
                 text:
                     "The copy of the function cannot use its variables, which need the KMS key \(keyName). Its rotations could not resume after a takeover.",
                 advice: "Give an enabled KMS key the same alias in both regions.", gracePeriod: .seconds(8))

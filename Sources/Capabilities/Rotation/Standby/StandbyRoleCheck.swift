@@ -44,7 +44,7 @@ final class StandbyRoleCheck: Sendable {
         guard isIncomplete else { return findings }
         return findings + [
             Finding(
-                "standby-function-role-unchecked", .warning, subject: "region \(services.scope.region)",
+                RotationFindingCode.standbyFunctionRoleUnchecked, subject: "region \(services.scope.region)",
                 text:
                     "Replicas for which the role of their rotation function has not been checked yet: \(pendingCount).",
                 advice: "Wait. The node checks \(Self.batchSize) a second.")

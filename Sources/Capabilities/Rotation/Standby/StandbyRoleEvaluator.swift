@@ -76,7 +76,7 @@ struct StandbyRoleEvaluator {
             fix = "Let the role's trust policy allow \(FunctionRole.service) for the function's ARN in both regions."
         }
         return Finding(
-            "standby-function-role-denied", .warning, subject: "\(function.arn) from \(source.region)",
+            RotationFindingCode.standbyFunctionRoleDenied, subject: "\(function.arn) from \(source.region)",
             owner: .account(source.key.account),
             text: "The function's rotations would fail in \(region): its role \(function.role) \(problem).",
             advice: "\(fix) Change the role in the region that is the home of the accounts.")

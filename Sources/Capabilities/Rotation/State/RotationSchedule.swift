@@ -33,8 +33,8 @@ package struct RotationSchedule: Sendable {
 
     private static let secondsPerHour: Int64 = 3_600
     private static let secondsPerDay = 24 * secondsPerHour
-    private static let hoursApartMin: Int64 = 4
-    private static let daysApartMax: Int64 = 1_000
+    static let hoursApartMin: Int64 = 4
+    static let daysApartMax: Int64 = 1_000
 
     private let recurrence: Recurrence
     private let windowSeconds: Int64

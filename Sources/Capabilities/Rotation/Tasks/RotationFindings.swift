@@ -62,7 +62,7 @@ final class RotationFindings: Sendable {
     }
 
     private static let pausedFinding = Finding(
-        "rotation-paused", .warning,
+        RotationFindingCode.rotationPaused,
         text:
             "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster was restored from a snapshot. "
             + "Resume only when the original cluster is gone for good.",
@@ -77,7 +77,7 @@ final class RotationFindings: Sendable {
         let time = UTCTime(millisecondsSince1970: holdEnd.millisecondsSince1970).text.prefix(19) + "Z"
         return [
             Finding(
-                "deletions-overdue", .warning,
+                RotationFindingCode.deletionsOverdue,
                 text:
                     "Secrets, parameters or KMS keys were overdue for deletion after the restore. They will be deleted at \(time).",
                 advice: "List them, and keep those that you need: conclave rotation resume --data-dir DIRECTORY",
@@ -93,16 +93,17 @@ final class RotationFindings: Sendable {
                 let (code, text, advice) =
                     kind == .dormant
                     ? (
-                        "rotation-dormant", "Secrets that are not rotated since this region took them over",
+                        RotationFindingCode.rotationDormant,
+                        "Secrets that are not rotated since this region took them over",
                         "Stop the former primary's runners, start one here, and run: conclave rotation resume --data-dir DIRECTORY"
                     )
                     : (
-                        "rotation-in-neither-region",
+                        RotationFindingCode.rotationInNeitherRegion,
                         "Replicas whose primary has not resumed their rotation since its promotion",
                         "In the primary's region, run: conclave rotation resume --data-dir ITS_DIRECTORY"
                     )
                 return Finding(
-                    code, .warning, subject: "account \(account)", owner: .account(account),
+                    code, subject: "account \(account)", owner: .account(account),
                     text: "\(text): \(entries.count). 'conclave rotation list' shows them as dormant.", advice: advice,
                     since: entries.compactMap(\.rotation.dormancy?.since).min())
             }
@@ -116,7 +117,7 @@ final class RotationFindings: Sendable {
         }
         return (hasRotations ? hold.awaitedRegions : []).map { region in
             Finding(
-                "rotation-awaiting-standby", .warning, subject: "region \(region)",
+                RotationFindingCode.rotationAwaitingStandby, subject: "region \(region)",
                 text:
                     "A node has started, and does not rotate the secrets that have a replica in \(region) until that region confirms that it has not taken over.",
                 advice:
@@ -142,7 +143,7 @@ final class RotationFindings: Sendable {
                 ? try describeFailure(of: rotation, arn, in: txn) : describeOverdue(of: rotation, arn)
             findings.append(
                 Finding(
-                    group.kind == .failing ? "rotation-failing" : "rotation-overdue", .warning, subject: "\(arn)",
+                    group.kind == .failing ? RotationFindingCode.rotationFailing : .rotationOverdue, subject: "\(arn)",
                     owner: .secret(group.account, arn: "\(arn)"), text: text, advice: advice, since: entry.time))
         }
         let remainingCount = entries.count - findings.count
@@ -150,7 +151,8 @@ final class RotationFindings: Sendable {
         if let last = findings.last { return findings + [last.overflow(remainingCount)] }
         return [
             Finding(
-                "rotation-failing", .warning, subject: "account \(group.account)", owner: .account(group.account),
+                RotationFindingCode.rotationFailing, subject: "account \(group.account)",
+                owner: .account(group.account),
                 text:
                     "Rotations without a schedule were abandoned after setSecret: \(remainingCount). Their databases may not accept the current values.",
                 advice:
@@ -189,7 +191,7 @@ final class RotationFindings: Sendable {
             let (text, advice) = describe(login, of: arn, cause: cause)
             findings.append(
                 Finding(
-                    login.verdict == .refused ? "rotation-login-refused" : "rotation-login-unchecked", .warning,
+                    login.verdict == .refused ? RotationFindingCode.rotationLoginRefused : .rotationLoginUnchecked,
                     subject: "\(arn)", owner: .secret(group.account, arn: "\(arn)"), text: text, advice: advice,
                     since: entry.time))
         }
@@ -251,7 +253,7 @@ final class RotationFindings: Sendable {
         queueHeads.withLock { [currentHeads] in $0 = currentHeads }
         return currentHeads.filter(\.value.isReported).map { account, head in
             Finding(
-                "rotation-no-runner", .warning, subject: "account \(account)", owner: .account(account),
+                RotationFindingCode.rotationNoRunner, subject: "account \(account)", owner: .account(account),
                 text:
                     "Rotations wait, because no runner fetches the steps of the function '\(head.invocation.key.function)'. "
                     + "Start a runner with a key of this account.",

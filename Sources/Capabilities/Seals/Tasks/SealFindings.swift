@@ -13,7 +13,8 @@ extension SealTask {
         let areAllSealsFailing = failedResults.count == seals.count
         var findings = failedResults.map { result in
             Finding(
-                "seal-failing", areAllSealsFailing ? .critical : .warning, subject: "seal \(result.name) of \(node)",
+                SealsFindingCode.sealFailing, severity: areAllSealsFailing ? .critical : .warning,
+                subject: "seal \(result.name) of \(node)",
                 text: "The seal would not open the node now: \(result.problem ?? ""). "
                     + (areAllSealsFailing
                         ? "No other seal would: do not restart the node." : "A restart depends on the other seals.")
@@ -23,7 +24,7 @@ extension SealTask {
         if let seal = seals.first(where: { isInDataDirectory($0.label) }) {
             findings.append(
                 Finding(
-                    "seal-key-with-data", .advice, subject: node,
+                    SealsFindingCode.sealKeyWithData, subject: node,
                     text:
                         "The key of the seal '\(seal.label.name)' is in the data directory. Anyone who copies that directory can read every secret, "
                         + "and losing the disk also loses the key of the snapshots. Choose a FILE on another volume.",

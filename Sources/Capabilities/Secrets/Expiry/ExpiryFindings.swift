@@ -10,20 +10,18 @@ struct ExpiryFindings {
     private enum Problem: CaseIterable {
         case expired, expiringSoon, expiring, invalidTag
 
-        var code: String {
+        var code: SecretsFindingCode {
             switch self {
-            case .expired: "secret-expired"
-            case .expiringSoon, .expiring: "secret-expiring"
-            case .invalidTag: "expiry-tag-invalid"
+            case .expired: .secretExpired
+            case .expiringSoon, .expiring: .secretExpiring
+            case .invalidTag: .expiryTagInvalid
             }
         }
 
-        var severity: Finding.Severity { self == .expired || self == .expiringSoon ? .warning : .advice }
+        var severity: Finding.Severity { self == .expiringSoon ? .warning : code.entry.severity }
     }
 
     private typealias Index = TableIndex<ExpiryGroup>
-
-    static let codes = Set(Problem.allCases.map(\.code))
 
     let store: StateStore
     let now: Timestamp
@@ -114,7 +112,7 @@ struct ExpiryFindings {
         _ problem: Problem, owner: Finding.Owner, subject: String, text: String, advice: String, since: Timestamp? = nil
     ) -> Finding {
         Finding(
-            problem.code, problem.severity, subject: subject, owner: owner, text: text,
+            problem.code, severity: problem.severity, subject: subject, owner: owner, text: text,
             advice: advice, since: since,
             isConfidential: true)
     }

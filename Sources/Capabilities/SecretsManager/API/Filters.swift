@@ -67,7 +67,7 @@ struct FilterSet: Sendable {
     }
 
     /// Each word is looked for in all texts of each secret.
-    private static let wordsMax = 1_000
+    static let wordsMax = 1_000
 
     private var wordCount: Int {
         filters.filter { $0.key == .all || $0.key == .description }.flatMap { $0.wanted + $0.unwanted }.reduce(0) { $0 + $1.words.count }

@@ -10,7 +10,7 @@ extension FlowStep {
     private static let browserCookieName = "__Host-conclave-sign-in"
     private static let returningUserCookieName = "__Host-conclave-visitor"
     /// How long the user has to sign in at the provider.
-    private static let stateLifetimeSeconds: Int64 = 900
+    static let stateLifetimeSeconds: Int64 = 900
     private static let returningUserSeconds: Int64 = 30 * 86_400
 
     /// `GET /v1/authorize`: sends the browser to the provider.

@@ -27,7 +27,7 @@ struct SignInFailureTracker {
         }
         return [
             Finding(
-                "sign-in-failing", .warning, subject: "sign-in",
+                SignInFindingCode.signInFailing, subject: "sign-in",
                 text: "The last sign-ins have failed: \(cause.prefix(300)).",
                 advice: "conclave sign-in check --data-dir DIRECTORY")
         ]

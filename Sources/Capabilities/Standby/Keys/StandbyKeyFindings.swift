@@ -41,7 +41,7 @@ extension StateStore {
             let createKey = standbyCommand(in: region, "create-key", "--policy", "file://key-policy.json")
             let createAlias = standbyCommand(in: region, "create-alias", "--alias-name", name)
             return Finding(
-                "standby-key-missing", .warning, subject: subject(name, of: account, in: region),
+                StandbyFindingCode.standbyKeyMissing, subject: subject(name, of: account, in: region),
                 owner: .account(account),
                 text: "Region \(region) has no KMS key with the alias \(name), so what that key encrypts here waits. "
                     + "In the commands, replace STANDBY_URL with that region's endpoint.",
@@ -51,14 +51,14 @@ extension StateStore {
                 gracePeriod: .seconds(8))
         case .keyWithoutAlias?:
             return Finding(
-                "standby-key-unmatched", .warning, subject: "\(arn) in \(region)", owner: .account(account),
+                StandbyFindingCode.standbyKeyUnmatched, subject: "\(arn) in \(region)", owner: .account(account),
                 text: "The replica waits, because its KMS key has no alias in account \(account). A standby finds its "
                     + "own key by that alias.",
                 advice: "Give the key an alias with 'aws kms create-alias', or use a key of the account that has one.",
                 gracePeriod: .seconds(8))
         case .mixedKeys?:
             return Finding(
-                "standby-key-unmatched", .warning, subject: "\(arn) in \(region)", owner: .account(account),
+                StandbyFindingCode.standbyKeyUnmatched, subject: "\(arn) in \(region)", owner: .account(account),
                 text:
                     "The replica waits, because the secret's labelled versions are not all under its current KMS key.",
                 advice: "Repeat 'aws secretsmanager update-secret --kms-key-id' as a caller who may use both keys, "
@@ -74,7 +74,7 @@ extension StateStore {
             guard let report = try keyReport(.outgoing, of: record.region) else { return [] }
             let findings = report.differences.map { difference in
                 Finding(
-                    "standby-key-policy-differs", .warning,
+                    StandbyFindingCode.standbyKeyPolicyDiffers,
                     subject: subject(difference.alias, of: difference.account, in: record.region),
                     owner: .account(difference.account),
                     text: difference.text(primary: scope.region, standby: record.region)
@@ -83,7 +83,7 @@ extension StateStore {
             }
             let denyFindings = report.regionalDenies.map { name in
                 Finding(
-                    "standby-deny-differs", .warning, subject: "\(name) in \(record.region)",
+                    StandbyFindingCode.standbyDenyDiffers, subject: "\(name) in \(record.region)",
                     text:
                         "The policy denies kms:Decrypt for a key in \(scope.region), but not for the key with the same alias in \(record.region). The Deny holds there only until a promotion.",
                     advice:

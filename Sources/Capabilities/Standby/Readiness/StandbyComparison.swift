@@ -5,20 +5,6 @@ package import Operator
 package import Replicas
 package import State
 
-/// The codes of the findings that come from comparing two regions.
-package enum StandbyGap: String {
-    case noRule = "standby-no-rule"
-    case unknown = "standby-unknown"
-    case backfillRunning = "standby-backfill-running"
-    case uncovered = "standby-uncovered"
-    case accountsNotShared = "standby-accounts-not-shared"
-    case noRunner = "standby-no-runner"
-    case noSignIn = "standby-no-sign-in"
-    case noProviders = "standby-no-providers"
-    case noBackups = "standby-no-backups"
-    case noAuditArchive = "standby-no-audit-archive"
-}
-
 /// Compares the facts of a primary and its standby. It is the only source of ``StandbyReport``s.
 package struct StandbyComparison {
     /// One region's facts.
@@ -73,9 +59,12 @@ package struct StandbyComparison {
 
     /// The items that neither region reports by itself, for `conclave status`.
     package var findings: [Finding] {
-        gaps.map { $0.seen(from: localRegion) }.map {
-            Finding(
-                $0.code, $0.severity, subject: $0.subject, text: $0.text, advice: $0.advice, gracePeriod: .seconds(15))
+        gaps.map { $0.seen(from: localRegion) }.compactMap { item in
+            StandbyGap(rawValue: item.code).map {
+                Finding(
+                    $0, severity: item.severity, subject: item.subject, text: item.text, advice: item.advice,
+                    gracePeriod: .seconds(15))
+            }
         }
     }
 
@@ -83,7 +72,8 @@ package struct StandbyComparison {
     private var unreachableStandbyItem: StandbyReport.Item? {
         guard let contactFailure, primary.region == localRegion else { return nil }
         return StandbyReport.Item(
-            region: localRegion, code: "region-unreachable", severity: .warning, subject: "region \(standby.region)",
+            region: localRegion, code: ReplicasFindingCode.regionUnreachable.rawValue, severity: .warning,
+            subject: "region \(standby.region)",
             text: "Region \(standby.region) \(contactFailure).", advice: "Bring back its nodes or the network.")
     }
 
@@ -141,7 +131,7 @@ package struct StandbyComparison {
             let groups = facts.uncovered.groups.map { "\($0.prefix) in account \($0.account) (\($0.count))" }
             items.append(
                 item(
-                    .uncovered, .advice, fixIn: primary,
+                    .uncovered, fixIn: primary,
                     "Secrets and parameters of \(primary.region) that no rule covers: \(facts.uncovered.count). "
                         + "By the start of their names: \(groups.joined(separator: ", ")).",
                     "conclave region standby add \(standby.region) --account \(largest.account.asShellWord) "
@@ -208,11 +198,11 @@ package struct StandbyComparison {
 
     /// - Parameter subject: The standby, unless given.
     private func item(
-        _ gap: StandbyGap, _ severity: Finding.Severity = .warning, about subject: Side? = nil, fixIn side: Side,
+        _ gap: StandbyGap, _ severity: Finding.Severity? = nil, about subject: Side? = nil, fixIn side: Side,
         _ text: String, _ advice: String
     ) -> StandbyReport.Item {
         StandbyReport.Item(
-            region: side.region, code: gap.rawValue, severity: severity,
+            region: side.region, code: gap.rawValue, severity: severity ?? gap.entry.severity,
             subject: "region \((subject ?? standby).region)",
             text: text, advice: advice)
     }

@@ -26,7 +26,7 @@ extension Finding {
             case .done, .incomplete, .detached, .takenOver: "it has not accepted them"
             }
         return Finding(
-            "standby-replica-failed", .warning, subject: "region \(region): \(result)",
+            StandbyFindingCode.standbyReplicaFailed, subject: "region \(region): \(result)",
             text: "Secrets and parameters that region \(region) lacks, because \(reason): \(count).",
             advice: "Fix the cause. The cluster then tries again within five minutes.", gracePeriod: .seconds(8))
     }
@@ -43,7 +43,7 @@ extension Finding {
                 "conclave region standby detach \(id.name.path) --account \(account) --data-dir DIRECTORY"
             }
         return Finding(
-            "standby-replica-orphaned", .warning, subject: arn,
+            StandbyFindingCode.standbyReplicaOrphaned, subject: arn,
             owner: row.resource.kind == .secret ? .secret(account, arn: arn) : .resource(account, arn: arn),
             text:
                 "The replica has no primary in \(region) since one of the regions was restored. It is still readable, "
@@ -78,7 +78,7 @@ extension StateStore {
                 + "\(overwriteCommand) ; once the replica is InSync, return it to the rule: \(returnCommand)"
         }
         return Finding(
-            "standby-name-conflict", .warning, subject: arn,
+            StandbyFindingCode.standbyNameConflict, subject: arn,
             owner: isSecret ? .secret(row.resource.account, arn: arn) : .resource(row.resource.account, arn: arn),
             text:
                 "The standby \(regions.joined(separator: ", ")) has another \(isSecret ? "secret" : "parameter") with "

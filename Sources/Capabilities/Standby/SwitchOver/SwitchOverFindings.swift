@@ -11,8 +11,8 @@ extension StateStore {
     package func switchOverFindings(at now: Timestamp, listedMax: Int) throws -> [Finding] {
         func finding(_ region: String, since: Timestamp, _ text: String, advice: String) -> Finding {
             Finding(
-                "switch-over-unfinished",
-                since.adding(milliseconds: Self.criticalAfterMilliseconds) < now ? .critical : .warning,
+                StandbyFindingCode.switchOverUnfinished,
+                severity: since.adding(milliseconds: Self.criticalAfterMilliseconds) < now ? .critical : .warning,
                 subject: "region \(region)", text: text, advice: advice, since: since, gracePeriod: .seconds(10))
         }
         var findings = try incomingSwitchOvers().map {
@@ -40,7 +40,7 @@ extension StateStore {
                 resource.kind == .secret ? "StopReplicationToReplica" : "'conclave region standby detach'"
             findings.append(
                 Finding(
-                    "switch-over-no-primary", .critical, subject: resource.arn(in: scope),
+                    StandbyFindingCode.switchOverNoPrimary, subject: resource.arn(in: scope),
                     text:
                         "A switch-over has made this a read-only replica, but region \(region) has not taken it over. "
                         + "If a promotion from \(region) was interrupted, run it again. If that region has deleted or "

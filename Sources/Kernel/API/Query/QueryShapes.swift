@@ -2,7 +2,7 @@ package import JSON
 
 /// An integer in a form, where all values arrive as text.
 package struct QueryInteger: Shape {
-    let range: ClosedRange<Int>
+    package let range: ClosedRange<Int>
     /// Whether validation messages omit the value. IAM omits it; STS shows it.
     let isSensitive: Bool
 

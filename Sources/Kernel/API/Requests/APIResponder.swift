@@ -103,7 +103,7 @@ package final class APIResponder: Responder {
 
     /// The size limit of an unsigned request, in bytes. It fits the longest token and session policy with every
     /// character escaped.
-    private static let unsignedByteCountMax = 131_072
+    package static let unsignedByteCountMax = 131_072
 
     /// Verifies the request's signature. From here on the request is trusted to come from its principal, unless the
     /// operation is unsigned.

@@ -86,7 +86,7 @@ package struct StringShape: ScalarShape {
 ///
 /// The model counts characters and the documentation bytes; bytes are the stricter, and what storage must hold.
 package struct SecretTextShape: Shape {
-    let length: ClosedRange<Int>
+    package let length: ClosedRange<Int>
     /// Checked on the bytes.
     let pattern: ShapePattern?
 
@@ -112,7 +112,7 @@ package struct SecretBlobShape: Shape {
     package static let notBase64 = "Value can not be converted to a Blob: Invalid Base64 encoding"
 
     /// In bytes after decoding.
-    let length: ClosedRange<Int>
+    package let length: ClosedRange<Int>
 
     package init(length: ClosedRange<Int>) { self.length = length }
 

@@ -29,7 +29,7 @@ package struct AdminHandler: Sendable {
         }
     }
 
-    private static let tokenSecondsMax: Int64 = 30 * 86_400
+    static let tokenSecondsMax: Int64 = 30 * 86_400
 
     private let node: NodeContext
     private let capabilities: [any Capability]

@@ -39,7 +39,7 @@ struct ClusterFindings {
         if status.health == .noQuorum, !nodesWithLeader.contains(where: { $0.id == status.node }) {
             let reachableVoterCount = voters.count { $0.isReachable && $0.isInConsensus }
             return Finding(
-                "no-majority", .critical,
+                ClusterFindingCode.noMajority,
                 text:
                     "Node \(status.node) reaches \(reachableVoterCount) of \(voters.count) voting nodes, so it refuses reads and writes.",
                 advice:
@@ -49,7 +49,7 @@ struct ClusterFindings {
         }
         if status.leader == nil, nodesWithLeader.isEmpty {
             return Finding(
-                "no-leader", .critical,
+                ClusterFindingCode.noLeader,
                 text: "A majority of the nodes answers, but no node leads, so reads and writes are refused.",
                 advice:
                     "Fix the findings on disks and clocks, and check that every node reaches every other. The nodes then elect a leader.",
@@ -57,7 +57,7 @@ struct ClusterFindings {
         }
         guard status.toleratedLosses == 0 else { return nil }
         return Finding(
-            "no-spare-node", .advice,
+            ClusterFindingCode.noSpareNode,
             text: voters.count == 1
                 ? "The cluster has only one node." : "The cluster stops serving if it loses one more node.",
             advice: !voters.allSatisfy(\.isReachable)
@@ -70,12 +70,12 @@ struct ClusterFindings {
         guard !row.isReachable, row.state == .active else { return nil }
         if row.sealed == true {
             return Finding(
-                "node-sealed", .warning, subject: "node \(row.id)",
+                NodeFindingCode.nodeSealed, subject: "node \(row.id)",
                 text: "Node \(row.id) (\(row.peerAddress)) waits for its keys.",
                 advice: "conclave operator open --data-dir ITS_DIRECTORY", gracePeriod: Self.gracePeriod)
         }
         return Finding(
-            "node-unreachable", .warning, subject: "node \(row.id)",
+            NodeFindingCode.nodeUnreachable, subject: "node \(row.id)",
             text: "Node \(row.id) (\(row.peerAddress)) does not answer node \(status.node).",
             advice:
                 "Start it, or check its disk and network. If it is lost: conclave cluster remove --node \(row.id) --data-dir DIRECTORY",
@@ -90,7 +90,7 @@ struct ClusterFindings {
             : "On another node, find the secrets with conclave audit search, and bring each back with conclave operator snapshot restore-secret. "
                 + "Then replace the node."
         return Finding(
-            "log-conflict", .critical, subject: "node \(row.id)",
+            NodeFindingCode.logConflict, subject: "node \(row.id)",
             text:
                 "Node \(row.id) (\(row.peerAddress)) has confirmed writes, from log entry \(index) on, that the leader lacks. "
                 + "This happens when a data directory is put back from an older copy. The node stays out of the cluster.",
@@ -101,42 +101,42 @@ struct ClusterFindings {
     private func findings(of row: ClusterStatus.NodeRow) -> [Finding] {
         var nodeFindings: [Finding] = []
         func add(
-            _ code: String, _ severity: Finding.Severity, _ text: String, advice: String,
+            _ code: NodeFindingCode, _ text: String, advice: String,
             gracePeriod: Swift.Duration = .zero
         ) {
             nodeFindings.append(
-                Finding(code, severity, subject: "node \(row.id)", text: text, advice: advice, gracePeriod: gracePeriod)
+                Finding(code, subject: "node \(row.id)", text: text, advice: advice, gracePeriod: gracePeriod)
             )
         }
         guard row.state == .active else {
             add(
-                "node-leaving", .warning,
+                .nodeLeaving,
                 "Node \(row.id) is removed, but counts as a voter until enough of the other nodes answer.",
                 advice: "Start the nodes that do not answer, or remove those that are lost.", gracePeriod: .seconds(15))
             return nodeFindings
         }
         if let applied = row.applied, applied < expectedIndex, row.isInConsensus {
             add(
-                "node-lagging", .warning,
+                .nodeLagging,
                 "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
                 advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.",
                 gracePeriod: .seconds(4))
         }
         if row.diskLow == true {
             add(
-                "disk-low", .critical,
+                .diskLow,
                 "Node \(row.id) has less free disk space than reserve-free-bytes, so all nodes refuse writes.",
                 advice: "Free some space on node \(row.id). Writes then resume by themselves.")
         }
         if row.clockVerdict == .wrong {
             add(
-                "clock-wrong", .critical,
+                .clockWrong,
                 "The clock of node \(row.id) is more than five minutes from the majority's, so the node takes no writes.",
                 advice: "Set the clock of node \(row.id), for example with: chronyc makestep")
         }
         if let days = row.certificateDays, days < Self.certificateDaysMin {
             add(
-                "node-certificate-expiring", .critical,
+                .nodeCertificateExpiring,
                 "Node \(row.id) has not renewed the certificate that it shows to other nodes. Less than \(Self.certificateDaysMin) days are left.",
                 advice: "Fix the cause that the log of node \(row.id) names. The node then renews the certificate.",
                 gracePeriod: .seconds(4))
@@ -147,7 +147,8 @@ struct ClusterFindings {
     private var clockFinding: Finding? {
         guard status.nodes.contains(where: { $0.clockVerdict == .disputed }) else { return nil }
         return Finding(
-            "clocks-disputed", .critical, text: "No majority of the nodes agrees on the time, so writes are refused.",
+            ClusterFindingCode.clocksDisputed,
+            text: "No majority of the nodes agrees on the time, so writes are refused.",
             advice: "Set the clocks of all nodes, for example with: chronyc makestep", gracePeriod: .seconds(4))
     }
 
@@ -155,7 +156,7 @@ struct ClusterFindings {
         guard let keys = status.keys else { return nil }
         if let obstacle = keys.obstacle {
             return Finding(
-                "key-rotation-stuck", .warning,
+                ClusterFindingCode.keyRotationStuck,
                 text: "The key rotation has stopped, and the old keys stay: \(obstacle) cannot be decrypted.",
                 advice:
                     "Delete what is damaged, or replace the node that reports it. Then run: conclave operator rotate-keys --data-dir DIRECTORY"
@@ -163,7 +164,7 @@ struct ClusterFindings {
         }
         guard let unreachableNodes = describeUnreachable(among: keys.waitingFor) else { return nil }
         return Finding(
-            "key-rotation-stuck", .warning,
+            ClusterFindingCode.keyRotationStuck,
             text: "The key rotation waits for \(unreachableNodes), and the old keys stay until it ends.",
             advice: "Start or remove \(unreachableNodes).", gracePeriod: Self.gracePeriod)
     }
@@ -175,14 +176,14 @@ struct ClusterFindings {
             let blockers = ([describeUnreachable(among: rotation.waitingForNodes)].compactMap { $0 } + regions).joined(
                 separator: ", ")
             return Finding(
-                "authority-rotation-stuck", .warning, text: "The rotation of the authority waits for \(blockers).",
+                ClusterFindingCode.authorityRotationStuck, text: "The rotation of the authority waits for \(blockers).",
                 advice:
                     "Start or remove a node that is down. A region must be reachable, not paused, and on release 0.9.0 or later.",
                 gracePeriod: .seconds(15))
         }
         guard rotation.phase == .trusting, !rotation.isWaiting else { return nil }
         return Finding(
-            "authority-rotation-unfinished", .advice,
+            ClusterFindingCode.authorityRotationUnfinished,
             text: "The old authority stays valid until you finish its rotation. First let all clients trust both.",
             advice: "conclave operator rotate-authority --finish --data-dir DIRECTORY")
     }
@@ -199,19 +200,20 @@ struct ClusterFindings {
             let effect =
                 "Until the upgrade is finished, its new features are off, and each node shows only the findings that it sees itself."
             return Finding(
-                isHeld ? "upgrade-held" : "upgrade-unfinished", .warning,
+                isHeld ? ClusterFindingCode.upgradeHeld : .upgradeUnfinished,
                 text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(releaseList). \(effect)",
                 advice: isHeld ? activateCommand : "Start every node with the new release.",
                 gracePeriod: Self.gracePeriod)
         }
         if isHeld {
             return Finding(
-                "upgrade-held", .advice, text: "The next upgrade is held, and will wait for you.",
+                ClusterFindingCode.upgradeHeld, severity: .advice,
+                text: "The next upgrade is held, and will wait for you.",
                 advice: activateCommand)
         }
         guard releases.count > 1 else { return nil }
         return Finding(
-            "upgrade-unfinished", .advice, text: "Releases: \(releaseList).",
+            ClusterFindingCode.upgradeUnfinished, severity: .advice, text: "Releases: \(releaseList).",
             advice: "Start every node with the new release.")
     }
 

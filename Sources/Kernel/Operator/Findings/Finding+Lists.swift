@@ -120,7 +120,8 @@ extension Finding: Codable {
         // unreadable.
         let expires = members.expires.flatMap { try? time($0) }
         self.init(
-            members.code, members.severity, subject: members.subject, owner: owner ?? .cluster, text: members.text,
+            existingCode: members.code, severity: members.severity, subject: members.subject, owner: owner ?? .cluster,
+            text: members.text,
             advice: members.advice,
             since: try members.since.map(time), expires: expires)
         count = members.count ?? 1

@@ -5,14 +5,14 @@ package import State
 extension Finding {
     static func diskHangs(on node: UInt64) -> Finding {
         Finding(
-            "disk-hangs", .critical, subject: "node \(node)",
+            NodeFindingCode.diskHangs, subject: "node \(node)",
             text: "The disk of node \(node) does not finish a write, so the node serves no clients.",
             advice: "Repair the disk of node \(node). The node then returns by itself.")
     }
 
     static func diskSlow(on node: UInt64) -> Finding {
         Finding(
-            "disk-slow", .warning, subject: "node \(node)",
+            NodeFindingCode.diskSlow, subject: "node \(node)",
             text:
                 "Within the last minute, at least five writes to the disk of node \(node) took more than a second each. Its clients wait for them.",
             advice: "Check the disk of node \(node), and what else writes to it, for example with: iostat -x 1")
@@ -20,7 +20,7 @@ extension Finding {
 
     static func nodeStarting(_ node: UInt64) -> Finding {
         Finding(
-            "node-starting", .warning, subject: "node \(node)",
+            NodeFindingCode.nodeStarting, subject: "node \(node)",
             text: "Node \(node) does not serve clients yet, and has not checked anything.",
             advice: "Wait until it has caught up. If it does not, check that the leader can reach its peer address.",
             gracePeriod: .seconds(15))
@@ -30,7 +30,7 @@ extension Finding {
         -> Finding
     {
         Finding(
-            "check-failed", .warning, subject: "\(check) on node \(node)",
+            NodeFindingCode.checkFailed, subject: "\(check) on node \(node)",
             text:
                 "Node \(node) cannot run its check '\(check)', so findings may be missing or out of date: \(reason.prefix(300)).",
             advice: "Read the log of node \(node), and check its disk. If the cause is not there, restart the node.",
@@ -40,7 +40,7 @@ extension Finding {
     /// Uses the subject "this node", since a sealed node knows neither its ID nor the other nodes.
     package static func localNodeSealed(since: Timestamp) -> Finding {
         Finding(
-            "node-sealed", .warning, subject: "this node",
+            NodeFindingCode.nodeSealed, subject: "this node",
             text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes.",
             advice: "conclave operator open --data-dir DIRECTORY", since: since,
             gracePeriod: ClusterFindings.gracePeriod)
@@ -62,7 +62,8 @@ extension ServedCertificate {
         let expiryText = UTCTime(millisecondsSince1970: notAfter * 1_000).text
         return [
             Finding(
-                "api-certificate-expiring", isExpired ? .critical : .warning, subject: "node \(node)",
+                NodeFindingCode.apiCertificateExpiring, severity: isExpired ? .critical : .warning,
+                subject: "node \(node)",
                 text:
                     "The certificate that node \(node) shows to clients \(isExpired ? "expired" : "expires") at \(expiryText).",
                 advice:

@@ -4,7 +4,7 @@ internal import CommandLine
 extension Finding {
     static func throttled(_ caller: ThrottledCallers.Caller) -> Finding {
         Finding(
-            "caller-throttled", .warning, subject: caller.name, owner: .account(caller.account),
+            ClusterFindingCode.callerThrottled, subject: caller.name, owner: .account(caller.account),
             text:
                 "The caller has been throttled for more than ten seconds, most recently for \(caller.action). It asks for more than its share, "
                 + "or the node is overloaded.",

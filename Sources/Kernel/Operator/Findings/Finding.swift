@@ -66,8 +66,22 @@ package struct Finding: Hashable, Sendable {
     /// If true, the log reports only how many findings of this code exist, and no details.
     let isConfidential: Bool
 
+    /// - Parameter severity: Overrides the usual severity of the code. Its ``FindingEntry`` must say when.
     package init(
-        _ code: String, _ severity: Severity, subject: String = "cluster", owner: Owner = .cluster, text: String,
+        _ code: some FindingCode, severity: Severity? = nil, subject: String = "cluster", owner: Owner = .cluster,
+        text: String, advice: String, since: Timestamp? = nil, expires: Timestamp? = nil,
+        gracePeriod: Swift.Duration = .zero, isConfidential: Bool = false
+    ) {
+        self.init(
+            existingCode: code.rawValue, severity: severity ?? code.entry.severity, subject: subject, owner: owner,
+            text: text, advice: advice, since: since, expires: expires, gracePeriod: gracePeriod,
+            isConfidential: isConfidential)
+    }
+
+    /// Takes the code of another finding, which may come from a newer release that has more codes.
+    init(
+        existingCode code: String, severity: Severity, subject: String = "cluster", owner: Owner = .cluster,
+        text: String,
         advice: String,
         since: Timestamp? = nil, expires: Timestamp? = nil, gracePeriod: Swift.Duration = .zero,
         isConfidential: Bool = false
@@ -93,7 +107,7 @@ package struct Finding: Hashable, Sendable {
     package func overflow(_ count: Int) -> Finding {
         let account = owner.account
         var overflowFinding = Finding(
-            code, severity, subject: account.map { "others in account \($0)" } ?? "others",
+            existingCode: code, severity: severity, subject: account.map { "others in account \($0)" } ?? "others",
             owner: account.map(Owner.account) ?? .cluster,
             text: "\(count) more of this kind \(count == 1 ? "is" : "are") not listed.",
             advice: "Fix those that are listed, and look again.",

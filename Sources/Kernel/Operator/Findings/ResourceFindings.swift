@@ -15,8 +15,8 @@ package final class ResourceFindings<Owner>: ResourceFindingSource {
     let codes: Set<String>
     private let listFindings: @Sendable (FindingScope) throws -> [Finding]
 
-    package init(codes: Set<String>, _ listFindings: @escaping @Sendable (FindingScope) throws -> [Finding]) {
-        self.codes = codes
+    package init(codes: [any FindingCode], _ listFindings: @escaping @Sendable (FindingScope) throws -> [Finding]) {
+        self.codes = Set(codes.map { $0.rawValue })
         self.listFindings = listFindings
     }
 

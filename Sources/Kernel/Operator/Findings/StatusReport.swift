@@ -47,7 +47,7 @@ package struct StatusReport: Codable, Sendable {
     /// Builds a report from the status of a node whose older release does not produce findings.
     init(ofOlderNode status: ClusterStatus, at now: Timestamp) {
         let olderReleaseFinding = Finding(
-            "upgrade-unfinished", .warning,
+            ClusterFindingCode.upgradeUnfinished,
             text: "Node \(status.node) runs an older release, which checks only nodes, disks, clocks and keys.",
             advice: "Start every node with the new release.")
         self.init(cluster: Summary(status), findings: [olderReleaseFinding] + ClusterFindings(status).allFindings)

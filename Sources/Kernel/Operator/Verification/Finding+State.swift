@@ -27,7 +27,7 @@ extension Finding {
                     + "node or name a sound one: conclave cluster verify --repair-from NODE --data-dir DIRECTORY. If no node is sound, \(restoreAdvice)"
             }
         return Finding(
-            "state-damaged", .critical, subject: "node \(node)",
+            StateFindingCode.stateDamaged, subject: "node \(node)",
             text: "The state file of node \(node) is damaged: \(cause). The node serves no clients"
                 + (blockedReason.map { ", and cannot repair itself: \($0)." } ?? " until it has repaired itself."),
             advice: advice)
@@ -52,7 +52,7 @@ extension NodeContext {
     private func deletionFinding(of node: UInt64) throws -> Finding? {
         guard try store.environment.isFileDeleted() else { return nil }
         return Finding(
-            "state-deleted", .critical, subject: "node \(node)",
+            StateFindingCode.stateDeleted, subject: "node \(node)",
             text: "The state file of node \(node) was deleted or replaced while the node runs. "
                 + "The node still has it open, and loses it at a restart.",
             advice: "Write it again: conclave operator compact --data-dir ITS_DIRECTORY")
@@ -66,7 +66,8 @@ extension NodeContext {
             return nil
         }
         return Finding(
-            "state-repaired", record.isRecent(at: now) ? .warning : .advice, subject: "node \(node)",
+            StateFindingCode.stateRepaired, severity: record.isRecent(at: now) ? .warning : .advice,
+            subject: "node \(node)",
             text: "Node \(node) has recovered from \(repair.source). Its state file was damaged: \(record.cause).",
             advice:
                 "Check the disk and the memory of node \(node). Then, on its machine: rm -r \(directory.damagedStateDirectory.shellQuoted)",
@@ -78,7 +79,7 @@ extension NodeContext {
         guard statistics.freeBytes >= Self.advisedFreeByteCountMin, statistics.freeBytes > statistics.usedBytes / 2
         else { return nil }
         return Finding(
-            "state-mostly-free", .advice, subject: "node \(node)",
+            StateFindingCode.stateMostlyFree, subject: "node \(node)",
             text:
                 "\(statistics.freeBytes >> 20) of the \(statistics.usedBytes >> 20) MiB in the state file of node \(node) are free, "
                 + "and may still hold deleted ciphertext.", advice: "conclave operator compact --data-dir ITS_DIRECTORY"
@@ -100,7 +101,7 @@ extension ClusterFindings {
             guard let failure = row.verification?.failure else { continue }
             findings.append(
                 Finding(
-                    "state-unverified", .warning, subject: "node \(row.id)",
+                    StateFindingCode.stateUnverified, subject: "node \(row.id)",
                     text: "The state of node \(row.id) is not verified: \(failure).",
                     advice:
                         "Fix that cause, or delete what is named if all nodes name it. Then run: conclave cluster verify --data-dir DIRECTORY"
@@ -110,7 +111,7 @@ extension ClusterFindings {
             guard let cause = row.verification?.rejectedSnapshot else { continue }
             findings.append(
                 Finding(
-                    "snapshot-rejected", .critical, subject: "node \(row.id)",
+                    StateFindingCode.snapshotRejected, subject: "node \(row.id)",
                     text:
                         "Node \(row.id) cannot catch up, because the leader's snapshot holds a damaged state: \(cause).",
                     advice: "Upgrade the leader, so that it repairs itself, or let another node lead: "
@@ -128,7 +129,7 @@ extension ClusterFindings {
             separator: ", ")
         let summary = pairs.isEmpty ? "The states of the nodes differ" : "The states of these nodes differ: \(pairList)"
         return Finding(
-            "state-differs", .critical,
+            StateFindingCode.stateDiffers,
             text:
                 "\(summary). No verification tells which is right, so no state is overwritten and no node gets a snapshot."
                 + (outvotedNodes.isEmpty ? "" : " The minority answers no clients: \(describeNodes(outvotedNodes))."),

@@ -6,7 +6,7 @@ internal import HTTPClient
 internal import SecretReader
 
 /// A text with placeholders for secrets, and no logic. Substituted values are never scanned for placeholders.
-struct Template: Sendable {
+package struct Template: Sendable {
     struct Placeholder: Sendable {
         let reference: ValueReference
         let filters: [TemplateFilter]
@@ -20,7 +20,7 @@ struct Template: Sendable {
     }
 
     /// The maximum size of the rendered result. Many placeholders or chained filters can multiply a value's size.
-    static let byteCountMax = 16 << 20
+    package static let byteCountMax = 16 << 20
 
     let path: String
     private let parts: [Part]

@@ -12,10 +12,10 @@ internal import Processes
 /// The zip's metadata is untrusted: unzip runs in a sandbox and extracts into a /tmp capped at the maximum code size.
 /// Only code that fits there is copied to disk. Symbolic links are preserved, and are resolved only inside the sandbox
 /// that runs the code.
-struct CodeUnpacker: Sendable {
+package struct CodeUnpacker: Sendable {
     private static let zipBytesMax = 50 << 20
-    private static let unpackedBytesMax = 250 << 20
-    private static let filesMax = 50_000
+    package static let unpackedBytesMax = 250 << 20
+    package static let filesMax = 50_000
     /// Messages of unzip, with an explanation for the user. The script exits with ``firstUnzipErrorStatus`` plus the
     /// index of the match.
     private static let unzipErrors = [

@@ -6,9 +6,9 @@ internal import Processes
 
 /// Runs uploaded function code under the Lambda Runtime API. Each invocation gets its own sandbox, because it has its
 /// own credentials.
-struct UploadedFunction: Sendable {
+package struct UploadedFunction: Sendable {
     /// How long a program may take from launch until it requests its event.
-    private static let startupTimeoutSeconds = 20
+    package static let startupTimeoutSeconds = 20
     private static let taskRoot = "/var/task"
     private static let caBundlePath = "/var/runtime/cluster-ca.pem"
     /// As on Lambda, these precede the zip's libraries, which would otherwise shadow them in every program, including

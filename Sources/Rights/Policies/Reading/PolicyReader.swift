@@ -4,13 +4,13 @@ internal import JSON
 ///
 /// Errors that make the document impossible to evaluate are thrown. Other rule violations are recorded in `violation`,
 /// and reject only newly submitted documents.
-struct PolicyReader {
+package struct PolicyReader {
     /// Maximum nesting of arrays and objects. A condition's values are at level five.
-    static let depthMax = 12
+    package static let depthMax = 12
     /// Also the maximum length of `policyDocumentType` in IAM's API model.
     private static let characterCountMax = 131_072
     /// The limit for a secret's resource policy (Secrets Manager quotas).
-    private static let resourceCharacterCountMax = 20_480
+    package static let resourceCharacterCountMax = 20_480
 
     /// The members of a document or a statement.
     typealias Members = [PolicyError.Element: JSONValue]

@@ -8,7 +8,7 @@ enum KeyPolicy {
     static let name = "default"
     static let bypassConditionKey = "kms:bypasspolicylockoutsafetycheck"
     /// Maximum policy length, excluding white space.
-    private static let characterCountMax = 32_768
+    static let characterCountMax = 32_768
     /// Maximum policy size including white space, so that a key fits in a log entry.
     private static let byteCountMax = 131_072
 

@@ -5,7 +5,7 @@ internal import State
 /// A tag with the member names that KMS uses (kms-api.md 5.3).
 struct KeyTagInput: InputStructure {
     static let listShape = StructureListShape(KeyTagInput.self)
-    private static let countMax = 50
+    static let countMax = 50
 
     let tag: TagInput
 

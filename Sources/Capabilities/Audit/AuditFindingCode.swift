@@ -1,0 +1,66 @@
+internal import Operator
+
+/// The codes of the findings that this capability reports.
+enum AuditFindingCode: String, FindingCode {
+    case auditOff = "audit-off"
+    case auditOffOnNode = "audit-off-on-node"
+    case auditFailing = "audit-failing"
+    case auditDamaged = "audit-damaged"
+    case auditNotForwarded = "audit-not-forwarded"
+    case auditNotCopied = "audit-not-copied"
+    case auditCopyFailing = "audit-copy-failing"
+    case auditCopyDamaged = "audit-copy-damaged"
+
+    static let topic = "The audit trail"
+
+    var entry: FindingEntry {
+        switch self {
+        case .auditOff:
+            FindingEntry(
+                .warning,
+                meaning: "The cluster's [audit trail is off](docs/run/audit.md#switch-it-on-or-off).",
+                fix: "Run `conclave audit enable`.")
+        case .auditOffOnNode:
+            FindingEntry(
+                .warning,
+                meaning: "A node has the setting `audit: false`.",
+                fix: "Remove the setting, and restart the node.")
+        case .auditFailing:
+            FindingEntry(
+                .critical,
+                meaning: "A node [cannot write its trail](docs/run/audit.md#when-the-trail-cannot-be-written).",
+                fix: "Free some space, or fix the disk.")
+        case .auditDamaged:
+            FindingEntry(
+                .critical,
+                meaning: "Records of a node were changed or removed, or cannot be read.",
+                fix: "Run [`conclave audit repair`](docs/run/audit.md#repair-a-damaged-file) on that node.")
+        case .auditNotForwarded:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The [sink, syslog server](docs/run/audit.md#forward-it) or \
+                    [archive](docs/run/audit.md#archive-it-in-s3) has accepted no waiting record for 15 seconds.
+                    """,
+                fix: "Fix the receiver, or the node's setting.")
+        case .auditNotCopied:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    For 15 seconds, too few nodes have had a [copy](docs/run/audit.md#copies) of a node's newest \
+                    records.
+                    """,
+                fix: "Start the nodes that are down, and fix `audit-copy-failing`.")
+        case .auditCopyFailing:
+            FindingEntry(
+                .warning,
+                meaning: "A node cannot store its copies of the other nodes' trails.",
+                fix: "Free some space, or fix the disk.")
+        case .auditCopyDamaged:
+            FindingEntry(
+                .warning,
+                meaning: "A search, `audit verify` or the daily check has found damage in a node's copies.",
+                fix: "Run [`conclave audit repair`](docs/run/audit.md#repair-a-damaged-file) on that node.")
+        }
+    }
+}

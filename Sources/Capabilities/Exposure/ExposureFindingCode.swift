@@ -1,0 +1,30 @@
+internal import Operator
+
+/// The codes of the findings that this capability reports.
+enum ExposureFindingCode: String, FindingCode {
+    case valueNotRotated = "value-not-rotated"
+    case valuePartlyRotated = "value-partly-rotated"
+
+    static let topic = "Access"
+
+    var entry: FindingEntry {
+        switch self {
+        case .valueNotRotated:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    An approved access has ended, and a value that the person saw [cannot be \
+                    rotated](docs/use/requests.md#rotate-afterwards).
+                    """,
+                fix: "Change the value at its source, and store the new one.")
+        case .valuePartlyRotated:
+            FindingEntry(
+                .advice,
+                meaning: """
+                    An approved access has ended, and only a part of a value that the person saw has changed. The \
+                    finding ends a week after the access.
+                    """,
+                fix: "Change the rest, if it is confidential.")
+        }
+    }
+}

@@ -1,0 +1,29 @@
+internal import Operator
+
+/// The codes of the findings that this capability reports.
+enum IAMFindingCode: String, FindingCode {
+    case rolePublic = "role-public"
+    case roleOpen = "role-open"
+
+    static let topic = "Access"
+
+    var entry: FindingEntry {
+        switch self {
+        case .rolePublic:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    A role accepts any token of a public issuer such as GitHub. Only an older release stores such a \
+                    trust policy.
+                    """,
+                fix: "Add a condition that names the token's owner.")
+        case .roleOpen:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A role accepts every account of the cluster, or every subject of your own identity provider.
+                    """,
+                fix: "Name the principals, or add a condition on a claim such as `sub` or `groups`.")
+        }
+    }
+}

@@ -1,0 +1,21 @@
+internal import Operator
+
+/// The codes of the findings that this capability reports.
+enum NotificationsFindingCode: String, FindingCode {
+    case notificationsFailing = "notifications-failing"
+
+    static let topic = "Notifications"
+
+    var entry: FindingEntry {
+        switch self {
+        case .notificationsFailing:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    Three attempts in a row to deliver a [notification](docs/run/notifications.md) have failed, or the \
+                    receiver asks to wait for more than a minute.
+                    """,
+                fix: "Fix the cause, and try it with `conclave notify test`. The message is sent again by itself.")
+        }
+    }
+}

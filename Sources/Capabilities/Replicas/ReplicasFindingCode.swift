@@ -1,0 +1,69 @@
+package import Operator
+
+/// The codes of the findings about paired regions and replicas.
+package enum ReplicasFindingCode: String, FindingCode {
+    case regionRejoinNeeded = "region-rejoin-needed"
+    case regionNotRejoined = "region-not-rejoined"
+    case regionUnreachable = "region-unreachable"
+    case regionLagging = "region-lagging"
+    case regionPaused = "region-paused"
+    case replicaFailed = "replica-failed"
+    case accountReplicaFailed = "account-replica-failed"
+
+    package static let topic = "Regions and replicas"
+
+    package var entry: FindingEntry {
+        switch self {
+        case .regionRejoinNeeded:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    Another [region](docs/run/regions.md) has taken over from this one, which still serves its old \
+                    values.
+                    """,
+                fix: "Run `conclave region rejoin REGION`.")
+        case .regionNotRejoined:
+            FindingEntry(
+                .warning,
+                meaning: "This region has taken over from another, which still serves its old values.",
+                fix: "Run `conclave region rejoin` in the other region.")
+        case .regionUnreachable:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A paired region has refused the leader, or not answered it, for 10 seconds. A region that this \
+                    cluster cannot dial shows only as `region-lagging`.
+                    """,
+                fix: """
+                    Bring back its nodes or the network. If it is lost, [take \
+                    over](docs/run/emergencies.md#a-region-is-lost).
+                    """)
+        case .regionLagging:
+            FindingEntry(
+                .warning,
+                meaning: "A region has not confirmed a change for 20 seconds.",
+                fix: "`conclave region list` names the problem. Also fix `replica-failed`.")
+        case .regionPaused:
+            FindingEntry(
+                .warning,
+                meaning: "An operator or a restore has paused a region.",
+                fix: "Run `conclave region resume REGION`.")
+        case .replicaFailed:
+            FindingEntry(
+                .warning,
+                meaning: "A secret's replica in another region has failed.",
+                fix: """
+                    Fix the cause, and replicate the secret again. If its name is taken there, delete that secret or \
+                    force the overwrite.
+                    """)
+        case .accountReplicaFailed:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A secret cannot be copied to its [replica in another \
+                    account](docs/use/kms.md#replicas-in-other-accounts).
+                    """,
+                fix: "Enable the key, or give the role its rights. The cluster retries within 5 minutes.")
+        }
+    }
+}

@@ -1,0 +1,128 @@
+internal import Operator
+
+/// The codes of the findings that this capability reports.
+enum RotationFindingCode: String, FindingCode {
+    case rotationFailing = "rotation-failing"
+    case rotationOverdue = "rotation-overdue"
+    case rotationNoRunner = "rotation-no-runner"
+    case rotationLoginRefused = "rotation-login-refused"
+    case rotationLoginUnchecked = "rotation-login-unchecked"
+    case rotationDormant = "rotation-dormant"
+    case rotationInNeitherRegion = "rotation-in-neither-region"
+    case rotationAwaitingStandby = "rotation-awaiting-standby"
+    case standbyFunctionConflict = "standby-function-conflict"
+    case standbyFunctionRoleDenied = "standby-function-role-denied"
+    case standbyFunctionRoleUnchecked = "standby-function-role-unchecked"
+    case standbyFunctionKeyMissing = "standby-function-key-missing"
+    case rotationPaused = "rotation-paused"
+    case deletionsOverdue = "deletions-overdue"
+
+    static let topic = "Rotation"
+
+    var entry: FindingEntry {
+        switch self {
+        case .rotationFailing:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    An attempt to [rotate a secret](docs/use/rotation.md) has failed, or a rotation was abandoned \
+                    after `setSecret`. The finding quotes the error of a built-in function. Your own function's error \
+                    could quote another secret, so only `conclave rotation show` has it.
+                    """,
+                fix: """
+                    Fix the cause, then run `conclave rotation retry`. After an abandoned rotation, run `conclave \
+                    rotation check`.
+                    """)
+        case .rotationOverdue:
+            FindingEntry(
+                .warning,
+                meaning: "A secret's rotation window has closed without a rotation.",
+                fix: "`conclave rotation show` says where the rotation stands.")
+        case .rotationNoRunner:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    An account's next step has waited for 15 seconds while no runner was busy, or for 5 minutes.
+                    """,
+                fix: """
+                    Start a [runner](docs/use/functions.md#the-runner) for that function, with a key of that account.
+                    """)
+        case .rotationLoginRefused:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    After a restore or a promotion, the database [refuses the secret's \
+                    password](docs/use/rotation.md#login-checks). The secret is not rotated meanwhile.
+                    """,
+                fix: """
+                    As the database's administrator, set the password to the one in the secret. Then run `conclave \
+                    rotation check`.
+                    """)
+        case .rotationLoginUnchecked:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    After a restore or a promotion, the secret's login [is not \
+                    checked](docs/use/rotation.md#login-checks): the check waits or has failed, or the function is \
+                    your own.
+                    """,
+                fix: "Fix the cause that the finding names, then run `conclave rotation check`.")
+        case .rotationDormant:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    This region has taken over secrets, and has not [resumed their \
+                    rotation](docs/run/standby.md#rotation).
+                    """,
+                fix: "Run `conclave rotation resume`.")
+        case .rotationInNeitherRegion:
+            FindingEntry(
+                .warning,
+                meaning: "Replicas here have a primary whose rotation is dormant.",
+                fix: "Run `conclave rotation resume` in the primary's region.")
+        case .rotationAwaitingStandby:
+            FindingEntry(
+                .warning,
+                meaning: "A node has started, and the standby region has not confirmed that it has not taken over.",
+                fix: "Restore the link, or run `conclave rotation resume --without-standby`.")
+        case .standbyFunctionConflict:
+            FindingEntry(
+                .warning,
+                meaning: "The standby's own function differs from the primary's function of that name.",
+                fix: "Make them equal, or delete the standby's.")
+        case .standbyFunctionRoleDenied:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    After a takeover, a function's role would not be allowed to rotate a secret or to use its key. \
+                    Other secrets that the function reads are not checked.
+                    """,
+                fix: "Allow the standby's ARNs, and add its region to `kms:ViaService`.")
+        case .standbyFunctionRoleUnchecked:
+            FindingEntry(
+                .warning,
+                meaning: "The node has not checked the roles for all rotated replicas yet. It checks 500 a second.",
+                fix: "Wait.")
+        case .standbyFunctionKeyMissing:
+            FindingEntry(
+                .warning,
+                meaning: "The standby's copy of a function cannot use its variables, which are under a KMS key.",
+                fix: "Give an enabled key the same alias in both regions.")
+        case .rotationPaused:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The cluster was restored from a snapshot. It reports no finding on single rotations meanwhile.
+                    """,
+                fix: "Run `conclave rotation resume`, once the original is gone for good.")
+        case .deletionsOverdue:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    Deletions that a [restore](docs/run/backup.md#restore-a-snapshot) held back happen within seven \
+                    days.
+                    """,
+                fix: "`conclave rotation resume` lists them.")
+        }
+    }
+}

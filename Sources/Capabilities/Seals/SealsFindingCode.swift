@@ -1,0 +1,30 @@
+internal import Operator
+
+/// The codes of the findings that this capability reports.
+enum SealsFindingCode: String, FindingCode {
+    case sealFailing = "seal-failing"
+    case sealKeyWithData = "seal-key-with-data"
+
+    static let topic = "Seals"
+
+    var entry: FindingEntry {
+        switch self {
+        case .sealFailing:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A [seal](docs/run/seals.md) would not open its node. Files and credentials are tried every 10 \
+                    seconds, a KMS or TPM every 10 minutes. It is critical if the node has no other seal that works.
+                    """,
+                fix: "Fix the cause before the node restarts, then run `conclave operator seal check` on its machine.")
+        case .sealKeyWithData:
+            FindingEntry(
+                .advice,
+                meaning: "A seal's key file lies in the node's data directory.",
+                fix: """
+                    Add a seal elsewhere, and remove that one. Move its key file to a safe place: older snapshots need \
+                    it.
+                    """)
+        }
+    }
+}

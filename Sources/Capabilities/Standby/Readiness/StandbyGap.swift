@@ -1,0 +1,87 @@
+package import Operator
+
+/// The codes of the findings that come from comparing two regions.
+package enum StandbyGap: String, FindingCode {
+    case unknown = "standby-unknown"
+    case backfillRunning = "standby-backfill-running"
+    case uncovered = "standby-uncovered"
+    case accountsNotShared = "standby-accounts-not-shared"
+    case noRunner = "standby-no-runner"
+    case noSignIn = "standby-no-sign-in"
+    case noProviders = "standby-no-providers"
+    case noBackups = "standby-no-backups"
+    case noAuditArchive = "standby-no-audit-archive"
+    case noRule = "standby-no-rule"
+
+    package static let topic = "Standby regions"
+
+    package var entry: FindingEntry {
+        switch self {
+        case .unknown:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    One region of a standby rule has not [reported its state](docs/run/standby.md#what-would-we-lose) \
+                    for 150 seconds, or not for the current rules.
+                    """,
+                fix: "See that both regions have a leader and reach each other.")
+        case .backfillRunning:
+            FindingEntry(
+                .warning,
+                meaning: "A new rule has not reached all existing secrets and parameters.",
+                fix: "Wait. `conclave region standby list` shows the progress.")
+        case .uncovered:
+            FindingEntry(
+                .advice,
+                meaning: """
+                    The primary has secrets or parameters that no rule covers, and that have no replica in the \
+                    standby.
+                    """,
+                fix: "Add a rule, unless you have left them out on purpose.")
+        case .accountsNotShared:
+            FindingEntry(
+                .warning,
+                meaning: "The regions of a rule do not share their accounts.",
+                fix: "Run `conclave region accounts share` in one, and `follow` in the other.")
+        case .noRunner:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    An account rotates secrets in the primary, and no runner of it has polled the standby for two \
+                    minutes.
+                    """,
+                fix: "Start a [runner](docs/use/functions.md#the-runner) for the standby.")
+        case .noSignIn:
+            FindingEntry(
+                .warning,
+                meaning: "People can [sign in](docs/run/sign-in.md) to the primary, but not to the standby.",
+                fix: "Run `conclave sign-in enable` in the standby.")
+        case .noProviders:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The primary allows an [identity provider](docs/run/sign-in.md#allow-a-provider-for-programs) that \
+                    the standby does not.
+                    """,
+                fix: "Run `conclave operator provider allow` in the standby.")
+        case .noBackups:
+            FindingEntry(
+                .warning,
+                meaning: "The primary has a snapshot schedule, and the standby has none.",
+                fix: "Run `conclave operator snapshot schedule` in the standby.")
+        case .noAuditArchive:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The primary archives or forwards its audit trail and the standby does not, or the primary does \
+                    neither. The second case is only advice.
+                    """,
+                fix: "Set [`audit-archive-url`](docs/run/audit.md#archive-it-in-s3) on that region's nodes.")
+        case .noRule:
+            FindingEntry(
+                .warning,
+                meaning: "`conclave region standby check` has found no standby rule between the two regions.",
+                fix: "Add one with `conclave region standby add`.")
+        }
+    }
+}

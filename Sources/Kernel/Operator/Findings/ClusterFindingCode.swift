@@ -1,0 +1,85 @@
+/// The codes of the kernel's findings about the cluster as a whole.
+package enum ClusterFindingCode: String, FindingCode {
+    case noMajority = "no-majority"
+    case noLeader = "no-leader"
+    case noSpareNode = "no-spare-node"
+    case callerThrottled = "caller-throttled"
+    case clocksDisputed = "clocks-disputed"
+    case keyRotationStuck = "key-rotation-stuck"
+    case authorityRotationStuck = "authority-rotation-stuck"
+    case authorityRotationUnfinished = "authority-rotation-unfinished"
+    case upgradeUnfinished = "upgrade-unfinished"
+    case upgradeHeld = "upgrade-held"
+
+    package static let topic = "The cluster"
+
+    package var entry: FindingEntry {
+        switch self {
+        case .noMajority:
+            FindingEntry(
+                .critical,
+                meaning: "A node has no leader, and reaches no more than half of the voting nodes, itself included.",
+                fix: """
+                    Start the others, repair the network, or give it their [new \
+                    addresses](docs/run/operate.md#change-the-addresses). If they are lost, \
+                    [recover](docs/run/emergencies.md#a-majority-of-the-nodes-is-lost).
+                    """)
+        case .noLeader:
+            FindingEntry(
+                .critical,
+                meaning: "A majority answers, but none of it has a leader.",
+                fix: "Fix the findings on disks and clocks, and check the links between all nodes.")
+        case .noSpareNode:
+            FindingEntry(
+                .advice,
+                meaning: "The cluster stops serving if it loses one more node.",
+                fix: "Bring back missing nodes, or run `conclave cluster add`.")
+        case .callerThrottled:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The named caller has been [throttled](docs/use/clients.md#admission-control) for 10 seconds.
+                    """,
+                fix: "Slow it down, or raise `requests-per-second-max` or `watchers-max`.")
+        case .clocksDisputed:
+            FindingEntry(
+                .critical,
+                meaning: "No majority agrees on the time.",
+                fix: "Set all clocks.")
+        case .keyRotationStuck:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A [key rotation](docs/run/keys.md) waits for a node that does not answer, or has stopped at a \
+                    damaged row.
+                    """,
+                fix: "Start or remove the node; or delete what is damaged, and run `conclave operator rotate-keys`.")
+        case .authorityRotationStuck:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A [rotation of the authority](docs/run/keys.md#replace-the-certificate-authority) waits for a \
+                    region, or for a node that does not answer.
+                    """,
+                fix: "Start or remove the node; reach, resume or upgrade the region.")
+        case .authorityRotationUnfinished:
+            FindingEntry(
+                .advice,
+                meaning: "The first step of a rotation of the certificate authority is done.",
+                fix: "Run `conclave operator rotate-authority --finish`.")
+        case .upgradeUnfinished:
+            FindingEntry(
+                .warning,
+                meaning: "The nodes run different releases. It is only advice if the releases have the same features.",
+                fix: "[Upgrade](docs/run/upgrade.md#upgrade-a-cluster) the others.")
+        case .upgradeHeld:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    You have [held the upgrade](docs/run/upgrade.md#hold-an-upgrade). It is only advice if no upgrade \
+                    waits.
+                    """,
+                fix: "Run `conclave cluster upgrade --activate`.")
+        }
+    }
+}

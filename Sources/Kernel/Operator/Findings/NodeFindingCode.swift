@@ -1,0 +1,100 @@
+/// The codes of the kernel's findings about one node.
+package enum NodeFindingCode: String, FindingCode {
+    case nodeUnreachable = "node-unreachable"
+    case nodeSealed = "node-sealed"
+    case nodeStarting = "node-starting"
+    case nodeLagging = "node-lagging"
+    case nodeLeaving = "node-leaving"
+    case logConflict = "log-conflict"
+    case checkFailed = "check-failed"
+    case diskLow = "disk-low"
+    case diskHangs = "disk-hangs"
+    case diskSlow = "disk-slow"
+    case clockWrong = "clock-wrong"
+    case apiCertificateExpiring = "api-certificate-expiring"
+    case nodeCertificateExpiring = "node-certificate-expiring"
+
+    package static let topic = "Nodes"
+
+    package var entry: FindingEntry {
+        switch self {
+        case .nodeUnreachable:
+            FindingEntry(
+                .warning,
+                meaning: "A node does not answer another.",
+                fix: "Start it, or repair the network. If it is lost, run `conclave cluster remove`.")
+        case .nodeSealed:
+            FindingEntry(
+                .warning,
+                meaning: "A node waits for its keys. A sealed node that you ask knows only this finding.",
+                fix: "Run `conclave operator open` on its machine.")
+        case .nodeStarting:
+            FindingEntry(
+                .warning,
+                meaning: "A node has not caught up with its own joining, and has checked nothing yet.",
+                fix: "Wait. Check that the leader can reach its peer address.")
+        case .nodeLagging:
+            FindingEntry(
+                .warning,
+                meaning: "A node has not applied what was committed 10 seconds ago.",
+                fix: "Check its disk and its network.")
+        case .nodeLeaving:
+            FindingEntry(
+                .warning,
+                meaning: "A removed node still counts as a voter.",
+                fix: "Start the nodes that do not answer, or remove those that are lost.")
+        case .logConflict:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    A node has confirmed writes that the others have lost, because a data directory was put back from \
+                    an older copy. The node stays out of the cluster.
+                    """,
+                fix: """
+                    Keep its data directory, and [save those \
+                    writes](docs/troubleshooting.md#a-node-has-writes-that-the-others-have-lost).
+                    """)
+        case .checkFailed:
+            FindingEntry(
+                .warning,
+                meaning: "A check has failed or hung for 10 seconds. Its earlier findings stay until it works again.",
+                fix: "Read the node's log and check its disk; else restart the node.")
+        case .diskLow:
+            FindingEntry(
+                .critical,
+                meaning: "A node has less free space than `reserve-free-bytes`.",
+                fix: "Free some space.")
+        case .diskHangs:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    A write to the log or the state has waited for more than 5 seconds. The node fails `/health` and \
+                    hands the leadership over. The others may see only `node-unreachable`.
+                    """,
+                fix: "Repair the disk.")
+        case .diskSlow:
+            FindingEntry(
+                .warning,
+                meaning: "Five writes of the last minute took more than a second each.",
+                fix: "Check the disk, and what else writes to it.")
+        case .clockWrong:
+            FindingEntry(
+                .critical,
+                meaning: "A clock is more than five minutes from the majority's.",
+                fix: "Set that clock.")
+        case .apiCertificateExpiring:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    The certificate for clients is in its last 14 days, or in the last quarter of a shorter life. It \
+                    is critical once the certificate has expired.
+                    """,
+                fix: "Replace the files of your own certificate, and send SIGHUP.")
+        case .nodeCertificateExpiring:
+            FindingEntry(
+                .critical,
+                meaning: "A node's certificate for other nodes has less than 3 days left.",
+                fix: "Fix the cause that its log names. It then renews the certificate.")
+        }
+    }
+}

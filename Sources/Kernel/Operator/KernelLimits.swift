@@ -1,0 +1,47 @@
+internal import API
+internal import HTTPServer
+internal import JSON
+internal import NIOCore
+internal import Raft
+internal import State
+internal import TLS
+
+/// The kernel's limits, for docs/reference/limits.md.
+enum KernelLimits {
+    static let sections = [
+        LimitSection(
+            "Requests",
+            [
+                .bytes(HTTPLimits.bodyBytesMax, "Body of a request"),
+                .bytes(HTTPLimits.uploadBytesMax, "Body of a request that uploads a function's code"),
+                .bytes(APIResponder.unsignedByteCountMax, "Body of AssumeRoleWithWebIdentity"),
+                .bytes(HTTPLimits.requestLineBytesMax, "Request line"),
+                .bytes(HTTPLimits.headerLineBytesMax, "One header, except Cookie"),
+                .count(HTTPLimits.headersMax, "Headers of a request"),
+                .bytes(HTTPLimits.headerBlockBytesMax, "All headers together"),
+                .bytes(HTTPLimits.uploadHeadBytesMax, "All headers of a large upload together"),
+                .count(JSONLimits().depth, "Levels of nesting in JSON"),
+                .count(JSONLimits().values, "Values in JSON"),
+                .characters(JSONLimits().numberBytes, "A number in JSON"),
+                .count(QueryForm.parametersMax, "Parameters of an IAM or STS call"),
+                .bytes(HTTPServer.Configuration().inputBytesMax, "All requests that are still arriving at a node"),
+                .bytes(HTTPServer.Configuration().uploadBytesMax, "All uploads that are still arriving at a node"),
+                .duration(TLSHandler.handshakeTimeoutDefault, "Time for a TLS handshake"),
+                .duration(HTTPConnectionConfiguration().headTimeout, "Time to send the headers"),
+                .duration(HTTPConnectionConfiguration().bodyTimeout, "Time to send the body"),
+                .duration(HTTPConnectionConfiguration().writeTimeout, "Time to read the response"),
+                .duration(HTTPConnectionConfiguration().idleTimeout, "Time that a connection may be idle"),
+            ]),
+        LimitSection(
+            "The cluster",
+            [
+                .count(Limits.nodesMax, "Nodes of a cluster"),
+                .count(StateLimits.joinTokensMax, "Join tokens"),
+                .seconds(AdminHandler.tokenSecondsMax, "Lifetime of a join token"),
+                .bytes(ReserveAllowance.byteCountMax, "Each kind of urgent write while a disk is low"),
+                .bytes(ReserveAllowance.accountByteCountMax, "One account's share of those writes"),
+                .count(Finding.listedMax, "Listed findings of one code, severity and account"),
+                .count(Finding.listedTotalMax, "Listed findings of one code"),
+            ]),
+    ]
+}

@@ -1,0 +1,59 @@
+/// The codes of the findings about a node's state file.
+package enum StateFindingCode: String, FindingCode {
+    case stateDamaged = "state-damaged"
+    case stateDiffers = "state-differs"
+    case stateRepaired = "state-repaired"
+    case stateDeleted = "state-deleted"
+    case stateUnverified = "state-unverified"
+    case snapshotRejected = "snapshot-rejected"
+    case stateMostlyFree = "state-mostly-free"
+
+    package static let topic = "Stored data"
+
+    package var entry: FindingEntry {
+        switch self {
+        case .stateDamaged:
+            FindingEntry(
+                .critical,
+                meaning: "A node's state file is damaged, and the node serves no clients.",
+                fix: "It [repairs itself](docs/run/damage.md#a-node-repairs-itself), or says why it cannot.")
+        case .stateDiffers:
+            FindingEntry(
+                .critical,
+                meaning: "The data of two nodes differs, and both pass their verification.",
+                fix: "[Choose the right one](docs/run/damage.md#choose-between-states).")
+        case .stateRepaired:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A node has replaced its state, and keeps the old file. After a day, the finding is only advice.
+                    """,
+                fix: "Check its disk and memory, then delete `state.damaged/`.")
+        case .stateDeleted:
+            FindingEntry(
+                .critical,
+                meaning: "The state file of a running node was deleted. A restart would lose it.",
+                fix: "`conclave operator compact` writes it again.")
+        case .stateUnverified:
+            FindingEntry(
+                .warning,
+                meaning: """
+                    A verification could not be finished, or a row does not decrypt although its checksum matches.
+                    """,
+                fix: "Fix the cause, then run `conclave cluster verify`.")
+        case .snapshotRejected:
+            FindingEntry(
+                .critical,
+                meaning: """
+                    A leader of a release before 0.10.0 sends a snapshot of a damaged state, so a node cannot catch \
+                    up.
+                    """,
+                fix: "Upgrade the leader, or transfer the leadership.")
+        case .stateMostlyFree:
+            FindingEntry(
+                .advice,
+                meaning: "More than half of a state file, and at least 16 MiB, is free.",
+                fix: "Run [`conclave operator compact`](docs/run/operate.md#shrink-the-state-file).")
+        }
+    }
+}
