@@ -20,7 +20,7 @@ from .compare import add_ratio
 from .fleet import Fleet
 from .fleet_rows import MEMORY_MIB, OURS, WORKLOADS, build_requests, mixed_requests, split
 from .fleet_turn import LoadRunner
-from .load import cpu_seconds, send_all
+from .load import LoadFailed, cpu_seconds, send_all
 from .regions import REGION, Regions
 from .table import Table, markdown, say
 
@@ -76,17 +76,26 @@ class Soak:
             self._reads = build_requests(fleet, "read", self._secrets)
         count = REQUESTS_PER_SECOND * self._loader.seconds
         requests = split(mixed_requests(fleet, self._reads, self._secrets, count, mixed.write_share))
-        pause_ms = 1000 * mixed.clients // REQUESTS_PER_SECOND
         command = [executable(), "cluster", "verify", "--data-dir", str(fleet.nodes[self.verifications % NODES].data)]
         with subprocess.Popen(
             command, env=plain_environment(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
         ) as verification:
-            results, memory = self._loader.send(fleet, requests, again=False, clients=mixed.clients, pause_ms=pause_ms)
+            self._send(requests, mixed.clients)
             output = verification.communicate()[0]
         self.verifications += 1
         if verification.returncode != 0:
             self.failed_verifications += 1
             say(f"  the verification failed: {output}")
+
+    def _send(self, requests: list[Sequence[bytes]], clients: int) -> None:
+        pause_ms = 1000 * clients // REQUESTS_PER_SECOND
+        try:
+            results, memory = self._loader.send(self._fleet, requests, again=False, clients=clients, pause_ms=pause_ms)
+        except LoadFailed as failure:
+            # A node answered nothing for a whole turn, so each of its clients has lost a request.
+            say(f"  {failure}")
+            self.failed_requests += clients // NODES
+            return
         self.requests += sum(result["count"] for result in results)
         self.failed_requests += sum(result["refused"] + result["broken"] for result in results)
         self.peak_memory = max(self.peak_memory, memory)

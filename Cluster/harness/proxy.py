@@ -12,6 +12,7 @@ import os
 import random
 import subprocess
 import threading
+from contextlib import suppress
 from pathlib import Path
 from typing import Callable, Coroutine, Iterable, Optional, TypeVar
 
@@ -92,7 +93,9 @@ class LinkProxies:
 
         async def accepted(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             caller = self._caller(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
-            await self._join(caller, slot, reader, writer, host, int(port))
+            # `stop` cancels open connections, and asyncio would log a traceback for each.
+            with suppress(asyncio.CancelledError):
+                await self._join(caller, slot, reader, writer, host, int(port))
 
         server = await asyncio.start_server(accepted, "127.0.0.1", 0)
         self._servers.append(server)
