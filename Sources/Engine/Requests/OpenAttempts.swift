@@ -81,8 +81,12 @@ package struct OpenAttempts: Sendable {
         case .unknown:
             scheduleRetry(id)
             return faultInjector.isPlanted(.unknownCalledUndone) ? nil : .mayBeInLog(id)
-        case .refused(.notLeader), .refused(.transferring), .refused(.diskStalled), .refused(.superseded):
+        case .refused(.notLeader), .refused(.transferring), .refused(.diskStalled):
             scheduleRetry(id)
+            return nil
+        case .refused(.superseded):
+            // A later leader has committed an entry, so the retry need not wait for one.
+            batcher.add(id)
             return nil
         // Nothing that a node proposes is too large. `wrongTerm` marks the late work of a deposed leader, which nobody
         // waits for.

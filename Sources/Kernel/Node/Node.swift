@@ -253,6 +253,8 @@ package final class Node: ReplicatedLog {
     /// A link to a peer opened or broke. On the event loop.
     package func connectionChanged(to node: NodeID, isUp: Bool) { driver.value.step(.peerConnection(node, isUp: isUp)) }
 
+    package func peerIsUnreachable(_ node: NodeID) { driver.value.step(.peerUnreachable(node)) }
+
     // MARK: The operator's
 
     /// From any thread; completes on the event loop.

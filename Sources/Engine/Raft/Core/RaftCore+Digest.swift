@@ -36,6 +36,10 @@ extension RaftCore {
         if let lastLeaderContact { digest.fold(lastLeaderContact) }
         digest.fold(electionDeadline)
         digest.fold(restartsElectionTimer)
+        if let failover {
+            digest.fold(failover.nextPreVote)
+            digest.fold(failover.interval.nanoseconds)
+        }
         if let recovery {
             digest.fold(recovery.term.raw)
             digest.fold(recovery.target?.raw ?? .max)

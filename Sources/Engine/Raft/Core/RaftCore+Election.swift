@@ -18,6 +18,7 @@ extension RaftCore {
             hardState = HardState(term: newTerm, vote: nil)
             persistHardState()
             matchedWithLeader = .zero
+            failover = nil
             leaderIsGone()
             leader = newLeader
         } else {
@@ -83,6 +84,7 @@ extension RaftCore {
     mutating func startCampaign(isTransfer: Bool) {
         changeLeader(to: nil)
         restartsElectionTimer = true
+        failover = nil
         hardState = HardState(term: term.next, vote: id)
         persistHardState()
         matchedWithLeader = .zero
@@ -148,7 +150,11 @@ extension RaftCore {
         let isGranted = request.campaign > term && isUpToDate(request) && mayVote(for: candidate)
             && !hearsLeader(besides: candidate)
         sendWhenDurable(.preVoteReply(VoteReply(campaign: request.campaign, isGranted: isGranted)), to: candidate)
-        if !isGranted { noticeLeftover(candidate, generation: request.generation) }
+        if isGranted {
+            yieldFailover(to: candidate, last: request.last)
+        } else {
+            noticeLeftover(candidate, generation: request.generation)
+        }
     }
 
     /// The candidate's term is ours by now.

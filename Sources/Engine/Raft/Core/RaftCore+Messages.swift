@@ -102,6 +102,7 @@ extension RaftCore {
         }
         lastLeader = node
         lastLeaderContact = clock
+        failover = nil
         restartsElectionTimer = true
         return true
     }

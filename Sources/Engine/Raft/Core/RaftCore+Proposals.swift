@@ -146,6 +146,11 @@ extension RaftCore {
             case nil: conclude(first.ticket, .unknown)
             }
         }
+        // Terms never fall along a log, so no entry of an earlier term can follow a committed one.
+        while let first = proposals.appended.first, first.id.term < shape.id(at: commit).term {
+            proposals.appended.popFirst()
+            conclude(first.ticket, .refused(.superseded))
+        }
     }
 
     /// The leader that took them is gone. Most will be committed by its successor; the rest is given up after a while.

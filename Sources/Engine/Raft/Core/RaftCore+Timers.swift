@@ -7,6 +7,7 @@ extension RaftCore {
             // A timer that is about to start, as in the first step of a life, has not run out.
             let isTimeout = clock >= electionDeadline && !restartsElectionTimer
             if isTimeout || isPlanted(.staleTimerAccepted) { electionTimedOut() }
+            continueFailover()
             retryReads()
             if let fetch, clock >= fetch.retryAt { requestNextChunk() }
         }
@@ -63,6 +64,7 @@ extension RaftCore {
             }
         } else {
             moments.append(electionDeadline)
+            if let failover { moments.append(failover.nextPreVote) }
             if let asked = followerReads.asked { moments.append(min(asked.retryAt, asked.deadline)) }
             if let fetch, !fetch.isStoring { moments.append(fetch.retryAt) }
         }

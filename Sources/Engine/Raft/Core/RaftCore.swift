@@ -43,6 +43,8 @@ package struct RaftCore: Sendable {
     package internal(set) var leader: NodeID?
     var lastLeader: NodeID?
     var lastLeaderContact: Instant?
+    /// Set only while this node knows no leader and has not campaigned for real.
+    var failover: Failover?
     var recovery: Recovery?
     var followerReads = FollowerReads()
     var proposals = PendingProposals()
@@ -171,6 +173,7 @@ package struct RaftCore: Sendable {
         case .snapshotFailed(let image, let fault): snapshotFailed(image, fault)
         case .snapshotInstalled(let image): snapshotWasInstalled(image)
         case .peerConnection(let node, let isUp): connectionChanged(to: node, isUp: isUp)
+        case .peerUnreachable(let node): peerIsUnreachable(node)
         }
     }
 

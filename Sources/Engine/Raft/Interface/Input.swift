@@ -39,6 +39,8 @@ package enum Input: Sendable {
 
     /// The transport to a peer opened or broke. Optional hints: they only speed things up.
     case peerConnection(NodeID, isUp: Bool)
+    /// The links to and from a peer are closed, and a new one could not be opened. A hint too, and it may be false.
+    case peerUnreachable(NodeID)
 }
 
 package struct Proposal: Hashable, Sendable {

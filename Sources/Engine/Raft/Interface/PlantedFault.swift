@@ -49,6 +49,7 @@ package enum PlantedFault: String, CaseIterable, Sendable {
     case followerReadsItsOwnCommit
     case leaseWithoutMargin
     case leaseSurvivesTransfer
+    case failoverBreaksLease
     case readableBesideLearner
 
     // Snapshots

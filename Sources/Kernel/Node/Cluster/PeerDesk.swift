@@ -298,6 +298,7 @@ private final class PeerHandler: PeerTransportHandler {
 
     func received(_ message: Message) { desk?.receive(message) }
     func connectionChanged(_ node: NodeID, isUp: Bool) { desk?.connectionChanged(node, isUp: isUp) }
+    func peerIsUnreachable(_ node: NodeID) { desk?.node.peerIsUnreachable(node) }
     func standing(of node: NodeID, certificate: Certificate) -> PeerStanding { desk?.standing(of: node, certificate) ?? .unknown }
     func refused(by node: NodeID, _ end: LinkEnd) { desk?.refused(by: node, end) }
 

@@ -30,6 +30,8 @@ final class OutgoingLink {
     private var reported: String?
     /// Whether the last attempt met a ``SealedNodeListener``.
     private(set) var isSealed = false
+    /// Whether an attempt to connect has failed since the link was last open.
+    private(set) var hasFailedToConnect = false
 
     private var pingNumber: UInt64 = 0
     private var pingedAt: NIODeadline?
@@ -130,13 +132,23 @@ final class OutgoingLink {
 
     private func retry(after failure: LinkFailure) {
         report(failure)
+        let wasOpen = version != nil
         isSealed = if case .tls(let error) = failure { error.isFromSealedNode } else { false }
-        let delay = core.delay(&backoff)
+        let delay = reconnectsAtOnce ? .zero : core.delay(&backoff)
         state = .waiting(
             core.eventLoop.assumeIsolated().scheduleTask(in: delay) {
                 // Cancelled by ``stop(_:)``, it runs all the same when the loop has taken it out already.
                 if case .waiting = self.state { self.connect() }
             })
+        hasFailedToConnect = !wasOpen
+        if role == .control { core.reportIfUnreachable(identity.node) }
+    }
+
+    /// A follower learns from the first attempt whether its leader has ended, so that attempt does not wait. A
+    /// connection that closes right after it opened does wait, or a peer could keep this node in a loop of handshakes.
+    private var reconnectsAtOnce: Bool {
+        guard case .open(let connection) = state else { return false }
+        return role == .control && .now() - connection.startedAt >= core.limits.reconnectDelayMin
     }
 
     private func report(_ failure: LinkFailure) {
@@ -222,7 +234,7 @@ extension OutgoingLink: LinkEvents {
         connection.open(version: version)
         state = .open(connection)
         backoff.reset()
-        (reported, isSealed) = (nil, false)
+        (reported, isSealed, hasFailedToConnect) = (nil, false, false)
         counting.counters.connectionsMade += 1
         core.linkChanged(self, isOpen: true)
     }

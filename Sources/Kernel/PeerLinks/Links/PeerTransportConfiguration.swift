@@ -46,7 +46,7 @@ package struct PeerLinkLimits: Sendable {
     package var pingInterval: TimeAmount = .seconds(1)
     /// A link on which nothing arrived for this long is dead: the other side owes at least a ping or a pong each interval.
     package var silenceMax: TimeAmount = .seconds(3)
-    /// The wait before the first new attempt; it doubles up to ``reconnectDelayMax``.
+    /// The wait after the first failed attempt; it doubles up to ``reconnectDelayMax``.
     package var reconnectDelayMin: TimeAmount = .milliseconds(50)
     package var reconnectDelayMax: TimeAmount = .seconds(2)
 

@@ -11,6 +11,10 @@ package protocol PeerTransportHandler: AnyObject {
     /// The control connection that this node made to `node` is there, or is gone.
     func connectionChanged(_ node: NodeID, isUp: Bool)
 
+    /// Both control connections with `node` are closed, and the latest attempt to connect to it has failed. Repeated
+    /// after each further attempt that fails.
+    func peerIsUnreachable(_ node: NodeID)
+
     /// A peer asks something. The future may complete on any event loop; its failure is answered with ``PeerReply/noAnswer``.
     func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply>
 
@@ -19,6 +23,11 @@ package protocol PeerTransportHandler: AnyObject {
 
     /// A member says that it links with this node no more, now or ever.
     func refused(by node: NodeID, _ end: LinkEnd)
+}
+
+extension PeerTransportHandler {
+    /// Only a handler that drives a Raft core has a use for this.
+    package func peerIsUnreachable(_ node: NodeID) {}
 }
 
 /// What a node is to the cluster, as far as this node knows.

@@ -52,6 +52,7 @@ extension TransportCore {
 
     func incomingEnded(_ link: IncomingLink, _ connection: LinkHandler, _ peer: (node: NodeID, role: LinkRole)?, _ failure: LinkFailure) {
         incoming.removeAll { $0 === link }
+        if let peer, peer.role == .control { reportIfUnreachable(peer.node) }
         switch failure {
         case .closedHere, .closedByPeer: return  // somebody wanted it
         case .closed where peer != nil: return  // our own link to that peer tells

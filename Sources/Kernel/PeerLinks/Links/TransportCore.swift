@@ -221,6 +221,15 @@ final class TransportCore {
         if link.role == .control { handler?.connectionChanged(link.identity.node, isUp: isOpen) }
     }
 
+    /// Requires both directions to be down: a peer whose own connection is still open has not ended, and messages
+    /// that it sent before it ended may still arrive there.
+    func reportIfUnreachable(_ node: NodeID) {
+        guard peers[node]?.control.hasFailedToConnect == true,
+            !incoming.contains(where: { $0.peer?.node == node && $0.peer?.role == .control })
+        else { return }
+        handler?.peerIsUnreachable(node)
+    }
+
     /// One line about a connection that failed, at most one a second of each kind.
     func report(_ failure: LinkFailure, _ what: Logger.Message, peer: NodeID? = nil, role: LinkRole? = nil, from address: SocketAddress? = nil) {
         guard !isStopped, let suppressed = lines.admit("\(failure.label) \(peer.map { "\($0)" } ?? "")") else { return }

@@ -46,6 +46,7 @@ struct CampaignLedger {
             default: break
             }
         }
+        if case .peerUnreachable(let node) = input, node == before.leader, !core.settings.usesLeases { contact = nil }
         try checkCampaign(input, core, before, now)
         if case .message(let message) = input, core.role != .leader, message.term == core.term, message.isLeaders {
             contact = Contact(leader: message.from, at: now)

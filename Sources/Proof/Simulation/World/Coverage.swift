@@ -21,6 +21,8 @@ package enum CoverageMark: Int, CaseIterable, Sendable {
     // What the nodes lived through
     case election
     case leaderCrash
+    /// A follower gave up its leader before the election timeout.
+    case fastFailover
     case leaderCrashWhileJoint
     case jointFinishedByAnotherLeader
     case crashBetweenEffects

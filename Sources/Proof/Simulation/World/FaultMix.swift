@@ -13,7 +13,7 @@ enum Fault: CaseIterable, Sendable {
     // Clocks
     case clockJump
     // Orders that a healthy cluster has to bear too
-    case transfer, campaign, connectionNews, recheck
+    case transfer, campaign, connectionNews, falseUnreachable, recheck
     // Trouble that waits for its moment
     case ambushMembership, ambushHandOver
 }

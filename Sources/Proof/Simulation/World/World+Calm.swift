@@ -21,6 +21,7 @@ extension World {
         coverage.mark(.calmWeather)
         note { "calm weather: \(lonely.id) is out of reach, \(leader.id) leads" }
         cutOff(lonely, isDumb: rng.chance(perMille: 500))
+        if rng.chance(perMille: 500) { try step(lonely, .peerUnreachable(leader.id)) }
         try pass(electionTimeouts: 2)
         // A timer that fires too early changes nothing.
         for position in survivors where nodes[position].isRunning { try step(nodes[position], .tick) }

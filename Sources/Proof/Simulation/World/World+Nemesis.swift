@@ -30,6 +30,7 @@ extension World {
         case .campaign: if let node = rng.pick(awake) { try step(node, .campaign) }
         case .connectionNews:
             if let node = rng.pick(awake), let peer = rng.pick(nodes), peer !== node { try step(node, .peerConnection(peer.id, isUp: rng.chance(perMille: 500))) }
+        case .falseUnreachable: if let leader = aLeader { reportUnreachable(leader, perMille: rng.one(of: [300, 1_000])) }
         case .recheck: if let node = rng.pick(awake) { try step(node, .tick) }
         }
     }
@@ -116,6 +117,13 @@ extension World {
             guard from.isRunning, from.pausedUntil <= now.nanoseconds else { continue }
             plan(.peerConnection(to.id, isUp: false), at: from, in: .zero)
             plan(.peerConnection(to.id, isUp: true), at: from, in: rng.around(mix.delayMean))
+        }
+    }
+
+    /// Tells each other node, with this chance and a delay of its own, that its links to `lost` stay closed.
+    func reportUnreachable(_ lost: SimulatedNode, perMille: Int) {
+        for node in awake where node !== lost && rng.chance(perMille: perMille) {
+            plan(.peerUnreachable(lost.id), at: node, in: rng.around(mix.delayMean * 3))
         }
     }
 

@@ -86,6 +86,8 @@ extension World {
         }
         if cause == .stopped { try failPendingRequests(of: node) }
         breakClientConnections(of: node)
+        // The kernel closes the connections of a process that ends. A power cut is silent.
+        if mode == .process { reportUnreachable(node, perMille: 900) }
         node.condition = cause == .stopped ? .stopped : .down
         note { "node \(node.id) crashes: \(cause)" }
         node.forgetProcess()

@@ -35,6 +35,7 @@ extension World {
             if standing.role == .leader, before.role != .leader { coverage.mark(.election) }
             if before.role == .recovering, standing.role != .recovering { coverage.mark(.recoveringEnded) }
         }
+        if case .peerUnreachable = input, before.leader != node.core.leader { coverage.mark(.fastFailover) }
         if effects.write?.truncateFrom != nil { coverage.mark(.uncommittedTruncated) }
         if let committed = effects.committedMembership {
             coverage.mark(.membershipChanged)

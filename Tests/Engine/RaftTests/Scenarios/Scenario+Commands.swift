@@ -91,6 +91,10 @@ extension Scenario {
             let node = try scenario.live(words.node())
             try scenario.step(node, .peerConnection(words.node(), isUp: words.next("up or down") == "up"))
         },
+        "unreachable": { scenario, words in
+            let node = try scenario.live(words.node())
+            try scenario.step(node, .peerUnreachable(words.node()))
+        },
     ]
 
     /// Payloads are the words themselves, or as many bytes as they say; each differs from all others, so that it can be told apart for ever.

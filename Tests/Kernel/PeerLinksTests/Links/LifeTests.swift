@@ -66,6 +66,27 @@ struct LifeTests {
             await eventually("both came back") {
                 nodes[0].recorder.changes(2) == [true, false, true] && nodes[1].recorder.changes(1) == [true, false, true]
             }
+            #expect(!nodes[0].recorder.wasUnreachable(2) && !nodes[1].recorder.wasUnreachable(1))
+        }
+    }
+
+    @Test("a peer that has ended is reported as unreachable")
+    func endedPeer() async throws {
+        try await withNodes(2) { nodes in
+            await nodes[1].transport.shutdown()
+            await eventually("it is reported") { nodes[0].recorder.wasUnreachable(2) }
+        }
+    }
+
+    @Test("a peer that cannot be called is unreachable only when its own connection has ended too")
+    func oneWay() async throws {
+        try await withNodes(2) { nodes in
+            // Calling its own port, the node finds the wrong certificate there.
+            try await nodes[0].setPeers([NodeID(2): nodes[0].address])
+            await eventually("an attempt fails") { nodes[0].log.count("cause=certificate rejected") > 0 }
+            #expect(!nodes[0].recorder.wasUnreachable(2))
+            await nodes[1].transport.shutdown()
+            await eventually("it is reported") { nodes[0].recorder.wasUnreachable(2) }
         }
     }
 

@@ -24,6 +24,7 @@ final class Recorder: PeerTransportHandler, Sendable {
     struct State {
         var messages: [Message] = []
         var changes: [NodeID: [Bool]] = [:]
+        var unreachable: Set<NodeID> = []
         var standings: [NodeID: PeerStanding] = [:]
         var refusals: [NodeID: LinkEnd] = [:]
         var fingerprints: [NodeID: Digest] = [:]
@@ -48,6 +49,9 @@ final class Recorder: PeerTransportHandler, Sendable {
     func received(_ message: Message) { state.withLock { $0.messages.append(message) } }
 
     func connectionChanged(_ node: NodeID, isUp: Bool) { state.withLock { $0.changes[node, default: []].append(isUp) } }
+
+    func peerIsUnreachable(_ node: NodeID) { state.withLock { _ = $0.unreachable.insert(node) } }
+    func wasUnreachable(_ node: UInt64) -> Bool { state.withLock { $0.unreachable.contains(NodeID(node)) } }
 
     /// Kind 1 echoes, kind 2 is never answered, kind 3 fails, kind 4 gives more than a frame holds.
     func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply> {
