@@ -45,6 +45,13 @@ def error_of(answer):
     return answer.get("__type"), answer.get("Message") or answer.get("message")
 
 
+def test_refusal_suggests_the_least_right_that_allows_the_call(node, provider):
+    scene = OnRequest(node, provider, Right="write")
+    assert f"request '{scene.db}' --reason" in refusal(scene.person.run("secret", "get", scene.db))
+    with pytest.raises(scene.person.sm.exceptions.ClientError, match=f"request '{scene.db}' --write --reason"):
+        scene.person.sm.put_secret_value(SecretId=scene.db, SecretString="x")
+
+
 def test_refused_person_requests_is_approved_reads_and_ends_the_access(node, scene):
     person, approver = scene.person, scene.approver
     assert f"conclave access request '{scene.db}' --reason" in refusal(person.run("secret", "get", scene.db))
