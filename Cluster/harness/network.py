@@ -219,6 +219,9 @@ class LoopbackNetwork:
     def slow(self, links: Iterable[tuple[int, int]]) -> None:
         self._proxies.slow(links)
 
+    def refuse(self, links: Iterable[tuple[int, int]]) -> None:
+        self._proxies.refuse(links)
+
     def heal(self) -> None:
         self._proxies.heal()
 

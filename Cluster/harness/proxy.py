@@ -44,6 +44,9 @@ class LinkProxies:
         self._thread.start()
         self._cut: set[tuple[int, int]] = set()
         self._slow: set[tuple[int, int]] = set()
+        self._refused: set[tuple[int, int]] = set()
+        # The caller's end of each open connection, with the slots of the caller and the called node.
+        self._connections: dict[asyncio.StreamWriter, tuple[Optional[int], int]] = {}
         self._changed = self._run(self._new_event())
         self._slots: dict[int, int] = {}
         self._servers: list[asyncio.AbstractServer] = []
@@ -69,8 +72,18 @@ class LinkProxies:
         """What is lost on a bad link is sent again, so that it comes late; or the connection breaks."""
         self._slow = self._slow | set(links)
 
+    def refuse(self, links: Iterable[tuple[int, int]]) -> None:
+        """Closes the connections that the first slot of a link has made to the second, and each new one."""
+        self._refused = self._refused | set(links)
+        self._loop.call_soon_threadsafe(self._close_refused)
+
+    def _close_refused(self) -> None:
+        for writer, link in self._connections.items():
+            if link in self._refused:
+                writer.close()
+
     def heal(self) -> None:
-        self._cut, self._slow = set(), set()
+        self._cut, self._slow, self._refused = set(), set(), set()
         self._loop.call_soon_threadsafe(self._wake)
 
     def stop(self) -> None:
@@ -93,9 +106,12 @@ class LinkProxies:
 
         async def accepted(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             caller = self._caller(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
+            self._connections[writer] = (caller, slot)
+            self._close_refused()
             # `stop` cancels open connections, and asyncio would log a traceback for each.
             with suppress(asyncio.CancelledError):
                 await self._join(caller, slot, reader, writer, host, int(port))
+            del self._connections[writer]
 
         server = await asyncio.start_server(accepted, "127.0.0.1", 0)
         self._servers.append(server)

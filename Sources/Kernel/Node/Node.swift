@@ -253,7 +253,12 @@ package final class Node: ReplicatedLog {
     /// A link to a peer opened or broke. On the event loop.
     package func connectionChanged(to node: NodeID, isUp: Bool) { driver.value.step(.peerConnection(node, isUp: isUp)) }
 
-    package func peerIsUnreachable(_ node: NodeID) { driver.value.step(.peerUnreachable(node)) }
+    /// The links with a peer are closed, and cannot be opened again. On the event loop.
+    package func peerIsUnreachable(_ node: NodeID) {
+        let driver = driver.value
+        if driver.core.leader == node { driver.logger.notice("the leader is unreachable", metadata: ["leader": "\(node)"]) }
+        driver.step(.peerUnreachable(node))
+    }
 
     // MARK: The operator's
 
