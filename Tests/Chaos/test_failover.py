@@ -55,3 +55,14 @@ def test_a_follower_whose_links_flap_causes_no_election(cluster):
         cluster.wait_until_healthy()
     assert leader.log.read_text().count("standing changed") == elections
     assert not reports(other)
+
+
+@LONG
+def test_a_follower_that_cannot_call_its_leader_but_hears_it_keeps_it(cluster):
+    leader, (follower, _) = leader_and_followers(cluster)
+    failures = follower.log.read_text().count("link to peer failed")
+    cluster.network.refuse([(follower.slot, leader.slot)])
+    wait_for(lambda: follower.log.read_text().count("link to peer failed") > failures + 1, START_SECONDS, "retries")
+    cluster.network.heal()
+    cluster.wait_until_healthy()
+    assert not reports(follower) and cluster.current_leader() is leader

@@ -15,7 +15,7 @@ package struct NodeSettings: Sendable {
     package var incarnation: Incarnation
     /// In force when the log knows none: the first node's own, or ``Raft/Membership/none`` for a node that was admitted later.
     package var founding: Membership
-    /// A lost leader is replaced within about a second: the time-out is half of the core's.
+    /// A silent leader is replaced within about a second: the time-out is half of the core's.
     package var raft = {
         var settings = Raft.Settings()
         settings.electionTimeout = .milliseconds(500)

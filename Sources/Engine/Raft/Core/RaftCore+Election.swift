@@ -124,7 +124,9 @@ extension RaftCore {
         leader = id
         dropFetch()
         let start = shape.lastIndex.next
-        let progress = membership.members.filter { $0 != id }.map { Progress(node: $0, next: start, now: clock) }
+        var progress = membership.members.filter { $0 != id }.map { Progress(node: $0, next: start, now: clock) }
+        // What a member had forwarded to the former leader is decided by this term's first commit.
+        for position in progress.indices { progress[position].forwarded = start }
         lastLedTerm = term
         state = .leading(Leadership(progress: progress, aloneSince: progress.isEmpty ? start : nil, ownTermStart: start, nextHeartbeat: clock))
         appendToLog(Entry(id: EntryID(term: term, index: start), body: .noop))

@@ -125,7 +125,7 @@ package enum Refusal: Error, Hashable, Sendable {
     case featureLevel
     /// ``Command/onlyIfTerm`` names another term.
     case wrongTerm
-    /// Another leader's entry was committed in its place.
+    /// A later leader's entry was committed at its index or before it.
     case superseded
 }
 

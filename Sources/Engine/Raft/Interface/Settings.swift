@@ -2,7 +2,7 @@
 package struct Settings: Sendable {
     /// A follower campaigns after hearing no leader for a time drawn anew from `[electionTimeout, 2 × electionTimeout)`
     /// (paper §5.2). Also the time for which a node that hears a leader refuses votes (thesis §4.2.3), a leader leads without
-    /// a quorum (thesis §6.2), and a transfer may take (thesis §3.10).
+    /// a quorum (thesis §6.2), and a transfer may take (thesis §3.10). ``Input/peerUnreachable(_:)`` ends a follower's wait early.
     package var electionTimeout: Interval = .milliseconds(1_000)
 
     package var heartbeatInterval: Interval = .milliseconds(100)

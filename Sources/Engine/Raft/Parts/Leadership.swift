@@ -78,8 +78,10 @@ struct Ballot: Sendable, Equatable {
         self.ownVote = ownVote
     }
 
-    /// The first answer of a node counts; later ones change nothing.
+    /// The first answer of a node counts, except that a granted pre-vote replaces a refusal: repeated pre-votes name
+    /// the same term, so the refusal may answer an earlier one.
     mutating func record(_ node: NodeID, isGranted: Bool) {
+        if kind == .pre, isGranted { votes.removeAll { $0.node == node } }
         guard !votes.contains(where: { $0.node == node }) else { return }
         votes.append(Vote(node: node, isGranted: isGranted))
         votes.sort { $0.node < $1.node }

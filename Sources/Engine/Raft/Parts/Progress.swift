@@ -18,7 +18,7 @@ struct Progress: Sendable {
     private(set) var inflights = Inflights()
     /// The highest commit index it was told.
     var toldCommit = LogIndex.zero
-    /// The last entry that it forwarded: its clients wait until it knows that this is committed.
+    /// The last entry that it forwarded, or else the term's first: its clients wait until it knows that this is committed.
     var forwarded = LogIndex.zero
     var lastContact: Instant
     /// The newest read epoch that it acknowledged in this term.

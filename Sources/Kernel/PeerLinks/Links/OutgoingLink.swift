@@ -30,7 +30,7 @@ final class OutgoingLink {
     private var reported: String?
     /// Whether the last attempt met a ``SealedNodeListener``.
     private(set) var isSealed = false
-    /// Whether an attempt to connect has failed since the link was last open.
+    /// Whether the latest attempt to connect has failed, in a way that suggests that the peer is not running.
     private(set) var hasFailedToConnect = false
 
     private var pingNumber: UInt64 = 0
@@ -140,7 +140,11 @@ final class OutgoingLink {
                 // Cancelled by ``stop(_:)``, it runs all the same when the loop has taken it out already.
                 if case .waiting = self.state { self.connect() }
             })
-        hasFailedToConnect = !wasOpen
+        switch failure {
+        // This node gave up the attempt, or the peer answered it.
+        case .closedHere, .refused: hasFailedToConnect = false
+        default: hasFailedToConnect = !wasOpen
+        }
         if role == .control { core.reportIfUnreachable(identity.node) }
     }
 

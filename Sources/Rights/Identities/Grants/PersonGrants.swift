@@ -121,8 +121,8 @@ package final class PersonGrants: Sendable {
         // The right to a path is not that to the parameter of the same name.
         let name = request.action.name == "ssm:GetParametersByPath" ? nil : SecretPattern(arn: request.resource.text)
         let pattern = name.flatMap { grant.covers(.read, on: $0) ? $0.text : nil } ?? grant.pattern
-        let isRead = [":Get", ":Describe", ":List"].contains { request.action.name.contains($0) }
-        return "conclave access request '\(pattern)'\(grant.right == .write && !isRead ? " --write" : "") --reason TEXT"
+        let needsWrite = grant.right == .write && !SecretGrant.isReadAction(request.action.name, on: pattern)
+        return "conclave access request '\(pattern)'\(needsWrite ? " --write" : "") --reason TEXT"
     }
 }
 

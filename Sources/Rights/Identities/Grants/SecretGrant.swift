@@ -77,6 +77,13 @@ package struct SecretGrant {
         }
     }
 
+    /// Whether a grant to read `pattern` lists the action.
+    static func isReadAction(_ action: String, on pattern: String) -> Bool {
+        guard let pattern = try? SecretPattern(pattern) else { return false }
+        let grant = Self(access: .read, pattern: pattern, partition: "", account: "")
+        return grant.statements.contains { $0.actions.contains(action) }
+    }
+
     private var statements: [Statement] {
         guard access != .admin else { return [Statement(actions: ["*"], resource: "*")] }
         return pattern.isForParameters ? parameterStatements : secretStatements
