@@ -165,14 +165,19 @@ def test_change_of_the_grant_or_of_the_team_ends_the_access(node, provider, scen
     assert "requires approval" in refusal(done)
 
 
-def test_grant_and_revoke_say_that_they_end_approvals(node, scene):
+@pytest.mark.parametrize("output_format", ["text", "json"])
+def test_grant_and_revoke_say_that_they_end_approvals(node, scene, output_format):
     scene.approved()
-    grant = ("--team", scene.team, "--read", scene.pattern)
-    ended = "All requests and approvals under that grant have ended."
-    assert ended in access(node, "grant", *grant, "--approvers", scene.approvers, "--max-duration", "2h").stdout
+    grant = ("--team", scene.team, "--read", scene.pattern, "--format", output_format)
+    ended = "Warning: all requests and approvals under the old grant have ended.\n"
+    replaced = access(node, "grant", *grant, "--approvers", scene.approvers, "--max-duration", "2h")
+    assert ended in replaced.stderr
+    assert ended not in replaced.stdout
     scene.approved()
     assert scene.person.read(scene.db) == "ok"
-    assert access(node, "revoke", *grant).stdout == f"Removed the grant.\n{ended}\n"
+    revoked = access(node, "revoke", *grant)
+    assert ended in revoked.stderr
+    assert ended not in revoked.stdout
     assert scene.person.read(scene.db) == DENIED
 
 

@@ -8,7 +8,7 @@ enum AccessRequestsLimits {
             "Access on request",
             [
                 .seconds(AccessRequestRecord.pendingMilliseconds / 1_000, "Time until an unanswered request lapses"),
-                .seconds(GrantShapes.approvalSecondsMax, "An approved access"),
+                .seconds(GrantShapes.approvalSecondsMax, "Duration of an approved access"),
                 .count(Transition.openRequestsPerPersonMax, "Open requests of a person"),
                 .count(Transition.openRequestsPerAccountMax, "Open requests of an account"),
                 .count(CreateAccessRequest.requestsPerHourMax, "Requests of a person in an hour"),

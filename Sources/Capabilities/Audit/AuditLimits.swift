@@ -7,7 +7,8 @@ enum AuditLimits {
             "The audit trail",
             [
                 .count(SearchAuditRecords.limitMax, "Records in a page of SearchAuditRecords"),
-                .count(SearchAuditRecords.pageRecordCountMax, "Records that such a page counts or hides"),
+                .count(
+                    SearchAuditRecords.pageRecordCountMax, "Records that one SearchAuditRecords page counts or hides"),
                 .count(LookupEvents.eventsMax, "Events in a page of LookupEvents"),
             ])
     ]

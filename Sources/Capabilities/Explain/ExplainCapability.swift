@@ -12,7 +12,7 @@ package struct ExplainCapability: SimpleCapability {
     }
     package static var auditActions: [any DocumentedAuditAction] { [] }
     package static var findingCodes: [any FindingCode] { ExplainFindingCode.allCases }
-    package static var limits: [LimitSection] { [] }
+    package static var limits: [LimitSection] { ExplainLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 

@@ -17,7 +17,7 @@ package struct ExposureCapability: SimpleCapability {
     package static var services: [Service] { [.adminQueries(DescribePerson.self, ListExposedValues.self)] }
     package static var auditActions: [any DocumentedAuditAction] { ExposureAuditAction.allCases }
     package static var findingCodes: [any FindingCode] { ExposureFindingCode.allCases }
-    package static var limits: [LimitSection] { [] }
+    package static var limits: [LimitSection] { ExposureLimits.sections }
     package static var commands: [any ParsableCommand.Type] { [] }
     package static var operatorCommands: [any ParsableCommand.Type] { [FindValueCommand.self] }
 

@@ -2,7 +2,6 @@ internal import API
 internal import Identities
 internal import Operator
 internal import Policies
-internal import State
 
 /// This capability's limits, for docs/reference/limits.md.
 enum IAMLimits {
@@ -21,9 +20,14 @@ enum IAMLimits {
                 .count(Quota.accessKeysPerUser.max, "Access keys of a user"),
                 .count(Quota.groupsPerUserMax, "Groups of a user"),
                 .count(Quota.tagsMax, "Tags of an identity or policy"),
-                .seconds(IAMShapes.maxSessionDuration.range.upperBound, "A role's session"),
-                .seconds(AssumableRole.chainedSecondsMax, "A role's session that another role starts"),
-                .seconds(SessionKeys.sessionSecondsMax, "A session of GetSessionToken"),
+                .seconds(IAMShapes.maxSessionDuration.range.upperBound, "Duration of a role's session"),
+                .seconds(AssumableRole.chainedSecondsMax, "Duration of a role's session that another role starts"),
+                .seconds(
+                    LongTermCaller.durationShape.range.upperBound,
+                    "Duration of a user's session from GetSessionToken or GetFederationToken"),
+                .seconds(
+                    LongTermCaller.rootSecondsMax,
+                    "Duration of the root's session from GetSessionToken or GetFederationToken"),
                 .count(SessionRequest.managedPoliciesMax, "Managed policies of a session"),
                 .count(SessionShapes.tagCountMax, "Tags of a session"),
             ]),
@@ -31,9 +35,9 @@ enum IAMLimits {
             "Policies",
             [
                 .count(PolicyError.Limit.statements.rawValue, "Statements of a policy"),
-                .count(PolicyError.Limit.values.rawValue, "Values in a list"),
-                .bytes(PolicyError.Limit.patternBytes.rawValue, "A resource or pattern"),
-                .count(PolicyReader.depthMax, "Levels of nesting"),
+                .count(PolicyError.Limit.values.rawValue, "Values in one list of a policy"),
+                .bytes(PolicyError.Limit.patternBytes.rawValue, "A resource or pattern in a policy"),
+                .count(PolicyReader.depthMax, "Levels of nesting in a policy"),
                 .characters(PolicyReader.resourceCharacterCountMax, "A secret's policy"),
                 .characters(Quota.policySize.max, "A managed policy, without white space"),
                 .characters(Quota.trustPolicySize.max, "A trust policy, without white space"),

@@ -8,11 +8,11 @@ enum ProvidersLimits {
             "Identity providers and sign-in",
             [
                 .count(ProviderRule.countMax, "Allowed providers of a region"),
-                .count(ProviderRule.hostCountMax, "Further hosts of a provider"),
+                .count(ProviderRule.hostCountMax, "Hosts in --allow-host of a provider"),
                 .seconds(ProviderClient.timeoutSeconds, "Time for a request to a provider"),
-                .bytes(DiscoveryDocument.byteCountMax, "A discovery document"),
-                .bytes(JSONWebKeySet.byteCountMax, "A key set"),
-                .count(JSONWebKeySet.keyCountMax, "Keys in a key set"),
+                .bytes(DiscoveryDocument.byteCountMax, "A provider's OpenID discovery document"),
+                .bytes(JSONWebKeySet.byteCountMax, "A provider's key set (JWKS)"),
+                .count(JSONWebKeySet.keyCountMax, "Keys in a provider's key set"),
                 .characters(WebIdentityToken.characterCountMax, "A provider's token"),
             ])
     ]

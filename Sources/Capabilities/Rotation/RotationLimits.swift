@@ -7,12 +7,12 @@ enum RotationLimits {
         LimitSection(
             "Rotation and functions",
             [
-                .seconds(RotationSchedule.hoursApartMin * 3_600, "Shortest interval of a schedule"),
-                .seconds(RotationSchedule.daysApartMax * 86_400, "Longest interval of a schedule"),
+                .seconds(RotationSchedule.hoursApartMin * 3_600, "Shortest interval of a rotation schedule"),
+                .seconds(RotationSchedule.daysApartMax * 86_400, "Longest interval of a rotation schedule"),
                 .count(FunctionCode.functionsMax, "Functions of an account"),
                 .bytes(FunctionCode.byteCountMax, "A function's zip file"),
                 .bytes(FunctionCode.accountByteCountMax, "All code of an account"),
-                .bytes(FunctionSettings.environmentByteCountMax, "A function's variables"),
+                .bytes(FunctionSettings.environmentByteCountMax, "A function's environment variables"),
                 .bytes(AddPermission.policyByteCountMax, "A function's policy"),
                 .bytes(StateLimits.functionPayloadBytesMax, "The event or the result of Invoke"),
                 .count(StateLimits.invocationsPerAccountMax, "Pending invocations of an account"),

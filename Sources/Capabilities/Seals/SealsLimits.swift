@@ -9,7 +9,7 @@ enum SealsLimits {
             [
                 .count(Seal.countMax, "A node's own seals"),
                 .count(Seal.countMax, "KMS seals and sets of shares of a cluster, together"),
-                .count(ShareSet.countMax, "Shares in a set"),
+                .count(ShareSet.countMax, "Key shares in one set of shares"),
             ])
     ]
 }

@@ -8,8 +8,8 @@ enum SecretsLimits {
         LimitSection(
             "Secrets",
             [
-                .bytes(Shapes.secretString.length.upperBound, "A value"),
-                .characters(StateLimits.nameBytesMax, "A name"),
+                .bytes(Shapes.secretString.length.upperBound, "A secret's value"),
+                .characters(StateLimits.nameBytesMax, "A secret's name"),
                 .count(StateLimits.versionsPerSecretMax, "Versions of a secret"),
                 .count(StateLimits.labelsPerSecretMax, "Labels of a secret, besides the built-in ones"),
                 .count(StateLimits.tagsPerSecretMax, "Tags of a secret"),

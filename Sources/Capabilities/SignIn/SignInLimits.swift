@@ -12,8 +12,9 @@ enum SignInLimits {
                 .count(Transition.signInsPerPersonMax, "Sessions of a person; one more ends another"),
                 .count(SignInService.roleCountMax, "Roles offered to a person"),
                 .seconds(FlowStep.stateLifetimeSeconds, "Time to sign in at the provider"),
-                .seconds(Person.validMilliseconds / 1_000, "Time to choose a role"),
-                .seconds(SignInService.codeLifetimeMilliseconds / 1_000, "Time to paste the code of --remote"),
+                .seconds(Person.validMilliseconds / 1_000, "Time to choose a role after signing in"),
+                .seconds(
+                    SignInService.codeLifetimeMilliseconds / 1_000, "Time to paste the code of a login with --remote"),
             ])
     ]
 }

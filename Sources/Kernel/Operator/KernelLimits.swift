@@ -38,10 +38,12 @@ enum KernelLimits {
                 .count(Limits.nodesMax, "Nodes of a cluster"),
                 .count(StateLimits.joinTokensMax, "Join tokens"),
                 .seconds(AdminHandler.tokenSecondsMax, "Lifetime of a join token"),
-                .bytes(ReserveAllowance.byteCountMax, "Each kind of urgent write while a disk is low"),
-                .bytes(ReserveAllowance.accountByteCountMax, "One account's share of those writes"),
-                .count(Finding.listedMax, "Listed findings of one code, severity and account"),
-                .count(Finding.listedTotalMax, "Listed findings of one code"),
+                .bytes(ReserveAllowance.byteCountMax, "Revocations of one kind through a node while a disk is low"),
+                .bytes(
+                    ReserveAllowance.accountByteCountMax,
+                    "One account's revocations of one kind through a node while a disk is low"),
+                .count(Finding.listedMax, "Findings of one code, severity and account that conclave status lists"),
+                .count(Finding.listedTotalMax, "Findings of one code that conclave status lists"),
             ]),
     ]
 }

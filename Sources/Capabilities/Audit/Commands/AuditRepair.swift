@@ -58,8 +58,8 @@ extension AuditCommands {
                 return FileHandles.printToStandardError(
                     "Other nodes may have damage too; 'conclave audit verify' checks all nodes.")
             }
-            let damagedNodes = Set(
-                report.findings.filter { ["audit-damaged", "audit-copy-damaged"].contains($0.code) }.map(\.subject))
+            let damageCodes = [AuditFindingCode.auditDamaged, .auditCopyDamaged].map(\.rawValue)
+            let damagedNodes = Set(report.findings.filter { damageCodes.contains($0.code) }.map(\.subject))
             for name in damagedNodes.subtracting(["node \(localNodeID)"]).sorted() {
                 FileHandles.printToStandardError(
                     "Audit files of \(name) are damaged. On that node, run: conclave audit repair --data-dir ITS_DIRECTORY"

@@ -30,8 +30,9 @@ extension AccessCommands.Grant {
             replaced: answer["Replaced"].map(GrantRow.init))
         let lines =
             ["\(result.changed ? "Granted" : "Already granted"): \(result.grant.sentence)"]
-            + (result.replaced.map { ["It replaces: \($0.sentence)"] + $0.removalNotes } ?? [])
+            + (result.replaced.map { ["It replaces: \($0.sentence)"] } ?? [])
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
+        result.replaced?.warnOfEndedApprovals()
         for warning in answer.list("Warnings").compactMap(\.text) {
             FileHandles.printToStandardError("Warning: \(warning)")
         }
@@ -53,12 +54,12 @@ extension AccessCommands.Revoke {
         let result = Result(
             changed: answer.isTrue("Changed"), remaining: answer.list("Remaining").map(GrantRow.init))
         var lines = result.changed ? ["Removed the grant."] : []
-        lines += answer.list("Removed").flatMap { GrantRow($0).removalNotes }
         if !result.remaining.isEmpty { lines += ["These remain:"] + result.remaining.map { "  " + $0.sentence } }
         if !target.person.isEmpty {
             lines.append("The grants of their teams still count. See who has access: conclave access who-can SECRET")
         }
         options.printResult(result, lines.map { $0.asOneLine + "\n" }.joined())
+        for removed in answer.list("Removed") { GrantRow(removed).warnOfEndedApprovals() }
         guard result.changed else {
             throw CommandFailure(
                 description: "there is no such grant, so nothing was changed; 'conclave access list' shows the grants")
@@ -139,8 +140,11 @@ private struct GrantRow: Encodable {
         }
     }
 
-    /// The lines that say what else ends when this grant is removed or replaced.
-    var removalNotes: [String] { approvers == nil ? [] : ["All requests and approvals under that grant have ended."] }
+    /// Warns that removing or replacing this grant has ended its requests and approvals, if it has approvers.
+    func warnOfEndedApprovals() {
+        guard approvers != nil else { return }
+        FileHandles.printToStandardError("Warning: all requests and approvals under the old grant have ended.")
+    }
 
     var sentence: String {
         let action = pattern.map { "\(right == "read" ? "read" : "read and write") \($0)" } ?? "do everything"

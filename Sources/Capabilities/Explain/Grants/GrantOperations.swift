@@ -77,6 +77,7 @@ extension Call {
 enum PutAccessGrant: GrantChange {
     static let name = "PutAccessGrant"
     static let iamActions = ["iam:PutRolePolicy", "iam:UpdateAssumeRolePolicy"]
+    static let durationSecondsMax: Int64 = 366 * 86_400
 
     struct Input: InputStructure {
         let grant: GrantInput
@@ -88,7 +89,8 @@ enum PutAccessGrant: GrantChange {
 
         init(reading members: inout Members) {
             grant = GrantInput(reading: &members)
-            durationSeconds = members.optional("DurationSeconds", IntegerShape(range: 1...366 * 86_400))
+            durationSeconds = members.optional(
+                "DurationSeconds", IntegerShape(range: 1...PutAccessGrant.durationSecondsMax))
             requiresSecondFactor = members.flag("RequireMfa")
             approvers = members.optional("Approvers", GrantShapes.name)
             maxSeconds = members.optional("MaxDurationSeconds", GrantShapes.approvalSeconds)

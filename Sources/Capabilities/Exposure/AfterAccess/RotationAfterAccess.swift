@@ -17,7 +17,7 @@ internal import State
 /// secrets' versions, so the next leader starts over without rotating anything again.
 struct RotationAfterAccess: LeaderTask {
     /// Limits the findings that one request causes.
-    private static let unrotatedPerRequestMax = 1_000
+    static let unrotatedPerRequestMax = 1_000
     /// Completes "It is not rotated because ...".
     private static let unreadableReason = "the leader cannot read it"
     private static let partialFindingMilliseconds: Int64 = 7 * 86_400_000

@@ -7,7 +7,7 @@ struct LongTermCaller {
     static let durationShape = SessionShapes.seconds(900...129_600)
     private static let defaultDurationSeconds = 43_200
     /// Maximum duration of a root session, in seconds.
-    private static let rootSecondsMax = 3_600
+    static let rootSecondsMax = 3_600
 
     /// Nil if the caller is the account root.
     let user: Principal.User?

@@ -16,7 +16,8 @@ struct ClusterSource: NotificationSource {
     func observe() async throws -> Observation? {
         let report = try await node.statusReport()
         // A node without a leader announces that itself.
-        var observation = Observation(report.findings.filter { !Observation.outageCodes.contains($0.code) })
+        let outageCodes = Observation.outageCodes.map(\.rawValue)
+        var observation = Observation(report.findings.filter { !outageCodes.contains($0.code) })
         observation.isComplete = report.cluster != nil
         // An unreadable request must not keep the findings from being announced.
         observation.requests = try? await runBlocking { try RequestNotice.all(in: handle.store, at: handle.now) }

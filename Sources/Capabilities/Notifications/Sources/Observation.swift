@@ -4,9 +4,10 @@ internal import State
 /// A snapshot of the findings and access requests to announce.
 struct Observation: Sendable {
     /// The findings that mean that the cluster has no leader.
-    static let outageCodes: Set = ["no-majority", "no-leader"]
+    static let outageCodes: [ClusterFindingCode] = [.noMajority, .noLeader]
     /// The findings that mean that a node's own findings are unknown.
-    private static let unavailableNodeCodes: Set = ["node-unreachable", "node-sealed", "node-starting"]
+    private static let unavailableNodeCodes = Set(
+        [NodeFindingCode.nodeUnreachable, .nodeSealed, .nodeStarting].map(\.rawValue))
 
     /// The warnings and critical findings, most severe first.
     let findings: [FindingSummary]

@@ -19,8 +19,8 @@ struct OutageSource: NotificationSource {
         guard view.leader == nil, view.allStatuses.allSatisfy({ $0.leader == nil }) else { return Observation([]) }
         let localID = view.localStatus.id
         // The subject names this node, since a node that is cut off cannot know whether the others have a leader.
-        let codes = try await node.statusReport().findings.map(\.code).filter(Observation.outageCodes.contains)
-        let outages = codes.compactMap(ClusterFindingCode.init(rawValue:)).map {
+        let codes = try await node.statusReport().findings.map(\.code)
+        let outages = Observation.outageCodes.filter { codes.contains($0.rawValue) }.map {
             Finding($0, subject: "cluster, as node \(localID) sees it", text: "", advice: "")
         }
         var observation = Observation(outages)

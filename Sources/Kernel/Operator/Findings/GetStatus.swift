@@ -12,9 +12,12 @@ struct GetStatus: AdminQuery {
     static let requiresQuorum = false
     /// Codes that every account sees: they explain why its calls are refused, and DescribeCluster reveals the same
     /// information.
-    private static let outageCodes: Set = ["no-majority", "no-leader", "disk-low", "clocks-disputed"]
+    private static let outageCodes: Set = [
+        ClusterFindingCode.noMajority.rawValue, ClusterFindingCode.noLeader.rawValue,
+        ClusterFindingCode.clocksDisputed.rawValue, NodeFindingCode.diskLow.rawValue,
+    ]
     /// Codes for callers who may list the nodes, and so can already see which are down.
-    private static let nodeFaultCodes: Set = ["node-unreachable", "node-sealed"]
+    private static let nodeFaultCodes = Set([NodeFindingCode.nodeUnreachable, .nodeSealed].map(\.rawValue))
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> StatusReport {
         let report = try await node.statusReport()
