@@ -108,6 +108,11 @@ def test_a_command_keeps_its_own_option_with_the_name_of_a_connection_option() -
     assert "\n  --ca-bundle <" in text and CONNECTION_REFERENCE not in text
 
 
+def test_audit_search_lists_its_filters_before_the_s3_options() -> None:
+    text = conclave("audit", "search", "--help").stdout
+    assert text.index("\n  --principal <") < text.index("\n  --s3-endpoint-url <"), text
+
+
 def test_a_usage_error_does_not_list_the_connection_options() -> None:
     error = conclave("status", "--no-such-option").stderr
     assert "[<connection options>]" in error and "--role-arn" not in error, error

@@ -110,6 +110,7 @@ def test_signed_in_person_reads_only_their_own_folder(server: Node, laptop: Lapt
     for name in (f"home/{person}/db", f"home/{person}2/db"):
         server.client().create_secret(Name=name, SecretString=value)
     output = laptop.login(person, *PROFILE, *way, role="reader")
+    assert "signed in as arn:aws:sts::" in output
     assert f"assumed-role/reader/{person}" in output and laptop.token["refreshToken"] not in output
     assert laptop.cache.stat().st_mode & 0o777 == 0o600 and laptop.cache.parent.stat().st_mode & 0o777 == 0o700
     assert laptop.token["dpopKey"].startswith("-----BEGIN EC PRIVATE KEY-----\n")
@@ -236,6 +237,15 @@ def test_sign_in_profile_prints_a_config_for_users(server: Node) -> None:
     assert dict(config["services work"]) == dict.fromkeys(("signin", "sts"), f"\nendpoint_url = {server.endpoint}")
     for option, text in (("--name", "a b"), ("--ca-path", "~/ca.pem"), ("--ca-path", "/a\nb")):
         assert option in refusal(conclave("sign-in", "profile", option, text, **server.client_environment()))
+
+
+def test_login_warns_if_the_public_url_is_down(server: Node, provider: Any, laptop: Laptop, dead_endpoint: str) -> None:
+    enable(server, provider, public_url=dead_endpoint)
+    try:
+        assert f"address {dead_endpoint} does not answer" in laptop.run("login", *PROFILE, "--remote").stderr
+    finally:
+        enable(server, provider)
+    assert "does not answer" not in laptop.run("login", *PROFILE, "--remote").stderr
 
 
 @LONG

@@ -107,7 +107,7 @@ def test_a_request_is_approved_used_and_ended(window, by_keyboard, node, provide
     dev.enter("Reason", HOSTILE)
     check_accessibility(dev, "request-dialog")
     dev.press("Send request")
-    dev.assert_text("Waiting", f"Another member of {team.approvers} must approve")
+    dev.assert_text("Waiting", f"A member of {team.approvers} must approve")
     request = dev.page.url.rsplit("/", 1)[1]
 
     lead = window(by_keyboard=by_keyboard).load("requests", request).sign_in_as(provider, team.lead)

@@ -61,7 +61,7 @@ package enum RequestCommands {
                 request,
                 """
                 Requested: \(request.access) for \(request.duration).
-                Another member of \(request.approvers.asOneLine) can approve it until \(request.expiresAt ?? ""):
+                A member of \(request.approvers.asOneLine) can approve it until \(request.expiresAt ?? ""):
                   conclave access approve \(request.id)
 
                 """)

@@ -3,6 +3,7 @@ package import ArgumentParser
 internal import CommandLine
 internal import Glibc
 internal import HTTPClient
+internal import NIOCore
 
 /// `conclave login`: the equivalent of `aws login`, using the same profile and cache.
 package struct LoginCommand: AsyncParsableCommand {
@@ -50,6 +51,7 @@ package struct LoginCommand: AsyncParsableCommand {
                     "\(profile.displayName) is for \(profileEndpoint.url), but \(source.rawSetting("endpoint-url")?.origin ?? "") names another cluster; "
                     + "leave that out, or give another --profile")
         }
+        await warnIfUnreachable(publicURL, respondingEndpoint: signInClient.endpoint, caFile: caFile)
         let flow = AuthorizationCodeFlow(signInClient: signInClient)
         let grant = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
         guard let session = grant.token.sessionARN else {
@@ -64,10 +66,25 @@ package struct LoginCommand: AsyncParsableCommand {
             ? "" : "To use it: export AWS_PROFILE=\(profile.name)\n"
         FileHandles.print(
             options.format == .json
-                ? JSONText.line(result) : "The profile \(profile.name) is signed in as \(session).\n" + hint)
+                ? JSONText.line(result)
+                : "The profile \(profile.name) is signed in as \(callerARN(ofSession: session)).\n" + hint)
         if EnvironmentVariables.text("AWS_ACCESS_KEY_ID") != nil {
             FileHandles.printToStandardError(
                 "AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it.")
+        }
+    }
+
+    /// Warns if the public URL, to which every node redirects the browser, does not answer. The sign-in continues, since
+    /// the browser may have another route to it.
+    private func warnIfUnreachable(_ publicURL: String, respondingEndpoint: APIEndpoint, caFile: String?) async {
+        guard let endpoint = try? APIEndpoint.parse(publicURL), endpoint != respondingEndpoint else { return }
+        do throws(ClientFailure) {
+            _ = try await SignInClient(endpoint, caFile: caFile, responseTimeout: .seconds(3)).publicURL()
+        } catch {
+            guard error.isRetryable, error.certificateError == nil else { return }
+            FileHandles.printToStandardError(
+                "Warning: the cluster's sign-in address \(endpoint.url) does not answer; if your browser cannot connect either, "
+                    + "ask an operator to restore it or to change --public-url of 'conclave sign-in enable'.")
         }
     }
 

@@ -62,7 +62,7 @@ package struct LogoutCommand: AsyncParsableCommand {
 
     private func show(_ profile: LoginProfile, ended session: String?) {
         let text =
-            session.map { "Ended the session \($0.asOneLine).\n" }
+            session.map { "Ended the session \(callerARN(ofSession: $0).asOneLine).\n" }
             ?? "The profile \(profile.name.asOneLine) is not signed in.\n"
         FileHandles.print(
             options.format == .json ? JSONText.line(Outcome(profile: profile.name, endedSession: session)) : text)

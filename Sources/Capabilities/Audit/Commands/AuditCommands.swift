@@ -23,7 +23,7 @@ struct AuditCommands: AsyncParsableCommand {
                 """)
 
         @OptionGroup var options: AdminQueryOptions
-        @OptionGroup var filter: AuditFilter
+        @OptionGroup(title: "Filters") var filter: AuditFilter
 
         @Option(help: "The largest number of records to show.")
         var limit = "100"

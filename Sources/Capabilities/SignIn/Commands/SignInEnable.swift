@@ -12,7 +12,7 @@ extension SignInCommands {
             discussion: """
                 The options replace all earlier settings. Another issuer or client ends all sessions, so the node first tests \
                 a new issuer's discovery, and whether the provider accepts a new client. 'conclave sign-in check' tests all settings. \
-                Nobody gets a role until a trust policy admits them: see 'conclave sign-in grant'.
+                Nobody can sign in until you admit them: see 'conclave access grant --team'.
 
                 Example:
                   conclave sign-in enable --issuer https://login.example.org --client-id conclave --client-secret-file secret.txt \\
@@ -28,7 +28,10 @@ extension SignInCommands {
         var clientSecretFile: String?
         @Flag(help: "The client has no secret.")
         var publicClient = false
-        @Option(help: ArgumentHelp("The address by which browsers and the AWS CLI reach the nodes.", valueName: "url"))
+        @Option(
+            help: ArgumentHelp(
+                "The address by which browsers and the AWS CLI reach the nodes. Use a load balancer's, since nobody can sign in while it is down.",
+                valueName: "url"))
         var publicUrl: String
         @Option(help: "A scope to ask for besides openid. Repeatable. (default: email and profile)")
         var scope: [String] = []
@@ -87,7 +90,7 @@ extension SignInCommands {
                 Sign-in is enabled, but the settings are not tested yet.\(endedSessionsNotice)
                 Register this redirect URL at the provider: \(answer.redirectUrl)
                 Then test the settings: conclave sign-in check
-                To admit people: conclave sign-in grant --group GROUP --role ROLE
+                To admit people: conclave access grant --team GROUP --read 'FOLDER/*'
 
                 """)
             if let warning = answer.warning { FileHandles.printToStandardError(warning.asOneLine) }

@@ -37,7 +37,7 @@ export function askForAccess(grants, name, right = "read") {
     duration = durationSelect([...DURATIONS.filter((seconds) => seconds < longest), longest], Math.min(HOUR, longest));
     fill(durationPlace, field("For", duration));
     const rotation = RotateAfter && " What you read is rotated when the access ends.";
-    fill(about, quiet(`Another member of ${Approvers} must approve. The time starts then.`, rotation, Right === "admin" && ` ${ADMIN_WARNING}`));
+    fill(about, quiet(`A member of ${Approvers} must approve. The time starts then.`, rotation, Right === "admin" && ` ${ADMIN_WARNING}`));
   }
 
   async function change() {

@@ -142,7 +142,7 @@ function details(request, hasAudit) {
     [State === "denied" ? "Denied" : "Ended"]: moment(EndedAt, EndedBy),
     Rotation: request.RotationNote,
   });
-  const waiting = IsOwn && State === "pending" && quiet(`Another member of ${request.Approvers} must approve. This page shows the answer.`);
+  const waiting = IsOwn && State === "pending" && quiet(`A member of ${request.Approvers} must approve. This page shows the answer.`);
   const top = h(".row.spread", h("div", { role: "status" }, stateBadges(request)), h(".row", actions(request)));
   return h(".card.stack.request", top, waiting, terms, facts({ Reason: request.Reason }), history, h(".row.links", links));
 }
