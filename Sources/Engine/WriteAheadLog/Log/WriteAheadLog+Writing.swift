@@ -145,7 +145,8 @@ extension WriteAheadLog {
     /// - Parameter syncedEnd: The whole file says, of a sealed segment, that another one follows.
     private func writeSlot(of segment: Segment, syncedEnd: Int) throws(LogFault) {
         slotCounter += 1
-        let slot = StatusSlot(counter: slotCounter, syncedEnd: syncedEnd, oldest: oldestNeeded, hardState: state.hardState)
+        let hardState = settings.isPlanted(.hardStateNotWritten) ? HardState(term: .zero, vote: nil) : state.hardState
+        let slot = StatusSlot(counter: slotCounter, syncedEnd: syncedEnd, oldest: oldestNeeded, hardState: hardState)
         try io { () throws(FileFault) in try segment.file.write(slot.encode(nonce: segment.nonce), at: slot.offset) }
     }
 
