@@ -108,6 +108,7 @@ let package = Package(
             .target(name: "CStaticStartup", dependencies: ["COpenSSL"]),
             .target(name: "CLMDB", linkerSettings: [.linkedLibrary("lmdb")]),
             .target(name: "CPCRE2", linkerSettings: [.linkedLibrary("pcre2-8")]),
+            .systemLibrary(name: "CMalloc"),
             .systemLibrary(name: "CPostgreSQL", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
             .systemLibrary(name: "CMariaDB", pkgConfig: "libmariadb", providers: [.apt(["libmariadb-dev"])]),
             // No `pkgConfig`, whose search path could hide the archives that Cluster/lib.sh prefers. Every C module names its package in an `#error`, too.
@@ -209,7 +210,7 @@ let package = Package(
             module("Dev", on: ["Operator", "Runner"], unoptimized),
             module("EntryPoint", on: ["Everyday", "Launcher"], small),
             program(
-                "conclave", on: ["Agent", "Backups", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
+                "conclave", on: ["Agent", "Backups", "CMalloc", "Console", "Dev", "EntryPoint", "Explain", "Exposure", "Import", "Kubernetes", "Login", "Notifications", "Regions", "Watch"], unoptimized),
             program("conclave-client", on: ["AccessRequestClient", "Agent", "CStaticStartup", "EntryPoint", "Import", "Login"], unoptimized, linker: staticExecutable),
             // A program of its own, so that no node links a database's library.
             program("conclave-database", on: ["CLinux", "CMariaDB", "COpenSSL", "CPostgreSQL"] + onlyPinned, unoptimized),

@@ -37,7 +37,11 @@ extension NodeProcess {
             leaderTasks += [
                 Migrator(logger: logger), Rekeyer(node.member, logger: logger), CARotator(node.member, logger: logger),
             ]
-            let housekeeping = Housekeeping { services.everySecond() }
+            let heapTrimmer = HeapTrimmer()
+            let housekeeping = Housekeeping {
+                services.everySecond()
+                heapTrimmer.everySecond()
+            }
             await node.member.node.lead(with: leaderTasks)
             node.startServing(services)
             findingMonitor.triggerRound()
@@ -131,7 +135,7 @@ extension NodeProcess {
             return logger.notice("the node stops", metadata: ["reason": "\(reason)"])
         }
         if processEvents.stopCause == .closed { return logger.warning("an operator closes the cluster") }
-        logger.notice("stopping: another node takes the lead if this one has it; requests that have begun are finished")
+        logger.notice("shutting down: handing over any leadership, and finishing open requests")
     }
 
     private func makeResponder(_ services: Services, _ counters: RequestCounters, _ region: String) -> SiteResponder {
