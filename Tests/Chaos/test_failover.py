@@ -47,13 +47,13 @@ def test_followers_notice_a_killed_leader_by_its_links(cluster):
 @LONG
 def test_a_follower_whose_links_flap_causes_no_election(cluster):
     leader, (follower, other) = leader_and_followers(cluster)
-    elections = leader.log.read_text().count("standing changed")
+    elections = leader.log.read_text().count("leader or role changed")
     for count in range(1, 6):
         cluster.network.refuse([(follower.slot, leader.slot), (leader.slot, follower.slot)])
         wait_for(lambda: reports(follower) >= count, START_SECONDS, "the follower to give up its leader")  # noqa: B023
         cluster.network.heal()
         cluster.wait_until_healthy()
-    assert leader.log.read_text().count("standing changed") == elections
+    assert leader.log.read_text().count("leader or role changed") == elections
     assert not reports(other)
 
 

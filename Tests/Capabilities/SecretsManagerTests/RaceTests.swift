@@ -87,7 +87,12 @@ struct RaceTests {
         (.overloaded, TestRefusal(type: "ThrottlingException", message: "Rate exceeded")),
         (.stopping, TestRefusal(status: 503, type: "ServiceUnavailableException", message: "The server is shutting down.")),
         (.clocksDiffer, TestRefusal(status: 503, type: "ServiceUnavailableException", message: "The server's clock differs from the cluster's. Try again.")),
-        (.outcomeUnknown, TestRefusal(status: 500, type: "InternalServiceError", message: "An error occurred on the server side.")),
+        (
+            .outcomeUnknown,
+            TestRefusal(
+                status: 500, type: "InternalServiceError",
+                message: "The cluster could not confirm the change, which may still take effect. Check its status.")
+        ),
     ])
     func `a refused proposal becomes an error that SDKs try again, and reads go on`(_ failure: ProposalFailure, _ refusal: TestRefusal) async throws {
         let holder = Flag()

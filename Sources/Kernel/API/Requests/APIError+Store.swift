@@ -58,7 +58,10 @@ extension APIError {
                 APIError(.serviceUnavailable, "The server's clock differs from the cluster's. Try again.")
             case .stateUntrusted: .stateDamaged
             // 500: SDKs retry with the same ClientRequestToken, which resolves whether the write was applied.
-            case .outcomeUnknown: .internalFailure
+            case .outcomeUnknown:
+                APIError(
+                    .internalServiceError,
+                    "The cluster could not confirm the change, which may still take effect. Check its status.")
             }
     }
 }

@@ -145,7 +145,7 @@ final class RaftDriver {
 
     private func standingChanged(_ standing: Standing) {
         logger.info(
-            "standing changed",
+            "leader or role changed",
             metadata: ["role": "\(standing.role)", "term": "\(standing.term)", "leader": "\(standing.leader.map(\.description) ?? "none")"])
         onStanding()
         guard standing.leader != nil else { return }

@@ -78,18 +78,20 @@ package struct AdminClient: Sendable {
             }
         }
         guard status == 0 else {
-            let reason = String(cString: strerror(errno))
+            let code = errno
             close(descriptor)
             // A user without access to the directory cannot see whether it holds a node.
-            guard self.directory.hasNode || errno == EACCES else {
+            guard self.directory.hasNode || code == EACCES else {
                 throw NodeNotRunning(
                     description:
                         "'\(self.directory.path)' holds no node; give the data directory with which 'conclave serve' runs"
                 )
             }
+            // A node that has stopped leaves no socket, and one that has crashed leaves a socket that refuses.
+            let reason = code == ENOENT || code == ECONNREFUSED ? "" : " (\(String(cString: strerror(code))))"
             throw NodeNotRunning(
                 description:
-                    "no node runs in '\(self.directory.path)' (\(reason)); start it as you did before, or with the command that 'conclave operator init' printed"
+                    "no node runs in '\(self.directory.path)'\(reason); start it as you did before, or with the command that 'conclave operator init' printed"
             )
         }
         return descriptor
