@@ -256,9 +256,9 @@ package final class Node: ReplicatedLog {
     /// The links with a peer are closed, and cannot be opened again. On the event loop.
     package func peerIsUnreachable(_ node: NodeID) {
         let driver = driver.value
-        let wasLeader = driver.core.leader == node
+        let peerWasLeader = driver.core.leader == node
         driver.step(.peerUnreachable(node))
-        if wasLeader, driver.core.leader == nil { driver.logger.notice("the leader is unreachable", metadata: ["leader": "\(node)"]) }
+        if peerWasLeader, driver.core.leader == nil { driver.logger.notice("the leader is unreachable", metadata: ["leader": "\(node)"]) }
     }
 
     // MARK: The operator's

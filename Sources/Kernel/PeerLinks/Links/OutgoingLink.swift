@@ -141,7 +141,8 @@ final class OutgoingLink {
                 if case .waiting = self.state { self.connect() }
             })
         switch failure {
-        // This node gave up the attempt, or the peer answered it.
+        // This node gave up the attempt, or the peer itself refused it. Any other answer comes from a peer that is
+        // stopping or sealed, or from another program at its address.
         case .closedHere, .refused: hasFailedToConnect = false
         default: hasFailedToConnect = !wasOpen
         }

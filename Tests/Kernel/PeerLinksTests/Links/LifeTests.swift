@@ -38,6 +38,7 @@ struct LifeTests {
             await eventually("it is refused, and told why") { nodes[1].log.count("detail=not a member of the cluster") > 0 }
             await eventually("and so are we") { nodes[0].log.count("cause=node not allowed") > 0 }
             #expect(!nodes[1].recorder.isUp(1))
+            #expect(!nodes[1].recorder.wasUnreachable(1), "a peer that refuses is running")
             #expect(try await nodes[0].statistics(2)?.isUp != true)
         }
     }
