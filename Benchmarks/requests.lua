@@ -74,7 +74,7 @@ function done(summary, latency)
         busy = math.max(busy, last - thread:get("began"))
     end
     io.write(string.format(
-        'RESULT {"rate": %f, "count": %d, "busy_microseconds": %d, "refused": %d, "broken": %d, "p50": %d, "p99": %d}\n',
+        'RESULT {"rate": %f, "count": %d, "busy_microseconds": %d, "refused": %d, "broken": %d, "p50": %d, "p99": %d, "max": %d}\n',
         rate, summary.requests, busy, errors.status, errors.connect + errors.read + errors.write + errors.timeout,
-        latency:percentile(50), latency:percentile(99)))
+        latency:percentile(50), latency:percentile(99), latency.max))
 end

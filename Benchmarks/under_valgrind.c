@@ -1,4 +1,4 @@
-/* Lets a node run under valgrind. Built by measure/instructions.py and loaded with LD_PRELOAD. */
+/* Lets a node run under valgrind. Built by measure/valgrind.py and loaded with LD_PRELOAD. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <signal.h>

@@ -61,7 +61,7 @@ def measure_costs(table: Table, place: Path, *, rounds: int, seconds: int, loops
         """Returns the reads a second, and the processor microseconds of a write."""
         with ExitStack() as stack:
             stack.callback(shutil.rmtree, place / "nodes")
-            cluster = start_cluster(place / "nodes", stack, variant[0], loops, "--audit", variant[1], *NO_COPIES)
+            cluster = start_cluster(place / "nodes", stack, variant[0], loops, "--audit", variant[1])
             leader, pids = cluster.leader(), [node.pid for node in cluster.nodes]
             url, count = leader.endpoint, PUTS_PER_SECOND * loops * seconds
             reads = wrk(url, read_requests(leader), place, again=True, seconds=seconds, threads=loops, pids=pids)

@@ -85,9 +85,6 @@ class Conclave:
     def url(self, role: str) -> str:
         return f"https://{self.door(role).host}"
 
-    def read(self, role: str) -> bytes:
-        return self.door(role).sign("GetSecretValue", {"SecretId": "read"}).render()
-
     def writes(self, role: str, count: int) -> Sequence[bytes]:
         self._runs += 1
         door = self.door(role)

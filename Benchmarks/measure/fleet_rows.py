@@ -37,6 +37,8 @@ IDLE_CONNECTIONS = 3_000
 CHANGES_PER_SECOND = 5
 DELAY_SECONDS = 0.001
 MEMORY_MIB = 200
+# Requests are signed again after this time, since signatures expire after five minutes.
+RENEWAL_SECONDS = 120
 # Single-use requests are prepared in advance: for `INITIAL_RATE` per second in the first turn, then for `HEADROOM`
 # times the previous turn's rate.
 INITIAL_RATE = 6_000
@@ -61,10 +63,10 @@ class Comparison:
         self.turns: dict[str, list[Turn]] = {store.name: [] for store in stores}
         say(row.description)
         self._reads = {store: self._sign_reads(store) for store in stores}
+        self._signed_at = dict.fromkeys(stores, time.monotonic())
         alternate(stores, self._record_turn, rounds)
 
     def _sign_reads(self, store: Store) -> list[bytes]:
-        """Signs the reads once for all turns, which finish before the signatures expire."""
         if self.row.write_share == 1:
             return []
         reads = build_requests(store, self.row.kind, [0] if self.row.name == "hot" else self._secrets[store])
@@ -74,6 +76,9 @@ class Comparison:
 
     def _record_turn(self, store: Store) -> None:
         """Repeats a turn without any success once, except for the Conclave under test."""
+        # Signing shuffles the reads, so "first-reads" would read some secrets twice.
+        if time.monotonic() > self._signed_at[store] + RENEWAL_SECONDS and self.row.name != "first-reads":
+            self._reads[store], self._signed_at[store] = self._sign_reads(store), time.monotonic()
         try:
             turn = self._take_turn(store)
         except LoadFailed as failure:
@@ -81,6 +86,8 @@ class Comparison:
                 raise
             say(f"  once more: {failure}")
             turn = self._take_turn(store)
+            # Each client of the lost turn had at least one failed request.
+            turn = replace(turn, failed=turn.failed + self.row.clients)
         self.turns[store.name].append(turn)
         say(f"  {store.name}: {turn.rate:,.0f} a second, {turn.microseconds:,.0f} us each, {turn.failed} failed")
 

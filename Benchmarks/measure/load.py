@@ -110,11 +110,11 @@ def wrk_result(url: str, output: str, *, allows_errors: bool = False) -> Any:
 
 
 def wrk(
-    url: str, requests: Sequence[bytes], place: Path, *, again: bool, seconds: int, threads: int, pids: Sequence[int], connections: int = CONNECTIONS
+    url: str, requests: Sequence[bytes], place: Path, *, again: bool, seconds: int, threads: int, pids: Sequence[int]
 ) -> Load:
     """Sends the requests one after the other, each once or `again` from the beginning, until the time is up. `pids` are the servers'."""
     file = place / "requests"
-    command = wrk_command(url, requests, file, again=again, seconds=seconds, threads=threads, connections=connections)
+    command = wrk_command(url, requests, file, again=again, seconds=seconds, threads=threads)
     before, children = cpu_seconds(pids), resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run(command, capture_output=True, text=True, timeout=seconds + 60, env=wrk_environment())
     after = resource.getrusage(resource.RUSAGE_CHILDREN)

@@ -68,7 +68,7 @@ def make_parser() -> tuple[argparse.ArgumentParser, dict[str, str]]:
         values.add_argument(
             "--instructions", metavar="EXECUTABLE", type=executable, help="run that row beside this Conclave"
         ),
-        values.add_argument("--no-peers", action="store_true", help="without Vault, etcd and nginx"),
+        values.add_argument("--no-peers", action="store_true", help="run the fleet's rows without their peers"),
         values.add_argument("--rounds", metavar="N", type=positive, help="how often a measurement is repeated"),
         values.add_argument("--seconds", metavar="N", type=positive, help="how long a load lasts"),
         values.add_argument("--sizes", metavar="N,N", type=sizes, help="how many secrets, changes or watchers"),

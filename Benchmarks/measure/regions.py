@@ -9,6 +9,7 @@ import threading
 import time
 import uuid
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -194,13 +195,13 @@ def background_writes(regions: Regions, names: Sequence[str], rate: int) -> Iter
                     assert answer.status == 200, answer
                 written = due.stop
 
-    thread = threading.Thread(target=work)
-    thread.start()
-    try:
-        yield lambda: written
-    finally:
-        stop.set()
-        thread.join()
+    with ThreadPoolExecutor(1) as pool:
+        done = pool.submit(work)
+        try:
+            yield lambda: written
+        finally:
+            stop.set()
+        done.result()
 
 
 def probe(regions: Regions, prefix: str, seconds: int, *, by_rule: bool = False) -> list[float]:
@@ -228,11 +229,8 @@ def probe(regions: Regions, prefix: str, seconds: int, *, by_rule: bool = False)
                     time.sleep(0.002)
                 lags.append(time.monotonic() - answered)
 
-    threads = [threading.Thread(target=work, args=(prober,)) for prober in range(PROBERS)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    with ThreadPoolExecutor(PROBERS) as pool:
+        list(pool.map(work, range(PROBERS)))
     return lags
 
 

@@ -10,6 +10,7 @@ import time
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
+from typing import NamedTuple
 
 from support.node import executable, plain_environment, resident_bytes
 from support.snapshots import wait_until_shipped
@@ -18,23 +19,29 @@ from .backup import start_fleet
 from .clusters import LEADER, NODES, Conclave
 from .compare import add_ratio
 from .fleet import Fleet
-from .fleet_rows import MEMORY_MIB, OURS, WORKLOADS, build_requests, mixed_requests, split
+from .fleet_rows import MEMORY_MIB, OURS, RENEWAL_SECONDS, WORKLOADS, build_requests, mixed_requests, split
 from .fleet_turn import LoadRunner
 from .load import LoadFailed, cpu_seconds, send_all
 from .regions import REGION, Regions
-from .table import Table, markdown, say
+from .table import Table, say
 
 # Long enough for the background work that writes cause to finish.
 SETTLE_SECONDS = 10
-IDLE_SECONDS = 20
+# Long enough to include the nodes' periodic jobs.
+IDLE_SECONDS = 60
 # The allowed growth of the idle processor time, with room for noise from the scheduler and the nodes' housekeeping.
 IDLE_RATIO_MAX = 1.25
 IDLE_WRITES = 100_000
 TURN_SECONDS = 10
-# The soak's load is limited to this rate, which leaves processor time for other work on the machine.
+# The soak's load is limited to this rate, which leaves processor time for the background work.
 REQUESTS_PER_SECOND = 1_000
-# Signatures expire after five minutes, and sessions after an hour.
-RENEWAL_SECONDS = 200
+# Applications renew their sessions shortly before the hour is over. A node caches up to 4,096 of them, in 18 MiB.
+SESSION_SECONDS = 3_000
+# The allowed growth between the early and the late samples. The Raft log's cache is still filling in that time.
+MEMORY_GROWTH_MIB = 5
+DESCRIPTOR_GROWTH = 2
+WAIT_SECONDS_MAX = 5
+VERIFICATION_SECONDS_MAX = 120
 
 
 def idle_percent(pids: Sequence[int], seconds: int) -> list[float]:
@@ -62,17 +69,20 @@ class Soak:
 
     def __init__(self, fleet: Fleet, secrets: int, loader: LoadRunner) -> None:
         self.requests = self.failed_requests = self.verifications = self.failed_verifications = self.peak_memory = 0
+        self.longest_wait = 0.0
         self._fleet = fleet
         self._secrets = range(secrets)
         self._loader = loader
         self._reads: list[bytes] = []
-        self._renewal_time = 0.0
+        self._session_time = self._signing_time = 0.0
 
     def take_turn(self) -> None:
         fleet, mixed = self._fleet, WORKLOADS["mixed"]
-        if time.monotonic() >= self._renewal_time:
-            self._renewal_time = time.monotonic() + RENEWAL_SECONDS
+        if time.monotonic() >= self._session_time:
+            self._session_time = time.monotonic() + SESSION_SECONDS
             fleet.renew_sessions()
+        if time.monotonic() >= self._signing_time:
+            self._signing_time = time.monotonic() + RENEWAL_SECONDS
             self._reads = build_requests(fleet, "read", self._secrets)
         count = REQUESTS_PER_SECOND * self._loader.seconds
         requests = split(mixed_requests(fleet, self._reads, self._secrets, count, mixed.write_share))
@@ -81,7 +91,11 @@ class Soak:
             command, env=plain_environment(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
         ) as verification:
             self._send(requests, mixed.clients)
-            output = verification.communicate()[0]
+            try:
+                output = verification.communicate(timeout=VERIFICATION_SECONDS_MAX)[0]
+            except subprocess.TimeoutExpired:
+                verification.kill()
+                output = f"no result after {VERIFICATION_SECONDS_MAX} s"
         self.verifications += 1
         if verification.returncode != 0:
             self.failed_verifications += 1
@@ -99,16 +113,27 @@ class Soak:
         self.requests += sum(result["count"] for result in results)
         self.failed_requests += sum(result["refused"] + result["broken"] for result in results)
         self.peak_memory = max(self.peak_memory, memory)
+        for result in results:
+            # wrk has no latency for a request that is unanswered when the turn ends.
+            silence = self._loader.seconds - result["busy_microseconds"] / 1e6
+            self.longest_wait = max(self.longest_wait, result["max"] / 1e6, silence)
 
 
-def early_and_late(samples: Sequence[float]) -> tuple[float, float]:
-    """Returns the medians of the second and the last fifth. The first fifth is the warm-up."""
+class Verdict(NamedTuple):
+    what: str
+    value: float
+    limit: float
+
+
+def growth_verdict(what: str, samples: Sequence[float], growth_max: float) -> Verdict:
+    """Compares the median of the last fifth with that of the second. The first fifth is the warm-up."""
     fifth = max(1, len(samples) // 5)
-    return statistics.median(samples[fifth : 2 * fifth]), statistics.median(samples[-fifth:])
+    early = statistics.median(samples[fifth : 2 * fifth])
+    return Verdict(f"{what}, from {early:.0f}", statistics.median(samples[-fifth:]), early + growth_max)
 
 
 def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> None:
-    """Uses only figures of the nodes' own processes, so other work may run on the machine."""
+    """Fails if a figure misses its limit. Other work on the machine raises the nodes' idle processor time."""
     idle_seconds = min(IDLE_SECONDS, seconds)
     with ExitStack() as stack:
         fleet = start_fleet(OURS, place, stack, secrets)
@@ -140,23 +165,21 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
         regions.wait_until_caught_up()
         (progress,) = json.loads(regions.operate(regions.home_data, "standby", "list", "--format", "json"))["progress"]
         idle_after = idle_percent([*pids.values()], idle_seconds)
-    lines = [
-        [
-            name,
-            "{:.0f} / {:.0f}".format(*early_and_late(memory[name])),
-            "{:.0f} / {:.0f}".format(*early_and_late(descriptors[name])),
-            f"{before:.1f} / {after:.1f}",
-        ]
-        for name, before, after in zip(pids, idle_before, idle_after)
+    verdicts = [
+        Verdict(f"failed requests, of {soak.requests:,}", soak.failed_requests, 0),
+        Verdict("longest wait of a request, s", soak.longest_wait, WAIT_SECONDS_MAX),
+        Verdict(f"failed verifications, of {soak.verifications:,}", soak.failed_verifications, 0),
+        Verdict(f"secrets that the standby lacks, of {secrets:,}", secrets - progress["replicated"], 0),
     ]
-    head = ["anonymous memory early / late, MiB", "descriptors early / late", "idle before / after, % of a core"]
-    table.sections.append(markdown([f"soak of {seconds:,} s", *head], lines))
-    for what, failed in (
-        (f"failed requests, of {soak.requests:,}", soak.failed_requests),
-        (f"failed verifications, of {soak.verifications:,}", soak.failed_verifications),
-        (f"secrets that the standby lacks, of {secrets:,}", secrets - progress["replicated"]),
-    ):
-        table.add(f"soak: {what}", f"{failed:,}", goal="0", met=failed == 0)
-    peak = soak.peak_memory / 2**20
-    what = "soak: peak memory of a node, apart from the page cache, MiB"
-    table.add(what, f"{peak:.0f}", goal=f"< {MEMORY_MIB}", met=peak < MEMORY_MIB)
+    peak = max(soak.peak_memory / 2**20, *memory["standby"])
+    verdicts.append(Verdict("peak memory of a node, apart from the page cache, MiB", peak, MEMORY_MIB))
+    for name, before, after in zip(pids, idle_before, idle_after):
+        verdicts += [
+            growth_verdict(f"{name}: memory, MiB", memory[name], MEMORY_GROWTH_MIB),
+            growth_verdict(f"{name}: descriptors", descriptors[name], DESCRIPTOR_GROWTH),
+            Verdict(f"{name}: idle time, % of a core, from {before:.1f}", after, before * IDLE_RATIO_MAX),
+        ]
+    for what, value, limit in verdicts:
+        table.add(f"soak: {what}", f"{round(value, 1):g}", goal=f"<= {round(limit, 1):g}", met=value <= limit)
+    if any(value > limit for _, value, limit in verdicts):
+        raise SystemExit("the soak has failed: see the rows that say 'missed'")
