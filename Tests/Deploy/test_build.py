@@ -28,6 +28,8 @@ RHEL_9_LIBRARIES = {
 }
 
 
+# The time includes two builds, since this is the first test that needs `files`.
+@pytest.mark.timeout(1200)
 def test_packaging_is_reproducible(files: Path, tmp_path: Path) -> None:
     environment = [
         "env",
