@@ -6,7 +6,7 @@ internal import TLS
 extension HTTPConnectionHandler {
     /// Whether another request may be taken: the peer takes its answers, does not have too many of them to come, and is not slowed down.
     var hasRoom: Bool {
-        slots.count < configuration.inFlightMax && brake == nil && (context?.channel.isWritable ?? false)
+        slots.count < configuration.inFlightMax && brake == nil && !isWaitingForPacer && (context?.channel.isWritable ?? false)
     }
 
     /// Whether more bytes may be read from the channel.
@@ -59,9 +59,21 @@ extension HTTPConnectionHandler {
 
     /// Goes on with bytes that were left because there was no room, or with a request that was not complete.
     func parseInput() {
-        guard phase == .open, !isParsing, !input.isEmpty else { return }
+        guard phase == .open, !isParsing, !isWaitingForPacer, !input.isEmpty, let loop = context?.eventLoop else { return }
+        let isLarge = max(input.bytes.count, parser.byteCountExpected ?? 0) > LargeRequestPacer.unpacedByteCountMax
+        let start = loop.now
+        if isLarge, pacer.isPaused(at: start) { return waitForPacer(on: loop) }
         let consumed = parse(input.bytes)
         if phase == .open { input.consume(consumed) } else { input.removeAll() }
+        if isLarge, consumed > 0 { pacer.recordHandling(from: start, to: loop.now) }
+    }
+
+    private func waitForPacer(on loop: any EventLoop) {
+        isWaitingForPacer = true
+        pacer.wait(on: loop) { [weak self] in
+            self?.isWaitingForPacer = false
+            self?.resume()
+        }
     }
 
     /// Takes as many requests from `bytes` as there is room for.

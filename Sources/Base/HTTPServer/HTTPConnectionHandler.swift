@@ -68,6 +68,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     var strangersInARow = 0
     /// Runs while no further request is taken from a connection that brought too many of strangers.
     var brake: Scheduled<Void>?
+    let pacer: LargeRequestPacer
+    var isWaitingForPacer = false
 
     var slots = CircularBuffer<Slot>()
     var firstSlotNumber: UInt64 = 0
@@ -94,13 +96,15 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     ///   - uploadBudget: The same for ``Upload``s.
     ///   - isSecured: Whether a TLS handler lies below; time is counted from the end of its handshake then.
     ///   - timers: Shared by the server's connections on this event loop.
+    ///   - pacer: Shared likewise.
     ///   - handshakeCompleted: Called once at the end of that handshake.
     init(
         configuration: HTTPConnectionConfiguration, responder: any Responder, budget: InputBudget,
         uploadBudget: InputBudget = InputBudget(byteCountMax: 0), isSecured: Bool, client: DisconnectNotifier = DisconnectNotifier(),
-        timers: ConnectionTimers = ConnectionTimers(), handshakeCompleted: @escaping () -> Void = {}
+        timers: ConnectionTimers = ConnectionTimers(), pacer: LargeRequestPacer = LargeRequestPacer(), handshakeCompleted: @escaping () -> Void = {}
     ) {
         self.timers = timers
+        self.pacer = pacer
         self.client = client
         self.configuration = configuration
         self.responder = responder

@@ -67,7 +67,7 @@ package final class HTTPServer: Sendable {
         let uploadBudget = InputBudget(byteCountMax: configuration.uploadBytesMax)
         let ownGroup = group == nil ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoopCount) : nil
         let loops = group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton
-        let timersOfLoops = loops.makeIterator().map { NIOLoopBoundBox.makeBoxSendingValue(ConnectionTimers(), eventLoop: $0) }
+        let sharedByLoop = loops.makeIterator().map { NIOLoopBoundBox.makeBoxSendingValue((ConnectionTimers(), LargeRequestPacer()), eventLoop: $0) }
         let bootstrap = ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -83,11 +83,11 @@ package final class HTTPServer: Sendable {
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let timers = timersOfLoops.first { $0.eventLoop === channel.eventLoop }?.value ?? ConnectionTimers()
+                    let (timers, pacer) = sharedByLoop.first { $0.eventLoop === channel.eventLoop }?.value ?? (ConnectionTimers(), LargeRequestPacer())
                     try connect(channel, registry: registry, tls: tls, timers: timers) { client, handshakeCompleted in
                         HTTPConnectionHandler(
                             configuration: configuration.connection, responder: responder, budget: budget, uploadBudget: uploadBudget,
-                            isSecured: tls != nil, client: client, timers: timers, handshakeCompleted: handshakeCompleted)
+                            isSecured: tls != nil, client: client, timers: timers, pacer: pacer, handshakeCompleted: handshakeCompleted)
                     }
                 }
             }

@@ -202,12 +202,13 @@ struct TestConnection {
 
     init(
         _ responder: any Responder, configuration: HTTPConnectionConfiguration = HTTPConnectionConfiguration(),
-        budget: InputBudget = InputBudget(byteCountMax: 1 << 30)
+        budget: InputBudget = InputBudget(byteCountMax: 1 << 30), loop: EmbeddedEventLoop = EmbeddedEventLoop(),
+        pacer: LargeRequestPacer = LargeRequestPacer()
     ) throws {
         var configuration = configuration
         configuration.secondsSince1970 = { 784_111_777 }
-        handler = HTTPConnectionHandler(configuration: configuration, responder: responder, budget: budget, isSecured: false)
-        channel = EmbeddedChannel()
+        handler = HTTPConnectionHandler(configuration: configuration, responder: responder, budget: budget, isSecured: false, pacer: pacer)
+        channel = EmbeddedChannel(loop: loop)
         try channel.pipeline.syncOperations.addHandlers(transport, handler)
         try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
     }

@@ -1,0 +1,73 @@
+import NIOCore
+import NIOEmbedded
+import Testing
+
+@testable import HTTPServer
+@testable import HTTPSupport
+
+/// Several connections on one embedded event loop, where a request for `/large` takes 10 ms.
+@Suite struct LargeRequestPacerTests {
+    private static let bodyByteCount = LargeRequestPacer.unpacedByteCountMax + 1
+
+    private let loop = EmbeddedEventLoop()
+    private let pacer = LargeRequestPacer()
+
+    private func connect(budget: InputBudget = InputBudget(byteCountMax: 1 << 30)) throws -> TestConnection {
+        let responder = FakeResponder { request, loop in
+            if request.path == "/large" { (loop as? EmbeddedEventLoop)?.advanceTime(by: .milliseconds(10)) }
+            return .now(HTTPResponse(status: 200, body: ByteBuffer(string: request.path)))
+        }
+        return try TestConnection(responder, budget: budget, loop: loop, pacer: pacer)
+    }
+
+    @discardableResult
+    private func sendLarge(on connection: TestConnection) throws -> TestConnection {
+        try connection.receive("POST /large HTTP/1.1\r\nHost: h\r\nContent-Length: \(Self.bodyByteCount)\r\n\r\n")
+        try connection.receive(String(repeating: "x", count: Self.bodyByteCount))
+        return connection
+    }
+
+    @Test func `large requests wait in order for a pause as long as the previous one took`() throws {
+        let connections = try (0..<3).map { _ in try sendLarge(on: connect()) }
+        #expect(connections.map(\.statuses) == [["200"], [], []])
+        #expect(connections.map(\.handler.wantsBytes) == [true, false, false])
+        loop.advanceTime(by: .milliseconds(9))
+        #expect(connections.map(\.statuses) == [["200"], [], []])
+        loop.advanceTime(by: .milliseconds(1))
+        #expect(connections.map(\.statuses) == [["200"], ["200"], []])
+        loop.advanceTime(by: .milliseconds(30))
+        #expect(connections.map(\.statuses) == [["200"], ["200"], ["200"]])
+        #expect(connections.allSatisfy { $0.handler.wantsBytes })
+    }
+
+    @Test func `a small request does not wait for large ones`() throws {
+        try sendLarge(on: connect())
+        let waiting = try sendLarge(on: connect())
+        let small = try connect()
+        try small.receive("GET /small HT")
+        try small.receive("TP/1.1\r\nHost: h\r\n\r\n")
+        #expect(small.bodies == ["/small"] && waiting.bodies.isEmpty)
+        loop.advanceTime(by: .milliseconds(10))
+        #expect(waiting.bodies == ["/large"])
+    }
+
+    @Test func `a waiting request is answered after its client has closed its direction`() throws {
+        try sendLarge(on: connect())
+        let waiting = try sendLarge(on: connect())
+        waiting.event(ChannelEvent.inputClosed)
+        #expect(!waiting.isOutputClosed)
+        loop.advanceTime(by: .milliseconds(10))
+        #expect(waiting.statuses == ["200"] && waiting.isOutputClosed)
+    }
+
+    @Test func `a connection that closes while it waits frees its memory and holds up no other`() throws {
+        let budget = InputBudget(byteCountMax: 1 << 30)
+        try sendLarge(on: connect())
+        let closed = try sendLarge(on: connect(budget: budget))
+        let next = try sendLarge(on: connect())
+        closed.channel.close(promise: nil)
+        #expect(budget.usedByteCount == 0)
+        loop.advanceTime(by: .milliseconds(20))
+        #expect(closed.statuses.isEmpty && next.statuses == ["200"])
+    }
+}
