@@ -38,7 +38,7 @@ CHANGES_PER_SECOND = 5
 DELAY_SECONDS = 0.001
 MEMORY_MIB = 200
 # Requests are signed again after this time, since signatures expire after five minutes.
-RENEWAL_SECONDS = 120
+SIGNATURE_RENEWAL_SECONDS = 120
 # Single-use requests are prepared in advance: for `INITIAL_RATE` per second in the first turn, then for `HEADROOM`
 # times the previous turn's rate.
 INITIAL_RATE = 6_000
@@ -77,7 +77,7 @@ class Comparison:
     def _record_turn(self, store: Store) -> None:
         """Repeats a turn without any success once, except for the Conclave under test."""
         # Signing shuffles the reads, so "first-reads" would read some secrets twice.
-        if time.monotonic() > self._signed_at[store] + RENEWAL_SECONDS and self.row.name != "first-reads":
+        if time.monotonic() > self._signed_at[store] + SIGNATURE_RENEWAL_SECONDS and self.row.name != "first-reads":
             self._reads[store], self._signed_at[store] = self._sign_reads(store), time.monotonic()
         try:
             turn = self._take_turn(store)
@@ -86,8 +86,8 @@ class Comparison:
                 raise
             say(f"  once more: {failure}")
             turn = self._take_turn(store)
-            # Each client of the lost turn had at least one failed request.
-            turn = replace(turn, failed=turn.failed + self.row.clients)
+            # In the lost turn, each client of at least one node had a failed request.
+            turn = replace(turn, failed=turn.failed + self.row.clients // NODES)
         self.turns[store.name].append(turn)
         say(f"  {store.name}: {turn.rate:,.0f} a second, {turn.microseconds:,.0f} us each, {turn.failed} failed")
 

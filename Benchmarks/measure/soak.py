@@ -19,7 +19,7 @@ from .backup import start_fleet
 from .clusters import LEADER, NODES, Conclave
 from .compare import add_ratio
 from .fleet import Fleet
-from .fleet_rows import MEMORY_MIB, OURS, RENEWAL_SECONDS, WORKLOADS, build_requests, mixed_requests, split
+from .fleet_rows import MEMORY_MIB, OURS, SIGNATURE_RENEWAL_SECONDS, WORKLOADS, build_requests, mixed_requests, split
 from .fleet_turn import LoadRunner
 from .load import LoadFailed, cpu_seconds, send_all
 from .regions import REGION, Regions
@@ -38,8 +38,9 @@ REQUESTS_PER_SECOND = 1_000
 # Applications renew their sessions shortly before the hour is over. A node caches up to 4,096 of them, in 18 MiB.
 SESSION_SECONDS = 3_000
 # The allowed growth between the early and the late samples. The Raft log's cache is still filling in that time.
-MEMORY_GROWTH_MIB = 5
-DESCRIPTOR_GROWTH = 2
+MEMORY_GROWTH_MIB_MAX = 5
+DESCRIPTOR_GROWTH_MAX = 2
+TURNS_MIN = 25
 WAIT_SECONDS_MAX = 5
 VERIFICATION_SECONDS_MAX = 120
 
@@ -82,7 +83,7 @@ class Soak:
             self._session_time = time.monotonic() + SESSION_SECONDS
             fleet.renew_sessions()
         if time.monotonic() >= self._signing_time:
-            self._signing_time = time.monotonic() + RENEWAL_SECONDS
+            self._signing_time = time.monotonic() + SIGNATURE_RENEWAL_SECONDS
             self._reads = build_requests(fleet, "read", self._secrets)
         count = REQUESTS_PER_SECOND * self._loader.seconds
         requests = split(mixed_requests(fleet, self._reads, self._secrets, count, mixed.write_share))
@@ -114,9 +115,9 @@ class Soak:
         self.failed_requests += sum(result["refused"] + result["broken"] for result in results)
         self.peak_memory = max(self.peak_memory, memory)
         for result in results:
-            # wrk has no latency for a request that is unanswered when the turn ends.
-            silence = self._loader.seconds - result["busy_microseconds"] / 1e6
-            self.longest_wait = max(self.longest_wait, result["max"] / 1e6, silence)
+            # wrk has no latency for requests that are unanswered when the turn ends, so a node's last answer counts too.
+            seconds_since_last_request = self._loader.seconds - result["busy_microseconds"] / 1e6
+            self.longest_wait = max(self.longest_wait, result["max"] / 1e6, seconds_since_last_request)
 
 
 class Verdict(NamedTuple):
@@ -174,12 +175,15 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
     peak = max(soak.peak_memory / 2**20, *memory["standby"])
     verdicts.append(Verdict("peak memory of a node, apart from the page cache, MiB", peak, MEMORY_MIB))
     for name, before, after in zip(pids, idle_before, idle_after):
+        if soak.verifications < TURNS_MIN:
+            table.note(f"The soak had fewer than {TURNS_MIN} turns, which is too short to judge growth.")
+            break
         verdicts += [
-            growth_verdict(f"{name}: memory, MiB", memory[name], MEMORY_GROWTH_MIB),
-            growth_verdict(f"{name}: descriptors", descriptors[name], DESCRIPTOR_GROWTH),
+            growth_verdict(f"{name}: memory, MiB", memory[name], MEMORY_GROWTH_MIB_MAX),
+            growth_verdict(f"{name}: descriptors", descriptors[name], DESCRIPTOR_GROWTH_MAX),
             Verdict(f"{name}: idle time, % of a core, from {before:.1f}", after, before * IDLE_RATIO_MAX),
         ]
     for what, value, limit in verdicts:
-        table.add(f"soak: {what}", f"{round(value, 1):g}", goal=f"<= {round(limit, 1):g}", met=value <= limit)
+        table.add(f"soak: {what}", f"{round(value, 2):g}", goal=f"<= {round(limit, 2):g}", met=value <= limit)
     if any(value > limit for _, value, limit in verdicts):
         raise SystemExit("the soak has failed: see the rows that say 'missed'")

@@ -21,7 +21,7 @@ extension HTTPConnectionHandler {
         case .open: break
         }
         // While we do not read, the peer is not late. Peers that do not take answers have their own deadline.
-        guard !isHandshaking, hasRoom else { return .nothing }
+        guard !isHandshaking, hasRoom || pacing == .waiting else { return .nothing }
         if input.isEmpty, upload == nil {
             guard slots.isEmpty, outstandingFlushCount == 0 else { return .nothing }
             return requestCount == 0 ? .firstRequest : .nextRequest(requestCount)
@@ -73,6 +73,10 @@ extension HTTPConnectionHandler {
         switch wait {
         case .nothing: break
         case .firstRequest, .nextRequest: finish()
+        // The server is late, not the peer, so it answers that it is busy.
+        case .body where pacing == .waiting:
+            refuseForLackOfMemory()
+            settle()
         case .head, .body:
             // Earlier requests of the connection are still owed their answers; this one gets none.
             if slots.isEmpty, outstandingFlushCount == 0 { return close() }

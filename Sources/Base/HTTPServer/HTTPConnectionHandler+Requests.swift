@@ -6,7 +6,7 @@ internal import TLS
 extension HTTPConnectionHandler {
     /// Whether another request may be taken: the peer takes its answers, does not have too many of them to come, and is not slowed down.
     var hasRoom: Bool {
-        slots.count < configuration.inFlightMax && brake == nil && !isWaitingForPacer && (context?.channel.isWritable ?? false)
+        slots.count < configuration.inFlightMax && brake == nil && pacing != .waiting && (context?.channel.isWritable ?? false)
     }
 
     /// Whether more bytes may be read from the channel.
@@ -59,21 +59,9 @@ extension HTTPConnectionHandler {
 
     /// Goes on with bytes that were left because there was no room, or with a request that was not complete.
     func parseInput() {
-        guard phase == .open, !isParsing, !isWaitingForPacer, !input.isEmpty, let loop = context?.eventLoop else { return }
-        let isLarge = max(input.bytes.count, parser.byteCountExpected ?? 0) > LargeRequestPacer.unpacedByteCountMax
-        let start = loop.now
-        if isLarge, pacer.isPaused(at: start) { return waitForPacer(on: loop) }
+        guard phase == .open, !isParsing, !input.isEmpty else { return }
         let consumed = parse(input.bytes)
         if phase == .open { input.consume(consumed) } else { input.removeAll() }
-        if isLarge, consumed > 0 { pacer.recordHandling(from: start, to: loop.now) }
-    }
-
-    private func waitForPacer(on loop: any EventLoop) {
-        isWaitingForPacer = true
-        pacer.wait(on: loop) { [weak self] in
-            self?.isWaitingForPacer = false
-            self?.resume()
-        }
     }
 
     /// Takes as many requests from `bytes` as there is room for.
@@ -90,9 +78,10 @@ extension HTTPConnectionHandler {
         var consumed = 0
         while phase == .open, consumed < bytes.count, hasRoom {
             let rest = UnsafeMutableRawBufferPointer(rebasing: bytes[consumed...])
+            if waitsForPacer(availableByteCount: rest.count) { break }
             if let upload {
                 consumed += upload.body.append(UnsafeRawBufferPointer(rest))
-                if upload.body.isComplete { finishUpload(upload) }
+                if upload.body.isComplete { paced(byteCount: upload.body.byteCount) { finishUpload(upload) } }
                 continue
             }
             switch parser.advance(over: rest, takesUpload: { responder.takesUpload(at: $0) }) {
@@ -103,7 +92,7 @@ extension HTTPConnectionHandler {
                 consumed += parser.position
             case .complete(let byteCount):
                 isMoreOutputLikely = byteCount < rest.count
-                answer(UnsafeMutableRawBufferPointer(rebasing: rest[..<byteCount]))
+                paced(byteCount: byteCount) { answer(UnsafeMutableRawBufferPointer(rebasing: rest[..<byteCount])) }
                 consumed += byteCount
             case .refused(let refusal):
                 phase = .lastAnswers

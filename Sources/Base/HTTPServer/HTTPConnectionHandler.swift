@@ -69,7 +69,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     /// Runs while no further request is taken from a connection that brought too many of strangers.
     var brake: Scheduled<Void>?
     let pacer: LargeRequestPacer
-    var isWaitingForPacer = false
+    var pacing = Pacing.notAdmitted
 
     var slots = CircularBuffer<Slot>()
     var firstSlotNumber: UInt64 = 0
@@ -96,7 +96,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     ///   - uploadBudget: The same for ``Upload``s.
     ///   - isSecured: Whether a TLS handler lies below; time is counted from the end of its handshake then.
     ///   - timers: Shared by the server's connections on this event loop.
-    ///   - pacer: Shared likewise.
+    ///   - pacer: Shared by the server's connections on this event loop.
     ///   - handshakeCompleted: Called once at the end of that handshake.
     init(
         configuration: HTTPConnectionConfiguration, responder: any Responder, budget: InputBudget,

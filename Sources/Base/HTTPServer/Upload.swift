@@ -35,6 +35,7 @@ package final class Upload: @unchecked Sendable {
 
     deinit { dropBytes() }
 
+    var missingByteCount: Int { byteCount - receivedByteCount }
     var isComplete: Bool { receivedByteCount == byteCount }
     package var isDropped: Bool { baseAddress == nil }
 

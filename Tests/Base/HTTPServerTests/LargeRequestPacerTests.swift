@@ -8,6 +8,7 @@ import Testing
 /// Several connections on one embedded event loop, where a request for `/large` takes 10 ms.
 @Suite struct LargeRequestPacerTests {
     private static let bodyByteCount = LargeRequestPacer.unpacedByteCountMax + 1
+    private static let head = "POST /large HTTP/1.1\r\nHost: h\r\nContent-Length: \(bodyByteCount)\r\n\r\n"
 
     private let loop = EmbeddedEventLoop()
     private let pacer = LargeRequestPacer()
@@ -22,7 +23,7 @@ import Testing
 
     @discardableResult
     private func sendLarge(on connection: TestConnection) throws -> TestConnection {
-        try connection.receive("POST /large HTTP/1.1\r\nHost: h\r\nContent-Length: \(Self.bodyByteCount)\r\n\r\n")
+        try connection.receive(Self.head)
         try connection.receive(String(repeating: "x", count: Self.bodyByteCount))
         return connection
     }
@@ -67,7 +68,51 @@ import Testing
         let next = try sendLarge(on: connect())
         closed.channel.close(promise: nil)
         #expect(budget.usedByteCount == 0)
-        loop.advanceTime(by: .milliseconds(20))
+        loop.advanceTime(by: .milliseconds(10))
         #expect(closed.statuses.isEmpty && next.statuses == ["200"])
+    }
+
+    @Test func `an admitted request is read during pauses, and handled before those that are unread`() throws {
+        let slow = try connect()
+        try slow.receive(Self.head + "x")
+        try slow.receive("x")
+        try sendLarge(on: connect())
+        let unread = try connect()
+        try unread.receive(Self.head + "x")
+        try unread.receive("x")
+        try slow.receive("x")
+        #expect(slow.handler.wantsBytes && !unread.handler.wantsBytes)
+        try slow.receive(String(repeating: "x", count: Self.bodyByteCount - 3))
+        #expect(slow.statuses.isEmpty)
+        loop.advanceTime(by: .milliseconds(10))
+        #expect(slow.statuses == ["200"] && !unread.handler.wantsBytes)
+        loop.advanceTime(by: .milliseconds(30))
+        #expect(unread.handler.wantsBytes)
+    }
+
+    @Test func `waiting does not extend the body's timeout, and ends with a 503`() throws {
+        let late = try connect()
+        try late.receive(Self.head + "x")
+        loop.advanceTime(by: HTTPConnectionConfiguration().bodyTimeout - .milliseconds(15))
+        try sendLarge(on: connect())
+        try late.receive("x")
+        loop.advanceTime(by: .milliseconds(5))
+        #expect(late.statuses == ["503"] && late.isOutputClosed)
+        loop.advanceTime(by: .milliseconds(5))
+    }
+
+    @Test func `a chunked body and an upload wait too`() throws {
+        let (chunked, uploading) = (try connect(), try connect())
+        let chunk = "\(String(Self.bodyByteCount, radix: 16))\r\n\(String(repeating: "x", count: Self.bodyByteCount))"
+        try chunked.receive("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n\(chunk)\r\n")
+        try sendLarge(on: connect())
+        try chunked.receive("0\r\n\r\n")
+        let byteCount = HTTPLimits.bodyBytesMax + 1
+        try uploading.receive("PUT /2015-03-31/functions HTTP/1.1\r\nHost: h\r\nContent-Length: \(byteCount)\r\n\r\n")
+        try uploading.receive(String(repeating: "x", count: byteCount))
+        #expect(chunked.statuses.isEmpty && uploading.statuses.isEmpty)
+        loop.advanceTime(by: .milliseconds(10))
+        loop.advanceTime(by: .milliseconds(1))
+        #expect(chunked.statuses == ["200"] && uploading.statuses == ["200"])
     }
 }

@@ -91,7 +91,7 @@ struct RaceTests {
             .outcomeUnknown,
             TestRefusal(
                 status: 500, type: "InternalServiceError",
-                message: "The cluster could not confirm the change, which may still take effect. Check its status.")
+                message: "The cluster could not confirm the change, so it may or may not take effect.")
         ),
     ])
     func `a refused proposal becomes an error that SDKs try again, and reads go on`(_ failure: ProposalFailure, _ refusal: TestRefusal) async throws {

@@ -19,7 +19,7 @@ extension APIError {
             // The call is retried on this failure, so it reaches the caller only if all attempts fail.
             case .accessChanged: .accessChanged
             // As with `outcomeUnknown` below, it is unknown whether the write was already applied.
-            case .expired: .internalFailure
+            case .expired: .outcomeUnknown
             }
     }
 
@@ -58,10 +58,7 @@ extension APIError {
                 APIError(.serviceUnavailable, "The server's clock differs from the cluster's. Try again.")
             case .stateUntrusted: .stateDamaged
             // 500: SDKs retry with the same ClientRequestToken, which resolves whether the write was applied.
-            case .outcomeUnknown:
-                APIError(
-                    .internalServiceError,
-                    "The cluster could not confirm the change, which may still take effect. Check its status.")
+            case .outcomeUnknown: .outcomeUnknown
             }
     }
 }

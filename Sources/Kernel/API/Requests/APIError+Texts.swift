@@ -44,4 +44,6 @@ extension APIError {
 
     /// Any internal server error. The message does not reveal the cause.
     package static let internalFailure = APIError(.internalServiceError, "An error occurred on the server side.")
+    static let outcomeUnknown = APIError(
+        .internalServiceError, "The cluster could not confirm the change, so it may or may not take effect.")
 }
