@@ -108,7 +108,8 @@ import Testing
         try sendLarge(on: connect())
         try chunked.receive("0\r\n\r\n")
         let byteCount = HTTPLimits.bodyBytesMax + 1
-        try uploading.receive("PUT /2015-03-31/functions HTTP/1.1\r\nHost: h\r\nContent-Length: \(byteCount)\r\n\r\n")
+        try uploading.receive(
+            "PUT /2015-03-31/functions HTTP/1.1\r\nHost: h\r\nAuthorization: a\r\nContent-Length: \(byteCount)\r\n\r\n")
         try uploading.receive(String(repeating: "x", count: byteCount))
         #expect(chunked.statuses.isEmpty && uploading.statuses.isEmpty)
         loop.advanceTime(by: .milliseconds(10))
