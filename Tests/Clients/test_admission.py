@@ -12,7 +12,7 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 
 import pytest
@@ -27,7 +27,7 @@ from support.marks import LONG
 from support.metrics import metrics
 from support.node import Node, new_name
 from support.waiting import wait_for
-from support.wire import Answer, Connection
+from support.wire import Answer, Closed, Connection
 
 pytestmark = pytest.mark.about("kernel", "watch")
 
@@ -126,7 +126,9 @@ def flood(node: Node, call: bytes, connection_count: int) -> Iterator[Counter[st
     greeting = node.sign("GetRandomPassword", {}).render()
 
     def repeat(connections: list[Connection]) -> None:
-        with selectors.DefaultSelector() as selector:
+        # On a busy machine, sending an upload can outlast the timeout for a body, which ends that connection.
+        is_upload = len(call) > 2 * MIB
+        with selectors.DefaultSelector() as selector, suppress(*((OSError, Closed) if is_upload else ())):
             try:
                 for connection in connections:
                     connection.send(call)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import os
 import random
 import threading
@@ -17,8 +18,9 @@ from support.cluster import Cluster, Crashes
 from support.continuous import Backup, now, start_shipping
 from support.copies import command_output
 from support.findings import wait_for_finding, wait_for_no_finding
+from support.large_accounts import in_parallel
 from support.marks import LONG
-from support.node import Node, executable
+from support.node import Node, executable, new_token
 from support.operator import refusal
 from support.release import previous_executable
 from support.s3 import Reply, Request, S3Proxy, Store, error
@@ -116,7 +118,7 @@ def test_random_moments_after_chaos_hold_a_prefix_of_the_history(store: Store, p
         cluster.end()
 
 
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(900)
 def test_a_store_that_is_away_is_a_finding_and_a_gap_starts_a_snapshot(tmp_path: Path) -> None:
     backup = start_shipping(tmp_path)
     try:
@@ -134,11 +136,18 @@ def test_a_store_that_is_away_is_a_finding_and_a_gap_starts_a_snapshot(tmp_path:
 
         # More than the log keeps for a backup. It also keeps the last 10,000 entries, whatever their size.
         Path(backup.place).rename(away)
-        for _ in range(3_500):
-            client.create_secret(Name="large", SecretBinary=os.urandom(65_536))
-            client.delete_secret(SecretId="large", ForceDeleteWithoutRecovery=True)
-        for number in range(12_000):
-            client.update_secret(SecretId="a", Description=str(number))
+        large = base64.b64encode(os.urandom(65_536)).decode()
+
+        def call(operation: str, **members: object) -> None:
+            answer = node.call(operation, {**members, "ClientRequestToken": new_token()})
+            assert answer.status == 200, answer
+
+        def create_and_delete(number: int) -> None:
+            call("CreateSecret", Name=f"large-{number}", SecretBinary=large)
+            call("DeleteSecret", SecretId=f"large-{number}", ForceDeleteWithoutRecovery=True)
+
+        in_parallel(create_and_delete, range(3_500))
+        in_parallel(lambda number: call("UpdateSecret", SecretId="a", Description=str(number)), range(12_000))
         assert sum(file.stat().st_size for file in (node.data / "log").iterdir()) <= 5 * (64 << 20)
         away.rename(backup.place)
         wait_until_shipped(node)

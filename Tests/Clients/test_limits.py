@@ -302,11 +302,15 @@ def unfinished_requests(node, path, byte_counts):
     wrong_signer = with_options(
         node.signer, secret_access_key="not the secret", service="lambda" if path == FUNCTIONS else "secretsmanager"
     )
+    # Signed in advance, since the node ends the first request 30 seconds after its head.
+    requests = {
+        count: wrong_signer.sign("PutSecretValue", b" " * count, host=node.host, path=path).render()[:-1]
+        for count in set(byte_counts)
+    }
     with contextlib.ExitStack() as connections:
         for byte_count in byte_counts:
-            data = wrong_signer.sign("PutSecretValue", b" " * byte_count, host=node.host, path=path).render()
             with contextlib.suppress(OSError):  # the node may have closed the connection
-                connections.enter_context(node.connect()).send(data[:-1])
+                connections.enter_context(node.connect()).send(requests[byte_count])
         yield
 
 

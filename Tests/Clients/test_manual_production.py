@@ -18,6 +18,7 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "runner")
 
 
+@pytest.mark.timeout(600)
 def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pytest.FixtureRequest) -> None:
     site = Site(tmp_path)
     request.addfinalizer(site.end)

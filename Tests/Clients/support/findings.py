@@ -6,6 +6,7 @@ import json
 import shlex
 import time
 from collections.abc import Sequence
+from urllib.error import URLError
 
 from support.metrics import metrics
 from support.node import Node
@@ -74,10 +75,14 @@ def wait_for_finding(
     name = f"{code} ({subject})" if subject else code
 
     def is_reported() -> bool:
-        return any(
-            _is_open_in_log(witness, code, None if confidential else subject) and finding_metric(witness, code)
-            for witness in seen_by or [node]
-        )
+        try:
+            return any(
+                _is_open_in_log(witness, code, None if confidential else subject) and finding_metric(witness, code)
+                for witness in seen_by or [node]
+            )
+        except URLError:
+            # A node that has just restarted logs its findings before it serves its metrics.
+            return False
 
     wait_for(is_reported, SECONDS, f"{name} in the log and the metric", every=0.25)
     finding = wait_for(
