@@ -25,8 +25,8 @@ MIB = 1 << 20
 # The limit of "about 50 ms", with headroom for machines with shared CPU caches. A debug build is 30 times slower.
 HOLD_SECONDS = 0.075 * (30 if "debug" in Path(executable()).parts else 1)
 CALL_BYTES = 100 * MIB
-# The calibration workload: this many TLS handshakes take an event loop this long on the machine that HOLD_SECONDS is
-# set for.
+# The calibration workload: this many TLS handshakes with P-384 take an event loop this long on the machine that
+# HOLD_SECONDS is set for.
 HANDSHAKES = 20
 CALIBRATION_SECONDS = 0.07
 # A slower machine gets more time, up to this factor. Beyond that, the calibration workload itself may have regressed.
@@ -109,6 +109,7 @@ class Meter:
         their cost.
         """
         context = self.node.tls_context()
+        context.set_ecdh_curve("secp384r1")
         before = self._seconds()
         for _ in range(HANDSHAKES):
             self.node.connect(context=context).close()
