@@ -47,8 +47,9 @@ struct ErrorFormTests {
     }
 
     @Test func `operator failures of the state and lost proposals are the server's own`() {
-        for failure in [StoreFailure.accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired] {
+        for failure in [StoreFailure.accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount] {
             #expect(APIError(failure) == .internalFailure)
         }
+        #expect(APIError(StoreFailure.expired) == .outcomeUnknown && APIError.outcomeUnknown.code == .internalServiceError)
     }
 }
