@@ -20,8 +20,10 @@ extension HTTPConnectionHandler {
         case .lingering: return .close
         case .open: break
         }
+        // The timeout bounds the wait for the pacer too.
+        if pacing == .waiting { return .body(requestCount) }
         // While we do not read, the peer is not late. Peers that do not take answers have their own deadline.
-        guard !isHandshaking, hasRoom || pacing == .waiting else { return .nothing }
+        guard !isHandshaking, hasRoom else { return .nothing }
         if input.isEmpty, upload == nil {
             guard slots.isEmpty, outstandingFlushCount == 0 else { return .nothing }
             return requestCount == 0 ? .firstRequest : .nextRequest(requestCount)
@@ -73,9 +75,9 @@ extension HTTPConnectionHandler {
         switch wait {
         case .nothing: break
         case .firstRequest, .nextRequest: finish()
-        // The server is late, not the peer, so it answers that it is busy.
-        case .body where pacing == .waiting:
-            refuseForLackOfMemory()
+        // The server has delayed the request, so it answers that it is busy.
+        case .body where hasWaitedForPacer:
+            refuseAsOverloaded()
             settle()
         case .head, .body:
             // Earlier requests of the connection are still owed their answers; this one gets none.

@@ -12,21 +12,20 @@ extension HTTPConnectionHandler {
         case admitted
     }
 
-    /// - Parameter availableByteCount: The bytes that have arrived and were not consumed yet.
+    /// - Parameter byteCount: The request's length, as far as it is known.
     /// - Returns: True if the request waits; ``resume()`` is then called at its turn.
-    func waitsForPacer(availableByteCount: Int) -> Bool {
-        guard parser.byteCountExpected ?? parser.position > LargeRequestPacer.unpacedByteCountMax,
-            let loop = context?.eventLoop
-        else { return false }
-        // A chunked body has no known length, so any part may be its last.
-        let isComplete = availableByteCount >= upload?.body.missingByteCount ?? parser.byteCountExpected ?? 0
-        let isAtGate = pacing == .notAdmitted || pacing == .admitted && isComplete
-        guard isAtGate, pacer.mustWait(isComplete: isComplete, at: loop.now) else {
+    @discardableResult
+    func waitsForPacer(byteCount: Int, isComplete: Bool) -> Bool {
+        guard byteCount > LargeRequestPacer.unpacedByteCountMax, let loop = context?.eventLoop else { return false }
+        let isAdmitted = pacing == .admitted
+        let isAtGate = pacing == .notAdmitted || isAdmitted && isComplete
+        guard isAtGate, pacer.mustWait(isAdmitted: isAdmitted, at: loop.now) else {
             pacing = .admitted
             return false
         }
         pacing = .waiting
-        pacer.wait(isComplete: isComplete, on: loop) { [weak self] in
+        hasWaitedForPacer = true
+        pacer.wait(isAdmitted: isAdmitted, on: loop) { [weak self] in
             guard let self, phase == .open else { return false }
             pacing = .resumed
             resume()
@@ -38,6 +37,7 @@ extension HTTPConnectionHandler {
     /// Runs the responder for a complete request, and charges the pacer if the request is large.
     func paced(byteCount: Int, _ respond: () -> Void) {
         pacing = .notAdmitted
+        hasWaitedForPacer = false
         guard byteCount > LargeRequestPacer.unpacedByteCountMax, let loop = context?.eventLoop else { return respond() }
         let start = loop.now
         respond()

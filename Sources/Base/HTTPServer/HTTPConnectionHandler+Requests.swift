@@ -46,10 +46,10 @@ extension HTTPConnectionHandler {
     /// Copies bytes that wait for the rest of their request, or for room. A server without memory for them says so.
     private func keep(_ bytes: UnsafeRawBufferPointer) {
         guard phase == .open, !input.append(bytes, expected: parser.byteCountExpected) else { return }
-        refuseForLackOfMemory()
+        refuseAsOverloaded()
     }
 
-    func refuseForLackOfMemory() {
+    func refuseAsOverloaded() {
         input.removeAll()
         upload = nil
         guard phase == .open else { return }
@@ -78,8 +78,10 @@ extension HTTPConnectionHandler {
         var consumed = 0
         while phase == .open, consumed < bytes.count, hasRoom {
             let rest = UnsafeMutableRawBufferPointer(rebasing: bytes[consumed...])
-            if waitsForPacer(availableByteCount: rest.count) { break }
             if let upload {
+                // A reserved upload does not wait, since its waiting bytes could be evicted from the input buffer.
+                let isComplete = rest.count >= upload.body.missingByteCount
+                if upload.body.reservation == nil, waitsForPacer(byteCount: upload.body.byteCount, isComplete: isComplete) { break }
                 consumed += upload.body.append(UnsafeRawBufferPointer(rest))
                 if upload.body.isComplete { paced(byteCount: upload.body.byteCount) { finishUpload(upload) } }
                 continue
@@ -87,10 +89,14 @@ extension HTTPConnectionHandler {
             switch parser.advance(over: rest, takesUpload: { responder.takesUpload(at: $0) }) {
             case .incomplete:
                 sendContinueIfDue()
-                guard let byteCount = parser.uploadByteCount else { return consumed }
+                guard let byteCount = parser.uploadByteCount else {
+                    waitsForPacer(byteCount: parser.byteCountExpected ?? parser.position, isComplete: false)
+                    return consumed
+                }
                 beginUpload(head: UnsafeRawBufferPointer(rebasing: rest[..<parser.position]), bodyByteCount: byteCount)
                 consumed += parser.position
             case .complete(let byteCount):
+                if waitsForPacer(byteCount: byteCount, isComplete: true) { return consumed }
                 isMoreOutputLikely = byteCount < rest.count
                 paced(byteCount: byteCount) { answer(UnsafeMutableRawBufferPointer(rebasing: rest[..<byteCount])) }
                 consumed += byteCount

@@ -47,7 +47,7 @@ extension HTTPConnectionHandler {
     func handleEviction() {
         upload?.body.dropIfEvicted()
         guard !isParsing, input.share.isEvicted else { return }
-        refuseForLackOfMemory()
+        refuseAsOverloaded()
         settle()
     }
 }

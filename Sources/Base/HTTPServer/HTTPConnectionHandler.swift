@@ -70,6 +70,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler {
     var brake: Scheduled<Void>?
     let pacer: LargeRequestPacer
     var pacing = Pacing.notAdmitted
+    /// Whether the pacer has used up some of the current request's timeout.
+    var hasWaitedForPacer = false
 
     var slots = CircularBuffer<Slot>()
     var firstSlotNumber: UInt64 = 0

@@ -18,19 +18,20 @@ final class LargeRequestPacer {
     private static let resumeInterval = TimeAmount.milliseconds(1)
 
     private var pauseEnd = NIODeadline.distantPast
-    /// Requests that have arrived whole. They go first, since they hold the most memory.
-    private var complete = CircularBuffer<Resume>()
-    /// Requests whose bodies still wait in their sockets.
-    private var unread = CircularBuffer<Resume>()
+    /// Requests that were admitted and have since arrived whole. They go first, since they hold the most memory.
+    /// No request is admitted while one of them waits, so they cannot starve the new ones.
+    private var admitted = CircularBuffer<Resume>()
+    /// Requests that wait for admission, usually with their bodies still in their sockets.
+    private var new = CircularBuffer<Resume>()
     private var isScheduled = false
 
-    /// Whether a request must wait before its body is read or, if it is complete, before it is handled.
-    func mustWait(isComplete: Bool, at now: NIODeadline) -> Bool {
-        now < pauseEnd || !complete.isEmpty || !isComplete && !unread.isEmpty
+    /// Whether a request must wait before it is admitted or, if it has been, before it is handled.
+    func mustWait(isAdmitted: Bool, at now: NIODeadline) -> Bool {
+        now < pauseEnd || !admitted.isEmpty || !isAdmitted && !new.isEmpty
     }
 
-    func wait(isComplete: Bool, on loop: any EventLoop, _ resume: @escaping Resume) {
-        if isComplete { complete.append(resume) } else { unread.append(resume) }
+    func wait(isAdmitted: Bool, on loop: any EventLoop, _ resume: @escaping Resume) {
+        if isAdmitted { admitted.append(resume) } else { new.append(resume) }
         scheduleResume(on: loop)
     }
 
@@ -40,7 +41,7 @@ final class LargeRequestPacer {
     }
 
     private func scheduleResume(on loop: any EventLoop) {
-        guard !isScheduled, !complete.isEmpty || !unread.isEmpty else { return }
+        guard !isScheduled, !admitted.isEmpty || !new.isEmpty else { return }
         isScheduled = true
         loop.assumeIsolated().scheduleTask(deadline: max(pauseEnd, loop.now + Self.resumeInterval)) {
             if loop.now >= self.pauseEnd { self.resumeNext() }
@@ -50,7 +51,7 @@ final class LargeRequestPacer {
     }
 
     private func resumeNext() {
-        while let resume = complete.popFirst() ?? unread.popFirst() {
+        while let resume = admitted.popFirst() ?? new.popFirst() {
             if resume() { return }
         }
     }

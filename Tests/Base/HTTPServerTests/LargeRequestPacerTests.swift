@@ -9,6 +9,9 @@ import Testing
 @Suite struct LargeRequestPacerTests {
     private static let bodyByteCount = LargeRequestPacer.unpacedByteCountMax + 1
     private static let head = "POST /large HTTP/1.1\r\nHost: h\r\nContent-Length: \(bodyByteCount)\r\n\r\n"
+    private static let chunkedStart =
+        "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
+        + "\(String(bodyByteCount, radix: 16))\r\n\(String(repeating: "x", count: bodyByteCount))\r\n"
 
     private let loop = EmbeddedEventLoop()
     private let pacer = LargeRequestPacer()
@@ -26,6 +29,13 @@ import Testing
         try connection.receive(Self.head)
         try connection.receive(String(repeating: "x", count: Self.bodyByteCount))
         return connection
+    }
+
+    private func sendUpload(on connection: TestConnection) throws {
+        let byteCount = HTTPLimits.bodyBytesMax + 1
+        try connection.receive(
+            "PUT /2015-03-31/functions HTTP/1.1\r\nHost: h\r\nAuthorization: a\r\nContent-Length: \(byteCount)\r\n\r\n")
+        try connection.receive(String(repeating: "x", count: byteCount))
     }
 
     @Test func `large requests wait in order for a pause as long as the previous one took`() throws {
@@ -95,25 +105,68 @@ import Testing
         try late.receive(Self.head + "x")
         loop.advanceTime(by: HTTPConnectionConfiguration().bodyTimeout - .milliseconds(15))
         try sendLarge(on: connect())
-        try late.receive("x")
+        try late.receive(String(repeating: "x", count: Self.bodyByteCount - 1))
         loop.advanceTime(by: .milliseconds(5))
         #expect(late.statuses == ["503"] && late.isOutputClosed)
         loop.advanceTime(by: .milliseconds(5))
     }
 
+    @Test func `a request that times out after its admission gets a 503 too`() throws {
+        try sendLarge(on: connect())
+        let late = try connect()
+        try late.receive(Self.head)
+        loop.advanceTime(by: .milliseconds(10))
+        #expect(late.handler.wantsBytes)
+        loop.advanceTime(by: HTTPConnectionConfiguration().bodyTimeout)
+        #expect(late.statuses == ["503"])
+    }
+
+    @Test func `pipelined large requests that have arrived whole wait for each other`() throws {
+        let connection = try connect()
+        try connection.receive(
+            String(repeating: Self.head + String(repeating: "x", count: Self.bodyByteCount), count: 2))
+        #expect(connection.statuses == ["200"])
+        loop.advanceTime(by: .milliseconds(10))
+        #expect(connection.statuses == ["200", "200"])
+    }
+
+    @Test func `a chunked body that trickles in does not get ahead of other requests`() throws {
+        let trickling = try connect()
+        try trickling.receive(Self.chunkedStart)
+        try sendLarge(on: connect())
+        let waiting = try sendLarge(on: connect())
+        try trickling.receive("1\r\nx\r\n")
+        #expect(trickling.handler.wantsBytes)
+        loop.advanceTime(by: .milliseconds(10))
+        #expect(waiting.statuses == ["200"])
+    }
+
+    @Test func `a reserved upload does not wait`() throws {
+        try sendLarge(on: connect())
+        let uploading = try TestConnection(ReservingResponder(), loop: loop, pacer: pacer)
+        try sendUpload(on: uploading)
+        #expect(uploading.statuses == ["200"])
+    }
+
     @Test func `a chunked body and an upload wait too`() throws {
         let (chunked, uploading) = (try connect(), try connect())
-        let chunk = "\(String(Self.bodyByteCount, radix: 16))\r\n\(String(repeating: "x", count: Self.bodyByteCount))"
-        try chunked.receive("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n\(chunk)\r\n")
+        try chunked.receive(Self.chunkedStart)
         try sendLarge(on: connect())
         try chunked.receive("0\r\n\r\n")
-        let byteCount = HTTPLimits.bodyBytesMax + 1
-        try uploading.receive(
-            "PUT /2015-03-31/functions HTTP/1.1\r\nHost: h\r\nAuthorization: a\r\nContent-Length: \(byteCount)\r\n\r\n")
-        try uploading.receive(String(repeating: "x", count: byteCount))
+        try sendUpload(on: uploading)
         #expect(chunked.statuses.isEmpty && uploading.statuses.isEmpty)
         loop.advanceTime(by: .milliseconds(10))
         loop.advanceTime(by: .milliseconds(1))
         #expect(chunked.statuses == ["200"] && uploading.statuses == ["200"])
     }
+}
+
+private struct ReservingResponder: Responder {
+    func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> PendingResponse {
+        .now(HTTPResponse(status: 200, body: ByteBuffer()))
+    }
+
+    func response(to failure: HTTPFailure) -> HTTPResponse { HTTPResponse(status: 503, body: ByteBuffer()) }
+    func takesUpload(at path: RawSpan) -> Bool { true }
+    func reserveUpload(_ head: borrowing HTTPRequest, bodyByteCount: Int) -> (any Sendable)? { true }
 }

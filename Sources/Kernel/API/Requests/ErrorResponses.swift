@@ -115,7 +115,7 @@ enum ErrorResponses {
         return closingConnection(json(ErrorWireForm(status: refusal.status, type: type), message))
     }
 
-    /// The response when there is no memory to receive the rest of a request.
+    /// The response when there is no memory or time to receive the rest of a request.
     static var overloaded: HTTPResponse {
         closingConnection(json(APIError.Code.serviceUnavailable.jsonForm, "The server is busy."))
     }
