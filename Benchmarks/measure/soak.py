@@ -115,7 +115,7 @@ class Soak:
         self.failed_requests += sum(result["refused"] + result["broken"] for result in results)
         self.peak_memory = max(self.peak_memory, memory)
         for result in results:
-            # wrk has no latency for requests that are unanswered when the turn ends, so a node's last answer counts too.
+            # wrk has no latency for requests that are unanswered when the turn ends, so count the time since the last one was sent.
             seconds_since_last_request = self._loader.seconds - result["busy_microseconds"] / 1e6
             self.longest_wait = max(self.longest_wait, result["max"] / 1e6, seconds_since_last_request)
 
@@ -174,6 +174,8 @@ def measure_soak(table: Table, place: Path, *, secrets: int, seconds: int) -> No
     ]
     peak = max(soak.peak_memory / 2**20, *memory["standby"])
     verdicts.append(Verdict("peak memory of a node, apart from the page cache, MiB", peak, MEMORY_MIB))
+    if seconds >= 2 * TURNS_MIN * TURN_SECONDS:
+        verdicts.append(Verdict("mean duration of a turn, s", seconds / soak.verifications, seconds / TURNS_MIN))
     for name, before, after in zip(pids, idle_before, idle_after):
         if soak.verifications < TURNS_MIN:
             table.note(f"The soak had fewer than {TURNS_MIN} turns, which is too short to judge growth.")
