@@ -33,7 +33,8 @@ FLAGS = [
 ]
 # Returns the key presses that move the focus to an element, assuming that the tab order is the document order.
 KEYS_TO_FOCUS = """target => {
-    const isStop = element => element.tabIndex >= 0 && !element.disabled && element.checkVisibility();
+    const isSkipped = element => element.disabled || element.matches("[type=radio]:not(:checked)");
+    const isStop = element => element.tabIndex >= 0 && !isSkipped(element) && element.checkVisibility();
     const stops = [...document.querySelectorAll("*")].filter(element => element === document.activeElement || isStop(element));
     const distance = stops.indexOf(target) - stops.indexOf(document.activeElement);
     return Array(Math.abs(distance)).fill(distance > 0 ? "Tab" : "Shift+Tab");

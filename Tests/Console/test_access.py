@@ -319,5 +319,7 @@ def test_accessibility_and_layout(window, node, iam, sm, provider):
     console.go("secrets", "prod/billing/database", "permissions")
     check_accessibility(console, "permissions")
     console.press("Grant access")
+    check_accessibility(console, "grant-to-people")
+    console.choose("Grant to", "Role")
     console.expand("Show the policy")
     check_accessibility(console, "grant")

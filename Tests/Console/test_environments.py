@@ -297,11 +297,17 @@ def test_person_with_grants_changes_one_folder_reads_another_and_sees_no_third(c
 @LONG
 def test_unreadable_value_is_neither_missing_nor_equal(window, user, sm, folders):
     dev, staging, prod = folders
-    key = user(policy({"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}))
+    tagged = sm.describe_secret(SecretId=f"{dev}LOG_LEVEL")["ARN"]
+    key = user(
+        policy(
+            {"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"},
+            {"Effect": "Allow", "Action": "secretsmanager:TagResource", "Resource": tagged},
+        )
+    )
     caller = {"AWS": f"arn:aws:iam::{ACCOUNT}:user/{key['UserName']}"}
-    actions = ["secretsmanager:GetSecretValue", "secretsmanager:TagResource"]
+    action = "secretsmanager:GetSecretValue"
     for folder in (dev, staging):
-        sharing = policy({"Effect": "Allow", "Action": actions, "Principal": caller, "Resource": "*"})
+        sharing = policy({"Effect": "Allow", "Action": action, "Principal": caller, "Resource": "*"})
         sm.put_resource_policy(SecretId=f"{folder}LOG_LEVEL", ResourcePolicy=sharing)
     console = show(window(), folders, key)
     console.press("Compare values")

@@ -353,7 +353,7 @@ def test_a_replica_in_another_account_is_shown(window, node):
 
 @LONG
 def test_accessibility_and_layout(window, sm, regions):
-    name = "prod/billing/database"
+    name = "prod/invoicing/database"
     tags = [{"Key": "team", "Value": "billing"}, {"Key": "conclave:expires", "Value": "2040-01-01"}]
     first = sm.create_secret(
         Name=name, Description="The login of the billing service", SecretString=json.dumps(LOGIN), Tags=tags
