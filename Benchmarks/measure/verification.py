@@ -44,7 +44,7 @@ def timed_start(node: Node, *others: Node) -> tuple[float, float]:
 def measure_verification(table: Table, place: Path, *, sizes: list[int]) -> None:
     """Stores the secrets with the last release, so that the first start after an upgrade is measured too."""
     old = subprocess.run(
-        [REPOSITORY / "Cluster/previous", "--last", "--build"], capture_output=True, text=True, check=True
+        [REPOSITORY / "Cluster/previous", "--0.9", "--build"], capture_output=True, text=True, check=True
     ).stdout.strip()
     for size in sizes:
         what = f"{size:,} secrets"

@@ -161,7 +161,7 @@ def measure_get(table: Table, door: Door, rounds: int) -> None:
     if not client.exists():
         say(f"the static client is left out: there is no {client}")
         return
-    last = subprocess.check_output([REPOSITORY / "Cluster" / "previous", "--last", "--build"], text=True).strip()
+    last = subprocess.check_output([REPOSITORY / "Cluster" / "previous", "--0.9", "--build"], text=True).strip()
     turns = [
         (run([str(client), "secret", "get", "read"]), run([last, "secret", "get", "read"]))
         for _ in range(5 * rounds + 1)

@@ -184,7 +184,7 @@ def test_an_idle_cluster_uploads_nothing(tmp_path: Path) -> None:
 def test_a_schedule_of_the_last_release_ships_changes_after_the_upgrade(tmp_path: Path) -> None:
     place = tmp_path / "place"
     place.mkdir()
-    node = Node(tmp_path / "node", binary=previous_executable("--last"), options=["--snapshot-directory", str(place)])
+    node = Node(tmp_path / "node", binary=previous_executable("--0.9"), options=["--snapshot-directory", str(place)])
     node.init()
     backup = Backup(node.start(), str(place), tmp_path)
     try:

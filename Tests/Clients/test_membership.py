@@ -192,7 +192,7 @@ def test_a_removal_that_would_cost_the_majority_is_refused(cluster):
 @LONG
 def test_a_removed_node_that_still_votes_starts_and_leaves_after_the_dead_one(tmp_path):
     """An earlier release accepts the removal of the healthy node."""
-    cluster = Cluster(tmp_path, binary=previous_executable("--last"), options=WATCHED).start()
+    cluster = Cluster(tmp_path, binary=previous_executable("--0.9"), options=WATCHED).start()
     try:
         stays, (leaving, dead) = cluster.leader_and_others()
         leaving_id, dead_id = (cluster.number(node) for node in (leaving, dead))

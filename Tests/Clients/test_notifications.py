@@ -123,7 +123,7 @@ def test_bad_input_is_refused_without_quoting_the_url(own_node, receiver, tmp_pa
 
 @LONG
 def test_add_is_refused_until_the_upgrade_is_finished(make_node, receiver):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.9")).start()
     run(node, "cluster", "upgrade", "--hold")
     node.stop()
     node.binary = executable()

@@ -346,7 +346,7 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
 
 @LONG
 def test_string_list_whose_pattern_requires_a_comma_stays_writable_after_upgrade(make_node):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.9")).start()
     pair = "^[0-9]+,[0-9]+$"
     mismatch = "ParameterPatternMismatchException"
     put(node.client(service="ssm"), "/pair", Type="StringList", Value="80,443", AllowedPattern=pair)

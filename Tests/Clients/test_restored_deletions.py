@@ -90,7 +90,7 @@ def existing_kinds(node: Node, arns: dict[str, str]) -> set[str]:
 
 @pytest.mark.parametrize("release", ["this release", *long_cases("last release")])
 def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, restore, release):
-    original = make_node(binary=executable() if release == "this release" else previous_executable("--last")).start()
+    original = make_node(binary=executable() if release == "this release" else previous_executable("--0.9")).start()
     due = datetime.now(UTC) + timedelta(seconds=3)
     value = put(original.client(service="ssm"), "/expired", Tier="Advanced", Policies=expiration(due))
     copy = restore(original)

@@ -179,7 +179,7 @@ def test_without_a_runner_every_login_is_reported_as_unchecked(own_node: Node, s
 
 @LONG
 def test_resume_warns_that_an_older_node_checks_no_login(make_node) -> None:
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.9")).start()
     done = command(node, "rotation", "resume", "--data-dir", node.data)
     assert (done.returncode, done.stdout) == (0, "Rotations are resumed.\n") and "no login was checked" in done.stderr
     assert command(node, "rotation", "resume", "--data-dir", node.data, "--strict").returncode == 1

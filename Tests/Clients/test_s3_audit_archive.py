@@ -234,7 +234,7 @@ FILTERS = [
 def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
     make_node: Callable[..., Node], archive: Archive, is_last_release: bool, filters: list[list[str]]
 ) -> None:
-    node = make_node(binary=previous_executable("--last") if is_last_release else None)
+    node = make_node(binary=previous_executable("--0.9") if is_last_release else None)
     make_calls(node.start(options=archive.node_options))
     # SeaweedFS delays the first write to a bucket for longer than a stopping node waits.
     wait_for(lambda: archive.store.keys(archive.bucket), 60, "the first upload", every=0.3)

@@ -196,7 +196,7 @@ def test_corrupt_snapshot_is_salvaged(original_node, salvage, tmp_path):
 
 @LONG
 def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_node, salvage):
-    old = make_node(binary=previous_executable("--last")).start()
+    old = make_node(binary=previous_executable("--0.9")).start()
     guarded = create_access_fixture(old)
     assert old.stop() == 0
     file = StateFile(old.data)
@@ -226,7 +226,7 @@ def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_
 
 @LONG
 def test_a_damaged_table_name_in_a_file_without_checksums_locks_the_secrets(make_node, salvage):
-    old = make_node(binary=previous_executable("--last")).start()
+    old = make_node(binary=previous_executable("--0.9")).start()
     guarded = create_access_fixture(old)
     assert old.stop() == 0
     file = StateFile(old.data)

@@ -226,7 +226,7 @@ def test_a_rule_survives_a_restore(standby: Regions, tmp_path: Path, side: str) 
 
 @LONG
 def test_a_region_of_the_last_release_refuses_a_rule_and_keeps_its_replicas(tmp_path: Path) -> None:
-    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.9"))
     try:
         share_accounts(regions)
         done = conclave("region", "standby", "add", AWAY, "--data-dir", regions.home.data)

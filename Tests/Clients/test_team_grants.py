@@ -342,7 +342,7 @@ def test_grants_need_sign_in_and_name_their_issuer(own_node, provider, team, tmp
 
 @LONG
 def test_grants_require_a_completed_upgrade(make_node, provider, team):
-    node = make_node(binary=previous_executable("--last")).start()
+    node = make_node(binary=previous_executable("--0.9")).start()
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     node.kill()
     node.binary = executable()
@@ -354,7 +354,7 @@ def test_grants_require_a_completed_upgrade(make_node, provider, team):
 
 @LONG
 def test_accounts_with_grants_cannot_be_shared_with_the_previous_release(tmp_path, provider, team):
-    regions = Regions(tmp_path, away_binary=previous_executable("--last"))
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.9"))
     try:
         home, away = regions.home, regions.away
         enable(home, provider)

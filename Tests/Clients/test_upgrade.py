@@ -23,7 +23,7 @@ pytestmark = pytest.mark.about("kernel")
 
 
 @pytest.fixture(
-    scope="module", params=[pytest.param((), marks=LONG), ("--last",)], ids=["first release", "last release"]
+    scope="module", params=[pytest.param((), marks=LONG), ("--0.9",)], ids=["first release", "last release"]
 )
 def old_executable(request: pytest.FixtureRequest) -> str:
     return previous_executable(*request.param)

@@ -157,7 +157,7 @@ class TestAdoption:
     ) -> None:
         """The adopted cluster runs the previous release, if that executable is available."""
         last = (
-            subprocess.run([REPOSITORY / "Cluster/previous", "--last"], capture_output=True, text=True).stdout.strip()
+            subprocess.run([REPOSITORY / "Cluster/previous", "--0.9"], capture_output=True, text=True).stdout.strip()
             or executable()
         )
         release.kubernetes.load_image(node_image(tmp_path, "conclave:last", Path(last)))
