@@ -1,20 +1,21 @@
-"""Every command and option of release 0.9.0 still parses, also those that help now spells differently."""
+"""Every released command, option and metric still exists, also those that help now spells differently."""
 
 from __future__ import annotations
 
 import json
 import re
-from pathlib import Path
 
 import pytest
 
 from support.marks import LONG
+from support.metric_catalog import declared_names
 from support.operator import conclave
+from support.release import FIXTURES
 
 pytestmark = pytest.mark.about("entrypoint", "kernel")
 
-# One line for each command in the help of that release: its words, and then its options.
-RELEASED = Path(__file__).parent / "releases/0.9.0-commands.txt"
+# One line for each command in the help of a release: its words, and then its options.
+RELEASED = sorted(FIXTURES.glob("*-commands.txt"))
 # Makes parsing fail in any case, so that no command runs.
 UNKNOWN = "--no-such-option"
 
@@ -45,7 +46,7 @@ def is_accepted(words: list[str], option: str) -> bool:
 @LONG
 def test_every_released_command_and_option_still_parses() -> None:
     program = json.loads(conclave("--experimental-dump-help").stdout)["command"]
-    lines = RELEASED.read_text().splitlines()
+    lines = sorted({line for file in RELEASED for line in file.read_text().splitlines()})
     assert len(lines) > 117
     for line in lines:
         words = [word for word in line.split() if not word.startswith("-")]
@@ -59,6 +60,11 @@ def test_every_released_command_and_option_still_parses() -> None:
         declared = {name["name"] for argument in command.get("arguments", []) for name in argument.get("names", [])}
         for option in line.split()[len(words) :]:
             assert option.lstrip("-") in declared or is_accepted(words, option), f"{words} has lost {option}"
+
+
+def test_every_released_metric_still_exists() -> None:
+    released = {name for file in FIXTURES.glob("*-metrics.txt") for name in file.read_text().split()}
+    assert released and released <= declared_names()
 
 
 def test_an_older_option_is_accepted_only_by_the_commands_that_had_it() -> None:

@@ -20,7 +20,8 @@ from support.keys import make_key, outcome
 from support.marks import IS_LONG, LONG
 from support.node import Node
 from support.operator import conclave, refusal
-from support.release import FIXTURES, previous_executable, rotate, unpack
+from support.release import FIXTURES, previous_executable, unpack
+from support.samples.single_node import rotate
 from support.sign_in import ScriptedProvider
 
 pytestmark = pytest.mark.about("backups")

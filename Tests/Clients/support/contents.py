@@ -6,8 +6,8 @@ import base64
 from typing import Any
 
 
-def all_secrets(client: Any) -> dict:
-    """Returns every secret with its description, versions, policy and values."""
+def all_secrets(client: Any, excluded: tuple[str, ...] = ("noise/",)) -> dict:
+    """Returns every secret with its description, versions, policy and values, except those under `excluded`."""
 
     def details(secret: str) -> dict:
         description = client.describe_secret(SecretId=secret)
@@ -36,7 +36,7 @@ def all_secrets(client: Any) -> dict:
         secret["Name"]: details(secret["ARN"])
         for page in pages
         for secret in page["SecretList"]
-        if not secret["Name"].startswith("noise/")
+        if not secret["Name"].startswith(excluded)
     }
 
 

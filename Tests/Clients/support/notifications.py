@@ -43,10 +43,11 @@ def notify(node: Node, *arguments: object) -> Any:
 class Receiver(socketserver.ThreadingTCPServer):
     """Records every attempt, and answers with `status` and `extra_headers`. Hangs while `answering` is not set."""
 
+    allow_reuse_address = True
     daemon_threads = True
 
-    def __init__(self, folder: Path, certificate: tuple[Path, Path], ca_file: Path) -> None:
-        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+    def __init__(self, folder: Path, certificate: tuple[Path, Path], ca_file: Path, port: int = 0) -> None:
+        super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
         self.host = f"127.0.0.1:{self.server_address[1]}"
         self.path = f"/hook?token={new_value().encode().hex()}"
         self.url_file = folder / f"url-{self.server_address[1]}"
@@ -91,14 +92,14 @@ class Receiver(socketserver.ThreadingTCPServer):
 
 @contextmanager
 def running_receiver(
-    folder: Path, certificate: tuple[Path, Path] | None = None, ca_file: Path | None = None
+    folder: Path, certificate: tuple[Path, Path] | None = None, ca_file: Path | None = None, port: int = 0
 ) -> Iterator[Receiver]:
     """Without a certificate, the receiver gets one from a new CA."""
     folder.mkdir(exist_ok=True)
     if certificate is None or ca_file is None:
         authority = Authority(folder)
         certificate, ca_file = authority.issue(), authority.file
-    with Receiver(folder, certificate, ca_file) as receiver:
+    with Receiver(folder, certificate, ca_file, port) as receiver:
         threading.Thread(target=receiver.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield receiver

@@ -82,8 +82,8 @@ class Provider(ThreadingHTTPServer):
     client_id = "conclave"
     request_queue_size = 128
 
-    def __init__(self, folder: Path) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
+    def __init__(self, folder: Path, port: int = 0) -> None:
+        super().__init__(("127.0.0.1", port), _Handler)
         folder = Path(folder) / f"provider-{self.server_port}"
         folder.mkdir(parents=True)
         authority = Authority(folder)
@@ -163,8 +163,8 @@ class ScriptedProvider(Provider):
         b'aria-label="sub"><button>Authorize</button></form>'
     )
 
-    def __init__(self, folder: Path) -> None:
-        super().__init__(folder)
+    def __init__(self, folder: Path, port: int = 0) -> None:
+        super().__init__(folder, port)
         self.key = SigningKey()
         self.people: dict[str, dict] = {}
         # Every code and token issued so far.

@@ -1,0 +1,1 @@
+"""Makes and reads the samples of what a release stored: see docs/develop/formats.md."""

@@ -1,0 +1,89 @@
+"""The row types of the last release, and a check that its sample has each of them."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from harness.state_file import StateFile
+
+
+def numbered(names: str, offset: int = 0) -> dict[str, bytes]:
+    """Returns the patterns of types whose keys have 1, 2, and so on in the byte at `offset`."""
+    return {name: rb".{%d}\x%02x" % (offset, number) for number, name in enumerate(names.split(), 1)}
+
+
+def named(keys: str) -> dict[str, bytes]:
+    return {key: key.encode() + rb"(/|\Z)" for key in keys.split()}
+
+
+# For each table with several types of row, a pattern for the start of each type's keys. Other tables have one type.
+KEY_PATTERNS = {
+    "accessRequests": numbered("open ended"),
+    "alarms": numbered("rotation invocation upload", offset=8),
+    "audit": {"AuditAnchor": rb"\x00", "PendingAuditRecords": rb"\x01"},
+    "cluster": named(
+        "account audit backups backupsBeforeRestore cluster history pods provider-keys provider-rule rekeying "
+        "resumedAt rotationsPaused seals sessionKeys"
+    ),
+    "identities": numbered(
+        "account user group role policy instanceProfile openIDProvider lastUse providerKeys grant", offset=8
+    ),
+    "keys": numbered("key alias grant"),
+    "listing": numbered("created changed accessed name", offset=8),
+    "meta": named("cluster format membership migration partition position region"),
+    "notifications": numbered("receiver deliveryState"),
+    "parameterRemovals": {"header": rb".{8}\Z", "tombstone": rb".{9}"},
+    "regions": {
+        **numbered("RegionRecord RegionTokenRecord AccountsHome AccountSyncState stagedRow AccountLink"),
+        "ReplacedSecret, unindexed": rb"\x10",
+        "PendingAccount": rb"\x11",
+        "RegionLevel": rb"\x12",
+        "StandbyRecord, outgoing": rb"\x13",
+        "StandbyRecord, incoming": rb"\x14",
+        "ReplacedSecret": rb"\x15\x00",
+        "ReplacedSecret, index": rb"\x15\x01",
+        "ReplacedParameter": rb"\x16",
+        "RemoteKey": rb"\x17\x00",
+        "KeyReport, outgoing": rb"\x17\x13",
+        "KeyReport, incoming": rb"\x17\x14",
+        "SwitchOver": rb"\x18",
+        "IncomingSwitchOver": rb"\x19",
+        "facts, local": rb"\x1a\x01",
+        "facts, remote": rb"\x1a\x02",
+        "TakeoverCheck": rb"\x1b.*\d\Z",
+        "FunctionUpload": rb"\x1b.*\x01\Z",
+    },
+    "removals": {"header": rb".{8}\Z", "tombstone": rb".{9}"},
+    "signIn": numbered("settings session lastEnded revocation lastEndedInAccount"),
+}
+
+# The row types that the sample's states lack, each with the reason.
+ABSENT = {
+    ("alarms", "upload"): "exists only during an upload of code; the sample's logs have one",
+    ("meta", "migration"): "exists only during an upgrade; opening the samples of 0.1.0 and 0.2.0 writes it",
+    ("regions", "IncomingSwitchOver"): "exists only during a switch-over; the sample's logs have one",
+    ("regions", "ReplacedSecret, unindexed"): "is written only below level 9",
+    ("regions", "stagedRow"): "exists only until the last part of a large account has arrived",
+}
+
+
+def row_types(data: Path) -> dict[tuple[str, str], bool]:
+    """Returns whether a data directory has a row of each table and type. Fails if a row has no known type."""
+    found = {}
+    # A state lists every table of its release, also the empty ones.
+    for table, rows in StateFile(data).rows.items():
+        patterns = KEY_PATTERNS.get(table, {"row": b""})
+        found |= {(table, name): False for name in patterns}
+        for row in rows:
+            names = [name for name, pattern in patterns.items() if re.match(pattern, row.key, re.S)]
+            assert len(names) == 1, f"the key {row.key!r} of the table {table} has the types {names}"
+            found[table, names[0]] = True
+    return found
+
+
+def check_coverage(sample: Path) -> None:
+    """Asserts that the states of an unpacked sample together lack only the types in `ABSENT`."""
+    states = [row_types(data) for data in sample.rglob("data")]
+    missing = {row_type for row_type in states[0] if not any(state[row_type] for state in states)}
+    assert missing == ABSENT.keys(), f"missing: {missing - ABSENT.keys()}; not absent: {ABSENT.keys() - missing}"

@@ -1,0 +1,161 @@
+"""This build opens a release's two regions, continuous backup and restored cluster, which have every type of row."""
+
+from __future__ import annotations
+
+import base64
+import hmac
+import json
+import shutil
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+
+from harness.clock import LIBRARY
+from harness.program import read_status
+from support.admin import admin_output
+from support.findings import findings_with_code
+from support.grants import DENIED
+from support.keys import outcome
+from support.marks import LONG, long_cases
+from support.node import START_SECONDS, Node
+from support.notifications import running_receiver
+from support.regions import ARRIVES_SECONDS
+from support.release import FIXTURES, RELEASED_LEVEL, unpack
+from support.samples.nodes import RECEIVER_PORT, restore, sample_nodes
+from support.samples.reports import expiring, read_as, resources, settings, without_new_members
+from support.samples.row_types import check_coverage
+from support.standby import secret_value, wait_for_value
+from support.switch_over import write_error
+from support.waiting import wait_for
+
+pytestmark = pytest.mark.about("kernel", "replicas", "backups")
+
+# Samples have regions from level 9 on.
+VERSIONS = [f"0.{level + 1}.0" for level in range(9, RELEASED_LEVEL + 1)]
+NEEDS_FAKETIME = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")
+
+
+@dataclass
+class Sample:
+    folder: Path
+    nodes: dict[str, Node]
+    recorded: dict
+
+    def check(self, role: str, *reports: Callable[[Node], dict], node: Node | None = None) -> None:
+        """Asserts that the role's node, or `node` in its place, reports what it did under the release."""
+        for report in reports:
+            recorded = self.recorded[role][report.__name__]
+            assert without_new_members(report(node or self.nodes[role]), recorded) == recorded
+
+    def start_at_its_date(self, role: str) -> Node:
+        seconds = int(self.recorded["made_at"] - time.time())
+        environment = {"LD_PRELOAD": LIBRARY, "FAKETIME": f"{seconds:+d}", "DONT_FAKE_MONOTONIC": "1"}
+        # `start_with_fake_clock` explains `env`.
+        return self.nodes[role].start(environment=environment, skew=timedelta(seconds=seconds), through=["env"])
+
+
+@pytest.fixture(params=VERSIONS)
+def sample(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Sample]:
+    unpack(FIXTURES / f"{request.param}.tar.xz", tmp_path)
+    folder = tmp_path / "regions"
+    with sample_nodes(folder) as nodes:
+        yield Sample(folder, nodes, json.loads((folder / "told.json").read_text()))
+
+
+def test_last_sample_has_rows_of_every_table_and_type(tmp_path: Path) -> None:
+    unpack(FIXTURES / f"{VERSIONS[-1]}.tar.xz", tmp_path)
+    check_coverage(tmp_path)
+
+
+@pytest.mark.parametrize("role", ["primary", "standby", *long_cases("restored")])
+def test_old_cluster_opens_with_all_its_data(sample: Sample, role: str) -> None:
+    node = sample.nodes[role].start()
+    sample.check(role, resources, settings)
+    admin_output(node, "cluster", "verify")
+    admin_output(node, "audit", "verify")
+    if role == "primary":
+        wait_for(lambda: findings_with_code(node, "value-not-rotated"), START_SECONDS, "the unrotated value", every=0.5)
+
+
+def test_old_regions_deliver_pending_changes_and_switch_back(sample: Sample) -> None:
+    standby, primary = (sample.nodes[role].start() for role in ("standby", "primary"))
+    wait_for_value(standby, "prod/db", "undelivered")
+    iam = standby.client(service="iam")
+    wait_for(lambda: outcome(iam.get_user, UserName="undelivered") == "ok", ARRIVES_SECONDS, "the user")
+    primary.client().create_secret(Name="prod/new", SecretString="new")
+    wait_for_value(standby, "prod/new", "new")
+    assert write_error(standby, "prod/db", "refused")
+
+    # This rotation may have become due, and a switch-over would wait for it.
+    primary.client().cancel_rotate_secret(SecretId="prod/scheduled/rotated")
+    admin_output(primary, "region", "switch-over", "--to", standby.region)
+    assert write_error(standby, "prod/db", "back") is None
+    wait_for_value(primary, "prod/db", "back")
+
+
+def test_old_continuous_backup_restores_the_latest_state_and_an_earlier_moment(sample: Sample) -> None:
+    copy, original = sample.nodes["restored"], sample.nodes["primary"]
+    restore(copy, original, sample.folder / "backup", "--at", "latest")
+    sample.check("primary", resources, node=copy.start())
+    copy.kill()
+    restore(copy, original, sample.folder / "backup", "--at", sample.recorded["before_undelivered"])
+    assert secret_value(copy.start(), "prod/db") == "third"
+
+
+@pytest.mark.parametrize("role", ["primary", "standby"])
+def test_replaying_an_old_region_log_gives_the_same_state_hash(sample: Sample, role: str) -> None:
+    """If this fails, a rule of `apply` or the encoding of a row was changed for a frozen level."""
+    node, recorded = sample.nodes[role], sample.recorded[role]
+    shutil.rmtree(node.data / "state")
+    (node.data / "state").mkdir(mode=0o700)
+    admin_output(node, "cluster", "upgrade", "--hold")
+    node.start()
+
+    def state_hash() -> str | None:
+        row = read_status(node.data)["nodes"][0]
+        return row["state_hash"] if row.get("state_hash_index") == recorded["state_hash_index"] else None
+
+    assert wait_for(state_hash, START_SECONDS, "the log to be applied") == recorded["state_hash"]
+
+
+@NEEDS_FAKETIME
+def test_old_standby_has_its_replaced_items_at_the_date_of_the_sample(sample: Sample) -> None:
+    sample.start_at_its_date("standby")
+    sample.check("standby", expiring)
+
+
+@NEEDS_FAKETIME
+def test_old_approval_sessions_and_receiver_work_at_the_date_of_the_sample(sample: Sample) -> None:
+    recorded, folder = sample.recorded, sample.folder / "receiver"
+    certificate = (folder / "server.pem", folder / "server.key")
+    with running_receiver(folder, certificate, folder / "authority.pem", RECEIVER_PORT) as receiver:
+        node = sample.start_at_its_date("primary")
+        sample.check("primary", expiring)
+        approved = recorded["approved"]
+        assert [read_as(node, recorded["session"], name) for name in (approved, recorded["requested"])] == [
+            "ok",
+            DENIED,
+        ]
+        assert {read_as(node, session, approved) for session in recorded["ended_sessions"]} == {
+            "UnrecognizedClientException"
+        }
+        admin_output(node, "notify", "test", "ops")
+    post = receiver.posts[-1]
+    key = base64.b64decode(recorded["receiver"]["signing_key"].removeprefix("whsec_"))
+    signed = f"{post.headers['webhook-id']}.{post.headers['webhook-timestamp']}.".encode() + post.body
+    assert post.headers["webhook-signature"] == "v1," + base64.b64encode(hmac.digest(key, signed, "sha256")).decode()
+    assert post.path == recorded["receiver"]["path"]
+
+
+@LONG
+@pytest.mark.parametrize("role", ["primary", "standby", "restored"])
+def test_key_rotation_rewraps_every_old_row(sample: Sample, role: str) -> None:
+    node = sample.nodes[role].start()
+    admin_output(node, "cluster", "upgrade", "--activate")
+    admin_output(node, "operator", "rotate-keys")
+    admin_output(node, "cluster", "verify")
+    sample.check(role, resources)
