@@ -42,7 +42,7 @@ def timed_start(node: Node, *others: Node) -> tuple[float, float]:
 
 
 def measure_verification(table: Table, place: Path, *, sizes: list[int]) -> None:
-    """Stores the secrets with the last release, so that the first start after an upgrade is measured too."""
+    """Stores the secrets with release 0.9.0, to also measure the first start, which adds the checksums."""
     old = subprocess.run(
         [REPOSITORY / "Cluster/previous", "--0.9", "--build"], capture_output=True, text=True, check=True
     ).stdout.strip()

@@ -34,7 +34,7 @@ MEMORY_MIB_GOAL = 300
 MEMORY_MIB_FLOOR = 1024
 SPEEDUP_GOAL = 20
 SPEEDUP_FLOOR = 5
-# The static client's time for `secret get`, relative to the last release's.
+# The static client's time for `secret get`, relative to that of release 0.9.0.
 CLIENT_RATIO_GOAL = 0.5
 
 
@@ -161,9 +161,9 @@ def measure_get(table: Table, door: Door, rounds: int) -> None:
     if not client.exists():
         say(f"the static client is left out: there is no {client}")
         return
-    last = subprocess.check_output([REPOSITORY / "Cluster" / "previous", "--0.9", "--build"], text=True).strip()
+    old = subprocess.check_output([REPOSITORY / "Cluster" / "previous", "--0.9", "--build"], text=True).strip()
     turns = [
-        (run([str(client), "secret", "get", "read"]), run([last, "secret", "get", "read"]))
+        (run([str(client), "secret", "get", "read"]), run([old, "secret", "get", "read"]))
         for _ in range(5 * rounds + 1)
     ][1:]
     assert all(ours[1] == theirs[1] for ours, theirs in turns), "the two releases print different values"
@@ -172,7 +172,7 @@ def measure_get(table: Table, door: Door, rounds: int) -> None:
     table.add(
         "`conclave-client secret get`, whole process, ms",
         f"{our_time:.1f}",
-        f"the last release: {their_time:.1f}",
+        f"release 0.9.0: {their_time:.1f}",
         f"{ratio:.2f}",
         goal=f"<= {CLIENT_RATIO_GOAL}",
         met=ratio <= CLIENT_RATIO_GOAL,

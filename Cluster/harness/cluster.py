@@ -175,7 +175,12 @@ class Cluster(NodeGroup[Node]):
                 node.wait_until_serving()
         self.wait_until_healthy()
         self.run_on_any_node(self.program.finish_upgrade)
-        wait_for(lambda: self.level() > self._held_level, HEALTH_SECONDS, "the cluster's level to rise")
+        # The level does not rise if this program has no newer format than the previous release.
+        wait_for(self._has_highest_level, HEALTH_SECONDS, "the cluster's level to rise")
+
+    def _has_highest_level(self) -> bool:
+        status = self.status()
+        return status is not None and 0 < status.level_max == status.level
 
     # -- what the cluster says
 

@@ -55,6 +55,8 @@ class Status:
     # What the programs of all members have in common; None from a node of the first release.
     level: Optional[int] = None
     is_rotating_keys: bool = False
+    # The highest level that any member supports.
+    level_max: int = 0
 
     def at(self, peer_address: str) -> Optional[Member]:
         return next((member for member in self.members if member.peer_address == peer_address), None)
@@ -125,6 +127,7 @@ class Program:
         ]
         return Status(
             leader=seen.get("leader"), health=seen["health"], members=members, level=seen.get("level"),
+            level_max=max((row.get("level_max", 0) for row in seen["nodes"]), default=0),
             is_rotating_keys=seen.get("keys", {}).get("phase", "idle") != "idle")
 
     def remove(self, data: Path, node: int) -> None:

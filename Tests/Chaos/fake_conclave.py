@@ -112,7 +112,7 @@ class AdminHandler(StreamRequestHandler):
             leader, applied = get(connection, "cluster", "leader"), get(connection, "cluster", "applied") or 0
             rows = [
                 {"id": number, "peer_address": peer, "role": "leader" if number == leader else "follower", "voter": True, "applied": applied,
-                 "state": "ok"} for peer, number in every(connection, "node")
+                 "state": "ok", "level_max": 1} for peer, number in every(connection, "node")
             ]
             status = {"leader": leader, "nodes": rows, "health": "healthy", "level": get(connection, "cluster", "level") or 0}
         self.wfile.write(b"{}\n" + json.dumps(status).encode())

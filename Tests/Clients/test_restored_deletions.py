@@ -88,9 +88,11 @@ def existing_kinds(node: Node, arns: dict[str, str]) -> set[str]:
     return {kind for kind, answer in answers.items() if answer.status == 200}
 
 
-@pytest.mark.parametrize("release", ["this release", *long_cases("last release")])
+@pytest.mark.parametrize(
+    "release", [None, *long_cases("--0.9", "--last")], ids=["this release", "0.9.0", "last release"]
+)
 def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, restore, release):
-    original = make_node(binary=executable() if release == "this release" else previous_executable("--0.9")).start()
+    original = make_node(binary=previous_executable(release) if release else executable()).start()
     due = datetime.now(UTC) + timedelta(seconds=3)
     value = put(original.client(service="ssm"), "/expired", Tier="Advanced", Policies=expiration(due))
     copy = restore(original)

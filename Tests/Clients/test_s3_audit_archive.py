@@ -224,17 +224,18 @@ FILTERS = [
 
 
 @pytest.mark.parametrize(
-    "is_last_release, filters",
+    "release, filters",
     [
-        pytest.param(False, [], id="few filters"),
-        pytest.param(False, FILTERS, id="all filters", marks=LONG),
-        pytest.param(True, FILTERS, id="last release", marks=LONG),
+        pytest.param(None, [], id="few filters"),
+        pytest.param(None, FILTERS, id="all filters", marks=LONG),
+        pytest.param("--0.9", FILTERS, id="0.9.0", marks=LONG),
+        pytest.param("--last", FILTERS, id="last release", marks=LONG),
     ],
 )
 def test_archive_answers_like_the_cluster_after_its_nodes_are_gone(
-    make_node: Callable[..., Node], archive: Archive, is_last_release: bool, filters: list[list[str]]
+    make_node: Callable[..., Node], archive: Archive, release: str | None, filters: list[list[str]]
 ) -> None:
-    node = make_node(binary=previous_executable("--0.9") if is_last_release else None)
+    node = make_node(binary=previous_executable(release) if release else None)
     make_calls(node.start(options=archive.node_options))
     # SeaweedFS delays the first write to a bucket for longer than a stopping node waits.
     wait_for(lambda: archive.store.keys(archive.bucket), 60, "the first upload", every=0.3)

@@ -314,8 +314,11 @@ def test_a_change_file_that_is_a_symbolic_link_is_refused(backed_up: Node, tmp_p
 
 
 @LONG
-def test_undo_and_restore_work_against_the_previous_release(make_node: Callable[..., Node], tmp_path: Path) -> None:
-    node = make_node(binary=previous_executable("--0.9")).start()
+@pytest.mark.parametrize("release", ["--0.9", "--last"], ids=["0.9.0", "last release"])
+def test_undo_and_restore_work_against_the_previous_release(
+    make_node: Callable[..., Node], tmp_path: Path, release: str
+) -> None:
+    node = make_node(binary=previous_executable(release)).start()
     ssm = node.client(service="ssm")
     node.client().create_secret(Name="db", SecretString="good")
     put(ssm, "/app/url", "good")

@@ -16,15 +16,20 @@ from support.load import Load
 from support.marks import IS_LONG, LONG
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
-from support.release import LEVEL, VERSION, previous_executable, state_hashes_match, status
+from support.release import LEVEL, RELEASED_LEVEL, VERSION, previous_executable, state_hashes_match, status
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
 
+# The quick case is the last release of a lower level, because only an upgrade that raises the level can be held.
+RELEASES = [pytest.param((), id="first release", marks=LONG)]
+if LEVEL > RELEASED_LEVEL:
+    RELEASES += [pytest.param(("--last",), id="last release"), pytest.param(("--0.9",), id="0.9.0", marks=LONG)]
+else:
+    RELEASES += [pytest.param(("--0.9",), id="last release"), pytest.param(("--last",), id="same level", marks=LONG)]
 
-@pytest.fixture(
-    scope="module", params=[pytest.param((), marks=LONG), ("--0.9",)], ids=["first release", "last release"]
-)
+
+@pytest.fixture(scope="module", params=RELEASES)
 def old_executable(request: pytest.FixtureRequest) -> str:
     return previous_executable(*request.param)
 
@@ -67,13 +72,13 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
     load.goes_on()
     change_release(cluster, first, new, load)
     output = upgrade(first)
-    assert (
-        f"is at release {release}" in output
-        and f"Node 2 has release {release}" in output
-        and "Node 1 has" not in output
-    )
+    assert f"is at release {release}" in output and "Node 1 has" not in output
     early = conclave("cluster", "upgrade", "--activate", "--data-dir", first.data)
-    assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
+    if level < LEVEL:
+        assert f"Node 2 has release {release}" in output
+        assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
+    else:
+        assert early.returncode == 0 and "The upgrade is finished" in early.stdout
     assert "held" in upgrade(first, "--hold")
     for node in cluster.nodes[1:]:
         change_release(cluster, node, new, load)
@@ -91,8 +96,11 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
         change_release(cluster, node, new, load)
         seen = status(new, node)
         assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, VERSION}
-    assert "nothing to do" in findings.run_advice(findings.wait_for_finding(first, "upgrade-held"))
-    findings.wait_for_no_finding(first, "upgrade-held")
+    if level < LEVEL:
+        assert "nothing to do" in findings.run_advice(findings.wait_for_finding(first, "upgrade-held"))
+        findings.wait_for_no_finding(first, "upgrade-held")
+    else:
+        assert "nothing to do" in upgrade(first, "--activate")
     load.goes_on()
     # After a start, a node has no state hash until it applies an entry whose index is a multiple of 64.
     wait_for(
@@ -113,6 +121,7 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
 
 @LONG
 @pytest.mark.timeout(300)
+@pytest.mark.parametrize("old_executable", [case for case in RELEASES if case.id != "same level"], indirect=True)
 def test_upgrade_activates_automatically_and_old_releases_cannot_join(cluster: Cluster, old_executable: str) -> None:
     for node in cluster.nodes:
         assert node.stop() == 0
