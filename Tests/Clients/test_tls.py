@@ -209,6 +209,20 @@ def test_silent_and_dripping_handshakes_end_at_the_deadline_and_stop_nobody(node
             connection.socket.close()
 
 
+@LONG
+def test_a_stall_of_the_node_does_not_count_against_the_handshake_timeout(make_node):
+    """The pause stands for one long turn of an event loop, as under a flood on a busy machine."""
+    node = make_node(options=["--event-loops", "1"]).start()
+    with node.connect_plain() as plain:
+        # Connections are accepted in order, so the first one's timeout runs once a second one is served.
+        node.still_serves()
+        node.pause()
+        threading.Timer(HANDSHAKE_SECONDS + 1, node.resume).start()
+        with node.tls_context().wrap_socket(plain.socket, server_hostname="127.0.0.1") as secured:
+            secured.sendall(node.sign("GetRandomPassword", {}).render())
+            assert secured.recv(KIB).startswith(b"HTTP/1.1 200")
+
+
 def drip(connection: Connection, data: bytes, every: float, limit: float) -> float:
     """Sends byte after byte; the seconds until the node closes the connection."""
     began = time.monotonic()

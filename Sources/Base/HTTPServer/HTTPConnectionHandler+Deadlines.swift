@@ -48,7 +48,7 @@ extension HTTPConnectionHandler {
         let wait = currentWait
         if wait != self.wait {
             self.wait = wait
-            waitingSince = context.eventLoop.now
+            waitingSince = timers.now(on: context.eventLoop)
         }
         guard let deadline = nearestDeadline, deadline < timer?.deadline ?? .distantFuture else { return }
         timer?.cancel()
@@ -65,7 +65,7 @@ extension HTTPConnectionHandler {
     private func timerFired() {
         timer = nil
         guard let context, phase < .closed else { return }
-        let now = context.eventLoop.now
+        let now = timers.now(on: context.eventLoop)
         if let flushingSince, now >= flushingSince + configuration.writeTimeout { return close() }
         if let timeout, now >= waitingSince + timeout { expire() }
         updateDeadline()

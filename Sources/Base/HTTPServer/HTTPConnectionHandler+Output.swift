@@ -1,5 +1,6 @@
 internal import Encodings
 internal import NIOCore
+internal import TLS
 
 /// The way out: answers to bytes, and the end of the connection.
 extension HTTPConnectionHandler {
@@ -91,7 +92,7 @@ extension HTTPConnectionHandler {
         promise.futureResult.assumeIsolated().whenComplete { self.flushed($0) }
         context.writeAndFlush(wrapOutboundOut(output), promise: promise)
         isFlushing = false
-        if outstandingFlushCount > 0, flushingSince == nil { flushingSince = context.eventLoop.now }
+        if outstandingFlushCount > 0, flushingSince == nil { flushingSince = timers.now(on: context.eventLoop) }
     }
 
     private func flushed(_ result: Result<Void, any Error>) {
@@ -99,7 +100,7 @@ extension HTTPConnectionHandler {
         isPeerPrompt = isFlushing
         guard phase < .closed else { return }
         if case .failure = result { return close() }
-        flushingSince = outstandingFlushCount == 0 ? nil : context?.eventLoop.now
+        flushingSince = outstandingFlushCount == 0 ? nil : context.map { timers.now(on: $0.eventLoop) }
         if phase == .flushing, outstandingFlushCount == 0 { closeOutput() }
         updateDeadline()
     }

@@ -67,7 +67,10 @@ package final class HTTPServer: Sendable {
         let uploadBudget = InputBudget(byteCountMax: configuration.uploadBytesMax)
         let ownGroup = group == nil ? MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoopCount) : nil
         let loops = group ?? ownGroup ?? MultiThreadedEventLoopGroup.singleton
-        let sharedByLoop = loops.makeIterator().map { NIOLoopBoundBox.makeBoxSendingValue((ConnectionTimers(), LargeRequestPacer()), eventLoop: $0) }
+        let sharedByLoop = loops.makeIterator().map {
+            NIOLoopBoundBox.makeBoxSendingValue(
+                (ConnectionTimers(stallCheckInterval: .seconds(1)), LargeRequestPacer()), eventLoop: $0)
+        }
         let bootstrap = ServerBootstrap(group: loops)
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)

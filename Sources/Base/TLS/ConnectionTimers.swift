@@ -4,6 +4,9 @@ package import NIOCore
 ///
 /// An event loop cancels a timer by searching all its timers, and a connection sets and cancels up to four. With
 /// thousands of idle connections, that costs more than the handshake. Here each timer stores its position in the heap.
+///
+/// Deadlines are on the clock of ``now(on:)``, which can omit stalls of the loop. An overloaded or paused server
+/// then does not time out a client whose bytes it has yet to read.
 package final class ConnectionTimers {
     /// Runs its action once, unless it is cancelled first.
     package final class Timer {
@@ -22,8 +25,23 @@ package final class ConnectionTimers {
     /// The event loop timer, never later than the earliest deadline in the heap. If the ``Timer`` with that deadline is
     /// cancelled while others remain, the event loop timer stays and fires with nothing to do.
     private var loopTimer: (deadline: NIODeadline, task: Scheduled<Void>)?
+    private let stallCheckInterval: TimeAmount?
+    /// The time at which the clock stops unless `loopTimer` has fired. Never earlier than that timer's deadline.
+    private var nextStallCheck = NIODeadline.distantFuture
+    /// How far the clock is behind the event loop's.
+    private var stalledTime = TimeAmount.zero
 
-    package init() {}
+    /// - Parameter stallCheckInterval: The most that one stall of the loop can use up of a timeout. It costs a wakeup
+    ///   per interval while a timer is pending. With nil, the clock is the loop's.
+    package init(stallCheckInterval: TimeAmount? = nil) { self.stallCheckInterval = stallCheckInterval }
+
+    /// Returns the loop's time minus its stalls. It never decreases.
+    package func now(on loop: any EventLoop) -> NIODeadline {
+        let now = loop.now - stalledTime
+        guard loopTimer != nil, now > nextStallCheck else { return now }
+        stalledTime += now - nextStallCheck
+        return nextStallCheck
+    }
 
     /// - Parameter loop: The current event loop, the same in every call.
     package func schedule(at deadline: NIODeadline, on loop: any EventLoop, _ action: @escaping () -> Void) -> Timer {
@@ -41,18 +59,21 @@ package final class ConnectionTimers {
     }
 
     private func arm(_ loop: any EventLoop) {
-        guard let deadline = heap.first?.deadline, deadline < loopTimer?.deadline ?? .distantFuture else { return }
+        guard let earliest = heap.first?.deadline, earliest < loopTimer?.deadline ?? .distantFuture else { return }
+        if loopTimer == nil, let stallCheckInterval { nextStallCheck = now(on: loop) + stallCheckInterval }
+        let deadline = min(earliest, nextStallCheck)
         loopTimer?.task.cancel()
-        loopTimer = (
-            deadline, loop.assumeIsolated().scheduleTask(deadline: deadline) { self.fire(loop, for: deadline) }
-        )
+        let task = loop.assumeIsolated().scheduleTask(deadline: deadline + stalledTime) {
+            self.fire(loop, for: deadline)
+        }
+        loopTimer = (deadline, task)
     }
 
     private func fire(_ loop: any EventLoop, for deadline: NIODeadline) {
+        let now = now(on: loop)
         // The loop still runs a cancelled task that it has already dequeued. In that case, keep the task that replaced
         // it.
         if loopTimer?.deadline == deadline { loopTimer = nil }
-        let now = loop.now
         while let timer = heap.first, timer.deadline <= now { remove(timer)?() }
         arm(loop)
     }

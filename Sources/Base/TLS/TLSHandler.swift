@@ -134,7 +134,8 @@ package final class TLSHandler: ChannelDuplexHandler {
     private func start(_ context: ChannelHandlerContext) {
         guard state == .idle else { return }
         state = .handshaking
-        handshakeDeadline = timers.schedule(at: context.eventLoop.now + handshakeTimeout, on: context.eventLoop) {
+        let deadline = timers.now(on: context.eventLoop) + handshakeTimeout
+        handshakeDeadline = timers.schedule(at: deadline, on: context.eventLoop) {
             if self.state == .handshaking { self.fail(context, TLSError(code: .handshakeTimedOut)) }
         }
         guard !continueHandshake(context), state == .handshaking else { return }
@@ -215,7 +216,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     }
 
     private func scheduleIdleCheck(_ context: ChannelHandlerContext) {
-        idleCheck = timers.schedule(at: context.eventLoop.now + Self.idleTime, on: context.eventLoop) {
+        idleCheck = timers.schedule(at: timers.now(on: context.eventLoop) + Self.idleTime, on: context.eventLoop) {
             self.idleCheck = nil
             guard self.state == .open || self.state == .outputClosed else { return }
             if self.wasActive {

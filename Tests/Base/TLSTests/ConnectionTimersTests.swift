@@ -1,5 +1,7 @@
+import Glibc
 import NIOCore
 import NIOEmbedded
+import NIOPosix
 import Testing
 
 @testable import TLS
@@ -41,6 +43,38 @@ struct ConnectionTimersTests {
         #expect(fired == ["one of the pair"])
         loop.advanceTime(to: .uptimeNanoseconds(20))
         #expect(fired == ["one of the pair", "later"])
+    }
+
+    @Test func `stall checks do not move a deadline`() {
+        let loop = EmbeddedEventLoop()
+        let timers = ConnectionTimers(stallCheckInterval: .nanoseconds(10))
+        var fired: [UInt64] = []
+        for time: UInt64 in [95, 30, 3] {
+            _ = timers.schedule(at: .uptimeNanoseconds(time), on: loop) { fired.append(loop.now.uptimeNanoseconds) }
+        }
+        loop.advanceTime(by: .seconds(1))
+        #expect(fired == [3, 30, 95])
+        #expect(timers.now(on: loop) == loop.now)
+    }
+
+    @Test func `a stall of the loop uses up only one interval of a timeout`() async throws {
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let loop = group.next()
+        let firedAt = loop.makePromise(of: NIODeadline.self)
+        let stallEndedAt = try await loop.submit {
+            let timers = ConnectionTimers(stallCheckInterval: .milliseconds(10))
+            // Starts the stall checks before the clock is read.
+            let pending = timers.schedule(at: loop.now + .hours(1), on: loop) {}
+            _ = timers.schedule(at: timers.now(on: loop) + .milliseconds(50), on: loop) {
+                pending.cancel()
+                firedAt.succeed(loop.now)
+            }
+            usleep(100_000)
+            return loop.now
+        }.get()
+        let remainingTime = try await firedAt.futureResult.get() - stallEndedAt
+        #expect(remainingTime >= .milliseconds(40))
+        try await group.shutdownGracefully()
     }
 
     @Test func `the event loop releases the timers once the last one is cancelled`() {
