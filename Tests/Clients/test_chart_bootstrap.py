@@ -7,19 +7,14 @@ from __future__ import annotations
 import base64
 import json
 import secrets
-import ssl
 import subprocess
-import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
 
-from support.certificates import Authority
 from support.chart import containers, find_resource, render
 from support.identity_provider import IdentityProvider
+from support.kubernetes_api import api_server
 from support.marks import LONG
 from support.node import ACCESS_KEY_ID, Node, new_value
 from support.operator import conclave
@@ -27,37 +22,6 @@ from support.snapshots import schedule, wait_until_shipped
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kubernetes")
-
-
-@contextmanager
-def api_server(credentials: Path, objects: dict[str, dict]) -> Iterator[str]:
-    """Serves `objects`, keyed by last path segment, and writes the server's CA to `credentials`/ca.crt.
-    Yields the URL.
-    """
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            body = json.dumps(objects[self.path.rpartition("/")[2]]).encode()
-            self.send_response_only(200)
-            self.send_header("content-length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def do_PATCH(self) -> None:
-            self.rfile.read(int(self.headers["content-length"]))
-            self.do_GET()
-
-    authority = Authority(credentials)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(*authority.issue())
-    authority.file.rename(credentials / "ca.crt")
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-        try:
-            yield f"https://127.0.0.1:{server.server_address[1]}"
-        finally:
-            server.shutdown()
 
 
 def test_the_issuer_is_registered_if_the_pods_token_has_several_audiences(own_node: Node, tmp_path: Path) -> None:

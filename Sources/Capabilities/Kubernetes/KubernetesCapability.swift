@@ -26,7 +26,10 @@ package struct KubernetesCapability: Capability, IssuerUser {
     package static var commands: [any ParsableCommand.Type] { [KubernetesCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var adminRoutes: [AdminRoute<Self>] {
-        [AdminRoute(PodsRequest.self) { try await $1.answer(on: $0.node, $0.keyFetcher) }]
+        [
+            AdminRoute(PodsRequest.self) { try await $1.answer(on: $0.node, $0.keyFetcher) },
+            AdminRoute(DrainRequest.self) { await $1.answer(on: $0.node) },
+        ]
     }
 
     private let node: NodeContext
@@ -92,7 +95,7 @@ package struct KubernetesCapability: Capability, IssuerUser {
     package func close() async { podReconciler?.cancel() }
 }
 
-private struct ChartOrchestrator: Orchestrator {
+struct ChartOrchestrator: Orchestrator {
     /// A pod has left its Service by the time that it is told to stop, so its clients reconnect to other pods.
     var idleConnectionGrace: TimeAmount { .seconds(3) }
 

@@ -2,7 +2,9 @@ package import API
 package import AuditRecords
 package import AuditTrail
 package import CommandLine
+package import HTTPServer
 package import Logging
+package import NIOCore
 package import Node
 package import State
 internal import Synchronization
@@ -22,6 +24,7 @@ package final class NodeContext: Sendable {
     let isCompacting = Atomic(false)
     private let startedCapabilities = Mutex<[any Capability]>([])
     private let activeServices = Mutex<Services?>(nil)
+    private let apiServer = Mutex<HTTPServer?>(nil)
 
     package init(
         member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
@@ -59,6 +62,18 @@ package final class NodeContext: Sendable {
     package func services() throws -> Services {
         guard let services = activeServices.withLock({ $0 }) else { throw CommandFailure.notServingYet }
         return services
+    }
+
+    package func setAPIServer(_ server: HTTPServer) { apiServer.withLock { $0 = server } }
+
+    /// Ends the clients' open connections without failing a request. The node still accepts new ones.
+    ///
+    /// - Returns: How many connections were open.
+    package func retireClientConnections(idleGrace: TimeAmount) async -> Int {
+        guard let server = apiServer.withLock({ $0 }) else { return 0 }
+        let connectionCount = server.connectionCount
+        await server.retireConnections(idleGrace: idleGrace)
+        return connectionCount
     }
 }
 

@@ -104,6 +104,7 @@ extension NodeProcess {
                 serverConfiguration(budget), tls: apiCertificate.tls,
                 responder: makeResponder(services, node.counters, node.store.scope.region), logger: logger)
         }
+        node.setAPIServer(server)
         clientTrust.setListener(
             ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) {
                 try apiCertificate.reissue(under: $0)

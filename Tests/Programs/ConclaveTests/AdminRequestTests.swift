@@ -18,7 +18,7 @@ struct AdminRequestTests {
         ClusterRequest.self, AccountRequest.self, ProviderRequest.self, AccessQuery.self, SealRequest.self,
         RotationRequest.self,
         RegionRequest.self, AuditRequest.self, BackupRequest.self, RestoreRequest.self, PodsRequest.self,
-        BackupReadRequest.self,
+        BackupReadRequest.self, DrainRequest.self,
     ]
 
     private static let examples: [(any AdminRequest, String)] = [

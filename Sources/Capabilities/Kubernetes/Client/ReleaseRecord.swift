@@ -10,6 +10,8 @@
 ///
 /// No other pod gets data before step 3, and a pod with data never reports in step 1. Every update is conditional on
 /// the `resourceVersion` that was read.
+///
+/// In a scale-down, each surplus pod also reports here that its clients have left.
 struct ReleaseRecord: Codable, Equatable, Sendable {
     struct Metadata: Codable, Equatable, Sendable {
         var resourceVersion: String
@@ -20,6 +22,7 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
     private static let caCertificateKey = "ca.pem"
     private static let emptyVolumePrefix = "conclave/empty-"
     private static let creationAllowedKey = "conclave/founding"
+    private static let drainedPrefix = "conclave/drained-"
     private static let stepPrefix = "conclave/step-"
 
     var metadata: Metadata
@@ -32,9 +35,16 @@ struct ReleaseRecord: Codable, Equatable, Sendable {
     func hasReportedEmptyVolume(_ ordinal: Int) -> Bool { annotation(Self.emptyVolumePrefix + "\(ordinal)") != nil }
     /// The digest with which the step last ran.
     func digest(ofStep name: String) -> String? { annotation(Self.stepPrefix + name) }
+    /// - Parameter generation: The StatefulSet's, so that the report of an earlier scale-down does not count.
+    func hasReportedDrained(_ ordinal: Int, generation: Int) -> Bool {
+        annotation(Self.drainedPrefix + "\(ordinal)") == "\(generation)"
+    }
 
     // MARK: Patches
 
+    func reportingDrained(_ ordinal: Int, generation: Int) -> ReleaseRecord {
+        patch([Self.drainedPrefix + "\(ordinal)": "\(generation)"])
+    }
     func reportingEmptyVolume(_ ordinal: Int) -> ReleaseRecord {
         patch([Self.emptyVolumePrefix + "\(ordinal)": "true"])
     }

@@ -1,6 +1,11 @@
 /// The fields of the release's StatefulSet that nodes read.
 struct StatefulSet: Decodable, Sendable {
-    struct Metadata: Decodable, Sendable { let annotations: [String: String]? }
+    struct Metadata: Decodable, Sendable {
+        let annotations: [String: String]?
+        /// Increases with each change of the spec, and so identifies one scale-down. A template has none.
+        let generation: Int?
+    }
+
     struct Template: Decodable, Sendable { let metadata: Metadata }
 
     struct Spec: Decodable, Sendable {

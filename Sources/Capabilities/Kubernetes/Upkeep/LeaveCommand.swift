@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CommandLine
+internal import Operator
 
 /// `conclave kubernetes leave`: runs in a pod before Kubernetes stops its node.
 struct LeaveCommand: AsyncParsableCommand {
@@ -26,8 +27,21 @@ struct LeaveCommand: AsyncParsableCommand {
         while isSurplus || ContinuousClock.now < drainDeadline {
             if let statefulSet = try? await kubernetes.statefulSet() {
                 isSurplus = statefulSet.nodeCount.map { ordinal >= $0 } ?? false
+                if isSurplus, ContinuousClock.now >= drainDeadline, let generation = statefulSet.metadata.generation {
+                    try? await drain(ordinal, generation: generation, kubernetes)
+                }
             }
             try await Task.sleep(for: .seconds(1))
         }
+    }
+
+    /// Ends the node's client connections, and tells the leader once there are none. That must precede the removal,
+    /// since a removed node cannot finish its open requests.
+    private func drain(_ ordinal: Int, generation: Int, _ kubernetes: KubernetesClient) async throws {
+        let response = try AdminClient(directory: DataDirectory(flag: nil)).sendRequest(DrainRequest.drainConnections)
+        guard try JSONText.value(DrainRequest.Report.self, from: response).connectionCount == 0 else { return }
+        let record = try await kubernetes.releaseRecord()
+        guard !record.hasReportedDrained(ordinal, generation: generation) else { return }
+        try await kubernetes.updateRecord(record.reportingDrained(ordinal, generation: generation))
     }
 }

@@ -13,6 +13,8 @@ internal import State
 /// the plan's steps.
 struct ReleaseReconciler: LeaderTask {
     private static let interval = Swift.Duration.seconds(3)
+    /// How long surplus pods may take to drain. The removals need the rest of the pods' grace period of two minutes.
+    private static let drainTimeout = Swift.Duration.seconds(30)
 
     let node: NodeContext
     let kubernetes: KubernetesClient
@@ -46,6 +48,7 @@ struct ReleaseReconciler: LeaderTask {
     }
 
     private func shrink(to count: Int) async throws {
+        var hasWaitedForDrain = false
         while !Task.isCancelled {
             let ordinals = try node.store.nodes().filter { $0.state == .active }.map {
                 ($0.id.raw, plan.ordinal(ofHost: $0.peerAddress.host))
@@ -59,12 +62,35 @@ struct ReleaseReconciler: LeaderTask {
             guard try await kubernetes.statefulSet().nodeCount == count,
                 let nodeToRemove = try ScaleDown.nextToRemove(of: members, nodeCount: count, leader: status.node)
             else { return }
+            guard hasWaitedForDrain else {
+                let surplusOrdinals = members.filter(\.isServing).compactMap(\.ordinal).filter { $0 >= count }
+                try await waitUntilDrained(surplusOrdinals, nodeCount: count)
+                hasWaitedForDrain = true
+                continue
+            }
             node.logger.notice(
                 "removing a node, as the chart asks for fewer",
                 metadata: ["node": "\(nodeToRemove)", "replicas": "\(count)"])
             try await ConclaveSubprocess.run(["cluster", "remove", "--node=\(nodeToRemove)"])
             if nodeToRemove == status.node { return }
         }
+    }
+
+    /// Waits until the ``LeaveCommand`` of each pod has reported that its clients have left, or the node count changes.
+    /// The timeout covers clients that bypass the Service, and pods of a release that does not report.
+    private func waitUntilDrained(_ ordinals: [Int], nodeCount: Int) async throws {
+        let deadline = ContinuousClock.now + Self.drainTimeout
+        while ContinuousClock.now < deadline {
+            // Failed calls are ignored, so that they do not restart the timeout.
+            if let statefulSet = try? await kubernetes.statefulSet(), let record = try? await kubernetes.releaseRecord()
+            {
+                guard statefulSet.nodeCount == nodeCount, let generation = statefulSet.metadata.generation,
+                    ordinals.contains(where: { !record.hasReportedDrained($0, generation: generation) })
+                else { return }
+            }
+            try await Task.sleep(for: .seconds(1))
+        }
+        node.logger.warning("surplus pods have not drained in time; their removal may fail open requests")
     }
 
     /// Runs a step once for each change to its commands, so an operator's manual changes persist until the next one.
