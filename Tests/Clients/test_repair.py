@@ -116,8 +116,14 @@ def test_damaged_leader_answers_503_steps_down_and_repairs_itself(healthy_cluste
     node.pause()
     hide_resource_policy(node)
     node.resume()
-    assert guarded.answer(node, guarded.denied["by-resource"]) == "503"
-    assert guarded.answer(node, guarded.root, "other/01") == "503" and not is_healthy(node)
+    # Pipelined, since the node restarts one second after the first read has found the damage.
+    reads = [
+        node.sign("GetSecretValue", {"SecretId": "guarded"}, by=guarded.denied["by-resource"]),
+        node.sign("GetSecretValue", {"SecretId": "other/01"}, by=guarded.root),
+    ]
+    with node.connect() as connection:
+        connection.send(b"".join(read.render() for read in reads))
+        assert [connection.read_answer().status for _ in reads] == [503, 503] and not is_healthy(node)
     wait_until_repaired(node)
     guarded.check(node)
     assert node.pid == pid and node.is_running

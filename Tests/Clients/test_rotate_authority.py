@@ -222,7 +222,11 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
         lost_links = first.log.read_text().count("link to peer is down")
         assert "any more" in rotate(second, "--finish")
         assert idle.is_closed_within(1)
-        assert first.log.read_text().count("link to peer is down") >= lost_links + 4, "two links to each peer"
+        wait_for(
+            lambda: first.log.read_text().count("link to peer is down") >= lost_links + 4,
+            START_SECONDS,
+            "both links to each peer to be replaced",
+        )
 
     cluster.wait_until_healthy()
     assert "authority_rotation" not in cluster_status(first)

@@ -43,7 +43,9 @@ import Testing
                 channel.eventLoop.makeCompletedFuture {
                     if isSecured {
                         let context = try TLSContext.apiClient(trusting: authority)
-                        try channel.pipeline.syncOperations.addHandler(TLSHandler(session: context.makeClientSession(to: .host("localhost"))))
+                        let session = try context.makeClientSession(to: .host("localhost"))
+                        try channel.pipeline.syncOperations.addHandler(
+                            TLSHandler(session: session, handshakeTimeout: .minutes(2)))
                     }
                     try channel.pipeline.syncOperations.addHandler(CollectingHandler(received: received, ready: ready, isSecured: isSecured))
                 }

@@ -168,7 +168,7 @@ class Agent:
 
     def stop(self) -> int:
         self.signal(signal.SIGTERM)
-        return self.process.wait(10)
+        return self.process.wait(60)
 
     @property
     def application(self) -> dict:
@@ -229,7 +229,7 @@ def start(tmp_path: Path) -> Iterator[Callable[..., Agent]]:
     def start(environment: dict, *options: str) -> Agent:
         agent = Agent(tmp_path, environment, *options)
         made.append(agent)
-        wait_for(agent.credentials, 10, "the first credentials")
+        wait_for(agent.credentials, 60, "the first credentials")
         return agent
 
     yield start

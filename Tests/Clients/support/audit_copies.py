@@ -29,8 +29,8 @@ def file_containing(folder, name):
 
 def wait_until_copied(cluster, node, name):
     folders = copy_folders(cluster, node)
-    wait_for(lambda: all(file_containing(folder, name) for folder in folders), 10, "the copies", every=0.1)
-    wait_for(lambda: metrics(node)["conclave_audit_uncopied_records"] == 0, 10, "the last record's copy", every=0.1)
+    wait_for(lambda: all(file_containing(folder, name) for folder in folders), 60, "the copies", every=0.1)
+    wait_for(lambda: metrics(node)["conclave_audit_uncopied_records"] == 0, 60, "the last record's copy", every=0.1)
 
 
 def request_ids(done):

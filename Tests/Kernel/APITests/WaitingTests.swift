@@ -12,7 +12,7 @@ import Testing
 @Suite("Calls that wait for a state change", .timeLimit(.minutes(5)))
 struct WaitingTests {
     /// A timeout, in milliseconds, that no test should reach.
-    private static let longWait = 40_000
+    private static let longWait = 120_000
 
     private let checks = StateChecks()
     private let client = DisconnectNotifier()

@@ -27,7 +27,7 @@ struct LeaderTasksTests {
 
     @Test("tasks start and stop with leadership, and a deposed leader's late proposal is refused")
     func leadership() async throws {
-        let cluster = try TestCluster()
+        let cluster = try TestCluster.withLongElectionTimeout()
         let nodes = try await cluster.startAll()
         let tasks = nodes.map { _ in RecordingTask() }
         for (node, task) in zip(nodes, tasks) { await node.lead(with: [task]) }

@@ -178,7 +178,7 @@ struct NodeTests {
 
     @Test("members are added as learners, promoted and removed while writes go on")
     func membership() async throws {
-        let cluster = try TestCluster()
+        let cluster = try TestCluster.withLongElectionTimeout()
         let first = try await cluster.start(1, founding: [1])
         #expect(await first.write(cluster.mutation(0)) == .success(.done))
         let second = try await cluster.start(2, founding: [])
@@ -217,7 +217,7 @@ struct NodeTests {
 
     @Test("leadership is handed over without a failed write")
     func transfer() async throws {
-        let cluster = try TestCluster()
+        let cluster = try TestCluster.withLongElectionTimeout()
         let nodes = try await cluster.startAll()
         let leader = try await cluster.leader(among: nodes)
         let target = nodes.first { $0.id != leader.id }!

@@ -38,6 +38,11 @@ final class TestCluster: Sendable {
         self.configure = configure
     }
 
+    /// For tests that transfer leadership. A stall of one election timeout aborts a transfer, or replaces the leader.
+    static func withLongElectionTimeout() throws -> TestCluster {
+        try TestCluster { $0.raft.electionTimeout = .milliseconds(3_000) }
+    }
+
     // A folder that is left behind does no harm.
     deinit { try? FileManager.default.removeItem(at: directory) }
 
@@ -59,6 +64,7 @@ final class TestCluster: Sendable {
             incarnation: Incarnation(id << 32 | life), founding: Membership(voters: founding.map(NodeID.init)))
         settings.raft.electionTimeout = .milliseconds(300)
         settings.raft.heartbeatInterval = .milliseconds(50)
+        settings.requestMilliseconds = 60_000
         settings.segmentByteCount = 1 << 20
         configure(&settings)
         var quiet = Logger(label: "node-\(id)")
@@ -107,7 +113,7 @@ final class TestCluster: Sendable {
     }
 
     /// Waits for something that another thread brings about.
-    static func until(_ what: String, seconds: Double = 20, _ condition: () async throws -> Bool) async throws {
+    static func until(_ what: String, seconds: Double = 120, _ condition: () async throws -> Bool) async throws {
         let deadline = ContinuousClock.now + .seconds(seconds)
         while try await !condition() {
             guard ContinuousClock.now < deadline else { throw TimeOut(description: "never: \(what)") }

@@ -1,3 +1,4 @@
+import Glibc
 import Testing
 
 @testable import Policies
@@ -135,6 +136,18 @@ struct ActionAndResourceTests {
                 == .resourceMismatch)
     }
 
+    /// Measures this thread's processor time, to which other tests and processes do not add.
+    private func processorTime(of work: () -> Void) -> Duration {
+        func now() -> Duration {
+            var time = timespec()
+            clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+            return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+        }
+        let start = now()
+        work()
+        return now() - start
+    }
+
     @Test(.timeLimit(.minutes(5)))
     func `worst-case wildcards finish quickly`() throws {
         // Each pattern is tried and fails at every position of the name. The limit allows for a debug build, which is
@@ -146,7 +159,7 @@ struct ActionAndResourceTests {
         let policy = try Policy(
             Example.document(Example.statement(principal: #""*""#, resource: "[\(list)]")), for: .resource)
         let request = Example.request(on: secret)
-        let time = ContinuousClock().measure {
+        let time = processorTime {
             #expect(!CallerPolicies.none.decide(request, resourcePolicy: policy) { _ in nil }.isAllowed)
         }
         #expect(time < .milliseconds(1_000))
