@@ -42,10 +42,11 @@ def test_printed_command_gives_the_variables_back(
     words = ["import", "env", write_env(tmp_path / ".env", variables), option, name + ending, "--region", node.region]
     done = conclave(*words, **node.client_environment())
     assert done.returncode == 0 and MARKER not in done.stdout + done.stderr, done.stderr
+    assert done.stdout.endswith(" created.\n")
     advice = json.loads(conclave(*words, "--format", "json", **node.client_environment()).stdout)["run"]
-    assert f"  {advice['command']}\n" in done.stdout and f"--region {node.region}" in advice["command"]
+    assert f"  {advice['command']}\n" in done.stderr and f"--region {node.region}" in advice["command"]
     assert [entry["variable"] for entry in advice["withheld"]] == list(WITHHELD)
-    assert all(f"{entry['variable']}: {entry['option']}\n" in done.stdout for entry in advice["withheld"])
+    assert all(f"{entry['variable']}: {entry['option']}\n" in done.stderr for entry in advice["withheld"])
 
     options = shlex.split(advice["command"])[2:-2]
     got, _ = program_variables(node, *options)

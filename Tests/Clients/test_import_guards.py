@@ -160,7 +160,7 @@ def test_run_advice_says_that_the_stored_values_differ(node: Node, name: str, tm
     for content, differs in [("A=1", False), ("A=2", True)]:
         file.write_text(content)
         done = conclave("import", "env", file, "--secret", name, **node.client_environment())
-        assert ("The stored values differ" in done.stdout) == differs
+        assert ("The stored values differ" in done.stderr) == differs
 
 
 def test_similar_files_still_import(node: Node, tmp_path: Path) -> None:

@@ -89,6 +89,7 @@ package struct ImportCommands: AsyncParsableCommand {
 
         private func show(_ report: ImportReport) {
             FileHandles.print(format == .json ? JSONText.line(report) : report.text)
+            if format != .json, let advice = report.runAdvice { FileHandles.printToStandardError(advice.text) }
         }
     }
 

@@ -57,7 +57,7 @@ package struct ImportReport: Encodable {
     var isInSync: Bool { entries.allSatisfy(\.result.isInSync) }
 
     var text: String {
-        entries.map { line(for: $0, skippedPrefix: "not copied: ") }.joined() + summary + (runAdvice?.text ?? "")
+        entries.map { line(for: $0, skippedPrefix: "not copied: ") }.joined() + summary
     }
 
     /// - Parameter skippedPrefix: The words before the list of what the copy lacks.

@@ -57,7 +57,7 @@ struct RunAdvice: Encodable {
             lines.append("It withholds these, which can steer a program, unless you add the option:")
         }
         lines += withheld.map { "  \($0.variable): \($0.option ?? "no option accepts this name")" }
-        return (lines + notes).map { $0.asOneLine + "\n" }.joined()
+        return (lines + notes).map(\.asOneLine).joined(separator: "\n")
     }
 
     static func connectionOptions(in arguments: [String]) -> [String] {
